@@ -497,7 +497,8 @@ let targets: [Target] = [
     module(
         "Projects", "Sources/CLI/Projects",
         uses: [
-            "APIClient", "APIModel", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model", "Parse", "Spelling",
+            "APIClient", "APIModel", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model", "Parse",
+            "Spelling",
             "StandbyAPI",
         ]),
     module(
@@ -522,7 +523,8 @@ let targets: [Target] = [
         "CommandSupport", "Sources/CLI/CommandSupport",
         uses: [
             "AutomationAPI",
-            "APIClient", "APIModel", "Admission", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model", "Parse",
+            "APIClient", "APIModel", "Admission", "ByteText", "Compose", "Console", "DatabaseAPI", "JSONTree", "Model",
+            "Parse",
             "Projects",
             "ArgumentParser",
         ]),

@@ -335,6 +335,18 @@ import Testing
         }
     }
 
+    @Test func `a database without a primary is listed and rejects requests`() async throws {
+        try await withServer { server async throws in
+            let path = "/v1/databases/db"
+            try await server.expect([
+                ("PUT", path, "{}", 201), ("PUT", path, "{}", 409), ("GET", path, "", 200),
+                ("GET", "/v1/databases", "", 200),
+                ("POST", "\(path)/switchover", "{}", 409), ("POST", "\(path)/backup", "{}", 400),
+                ("POST", "\(path)/restore", "{}", 409), ("DELETE", "\(path)/backup", "", 204),
+            ])
+        }
+    }
+
     @Test func `custom resources are defined, written, given apps and deleted`() async throws {
         try await withServer { server async throws in
             try await server.node.deployWeb()

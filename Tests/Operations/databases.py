@@ -33,7 +33,10 @@ def image_archive():
     archive = CACHE / f"postgres-{int((BIN / 'postgres').stat().st_mtime)}.tar"
     if archive.exists():
         return archive
-    programs = [*BIN.iterdir(), *(BIN.parent / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver"))]
+    programs = [
+        *BIN.iterdir(),
+        *(BIN.parent / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver")),
+    ]
     programs += ["/bin/sh", "/bin/sleep", "/usr/bin/locale"]
     libraries = sorted(set(re.findall(r"(/\S+) \(0x", run("ldd", *programs).stdout)))
     data = [f"/usr/share/postgresql/{BIN.parent.name}", "/usr/share/zoneinfo/UTC"]
@@ -42,9 +45,14 @@ def image_archive():
         run("tar", "-chf", f"{work}/layer.tar", "--exclude=man", *programs, *libraries, *data)
         digest = hashlib.sha256(Path(work, "layer.tar").read_bytes()).hexdigest()
         config = {"architecture": run("dpkg", "--print-architecture").stdout.strip(), "os": "linux"}
-        config |= {"config": {"Env": [f"PATH={BIN}:/usr/bin:/bin"]}, "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]}}
+        config |= {
+            "config": {"Env": [f"PATH={BIN}:/usr/bin:/bin"]},
+            "rootfs": {"type": "layers", "diff_ids": [f"sha256:{digest}"]},
+        }
         Path(work, "config.json").write_text(json.dumps(config))
-        Path(work, "manifest.json").write_text(json.dumps([{"Config": "config.json", "RepoTags": [IMAGE], "Layers": ["layer.tar"]}]))
+        Path(work, "manifest.json").write_text(
+            json.dumps([{"Config": "config.json", "RepoTags": [IMAGE], "Layers": ["layer.tar"]}])
+        )
         run("tar", "-cf", "image.tar", "layer.tar", "config.json", "manifest.json", cwd=work)
         Path(work, "image.tar").rename(archive)
     return archive
@@ -81,7 +89,19 @@ class DatabaseCluster(Cluster):
 
     def create(self, *flags, name="db", port=PORT):
         self.witness.cli("secret", "set", f"{name}.password", stdin=PASSWORD)
-        self.witness.cli("database", "create", name, "--engine", "postgres", "--image", IMAGE, "--port", f"{port}:5432", *flags, timeout=320)
+        self.witness.cli(
+            "database",
+            "create",
+            name,
+            "--engine",
+            "postgres",
+            "--image",
+            IMAGE,
+            "--port",
+            f"{port}:5432",
+            *flags,
+            timeout=320,
+        )
 
     def info(self, name="db"):
         return self.witness.api("GET", f"/v1/databases/{name}")
@@ -120,7 +140,16 @@ class DatabaseCluster(Cluster):
             fcntl.ioctl(disk, SHUTDOWN, struct.pack("I", WITHOUT_LOG_FLUSH))
             os.close(disk)
         node.kill()
-        run(sys.executable, CHECKOUT / "scripts/sweep", "--data-dir", node.directory, "--netns", f"/run/netns/{node.netns}", "--quiet", code=None)
+        run(
+            sys.executable,
+            CHECKOUT / "scripts/sweep",
+            "--data-dir",
+            node.directory,
+            "--netns",
+            f"/run/netns/{node.netns}",
+            "--quiet",
+            code=None,
+        )
         if self.disks:
             run("umount", "--lazy", node.data, code=None)
             self.mount(node)
@@ -167,7 +196,9 @@ class Writer:
 
     def connect(self):
         timeouts = {"connect_timeout": 2, "keepalives_idle": 1, "keepalives_interval": 1, "tcp_user_timeout": 3000}
-        connection = psycopg2.connect(host=self.cluster.witness.address, port=self.port, user="postgres", password=PASSWORD, **timeouts)
+        connection = psycopg2.connect(
+            host=self.cluster.witness.address, port=self.port, user="postgres", password=PASSWORD, **timeouts
+        )
         connection.autocommit = True
         return contextlib.closing(connection)
 
@@ -210,9 +241,25 @@ def bucket_server(network):
     """SeaweedFS with the bucket `backups` and the keys test and sesame, on port 8333 and with TLS on port 8443."""
     host = network.node()
     keys = [{"accessKey": "test", "secretKey": "sesame"}]
-    (host.directory / "users").write_text(json.dumps({"identities": [{"name": "test", "credentials": keys, "actions": ["Admin"]}]}))
+    (host.directory / "users").write_text(
+        json.dumps({"identities": [{"name": "test", "credentials": keys, "actions": ["Admin"]}]})
+    )
     names = ["-subj", "/CN=s3", "-addext", f"subjectAltName=IP:{host.address}"]
-    host.run("openssl", "req", "-x509", "-nodes", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", *names, "-keyout", "key", "-out", "ca")
+    host.run(
+        "openssl",
+        "req",
+        "-x509",
+        "-nodes",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        *names,
+        "-keyout",
+        "key",
+        "-out",
+        "ca",
+    )
     flags = "-dir=. -s3 -s3.config=users -master.volumeSizeLimitMB=64 -volume.max=32 -master.telemetry=false"
     flags += f" -ip={host.address} -s3.port.https=8443 -s3.key.file=key -s3.cert.file=ca"
     command = [*host.enter, CACHE / "backup-tools/bin/weed", "server", *flags.split()]

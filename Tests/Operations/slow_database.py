@@ -79,14 +79,18 @@ class Faults(DatabaseTest):
             self.nodes.signal(old, "agent", signal.SIGSTOP)
             self.nodes.isolate(old)
             insert = f"INSERT INTO {writer.table} VALUES (-1)"
-            attempt = old.run(BIN / "psql", "-h", address, "-U", "postgres", "-c", insert, env={"PGPASSWORD": PASSWORD}, code=2)
+            attempt = old.run(
+                BIN / "psql", "-h", address, "-U", "postgres", "-c", insert, env={"PGPASSWORD": PASSWORD}, code=2
+            )
             self.assertIn("server closed the connection", attempt.stderr)
             self.wait_for_failover(old)
             self.nodes.why("isolated by a network partition; it was the primary")
             self.assertIn("partition", old.cli("why", "database", "db").stdout)
             self.nodes.bring_back(old)
             self.nodes.wait()
-            self.assertEqual(self.nodes.sql(f"SELECT count(*) FROM {writer.table} WHERE n < 0", "--replica", old.name), "0")
+            self.assertEqual(
+                self.nodes.sql(f"SELECT count(*) FROM {writer.table} WHERE n < 0", "--replica", old.name), "0"
+            )
 
     def test_a_replica_that_may_lack_commits_is_not_promoted_after_two_failures(self):
         tasks = {member["role"]: member["name"] for member in self.nodes.info()["members"]}
@@ -207,11 +211,20 @@ class Operations(DatabaseTest):
             "volumes": ["data:/var/lib/postgresql/data", "./init:/docker-entrypoint-initdb.d"],
             "x-hivemind": {"database": "postgres"},
         }
-        web = {"image": IMAGE, "command": "sleep 3600", "stop_signal": "SIGKILL", "depends_on": {"store": {"condition": "service_healthy"}}}
-        (node.directory / "compose.yaml").write_text(json.dumps({"name": "shop", "services": {"store": store, "web": web}, "volumes": {"data": {}}}))
+        web = {
+            "image": IMAGE,
+            "command": "sleep 3600",
+            "stop_signal": "SIGKILL",
+            "depends_on": {"store": {"condition": "service_healthy"}},
+        }
+        (node.directory / "compose.yaml").write_text(
+            json.dumps({"name": "shop", "services": {"store": store, "web": web}, "volumes": {"data": {}}})
+        )
 
         def ask(host, text):
-            return self.cli("exec", "shop/web", "--", "psql", f"postgresql://shop:p%40ss@{host}/orders", "-Atqc", text).stdout.split()
+            return self.cli(
+                "exec", "shop/web", "--", "psql", f"postgresql://shop:p%40ss@{host}/orders", "-Atqc", text
+            ).stdout.split()
 
         self.cli("up")
         ask("store", "INSERT INTO notes VALUES ('kept')")
@@ -236,7 +249,15 @@ class Backups(DatabaseTest):
         server, sql = self.enterContext(bucket_server(self.nodes.network)), self.nodes.sql
         self.cli("secret", "set", "keys", stdin="test\nsesame\n")
         self.cli("secret", "set", "wrong", stdin="test\nguess\n")
-        backup = ["database", "backup", "db", "--to", "s3://backups/shop", "--endpoint", f"http://{server.address}:8333"]
+        backup = [
+            "database",
+            "backup",
+            "db",
+            "--to",
+            "s3://backups/shop",
+            "--endpoint",
+            f"http://{server.address}:8333",
+        ]
         self.assertIn("403", self.cli(*backup, "--credentials", "wrong", code=1).stderr)
         self.assertNotIn("backup", self.nodes.info())
         sql("CREATE TABLE steps AS SELECT 1 AS n")
@@ -259,7 +280,18 @@ class Backups(DatabaseTest):
         self.assertEqual(len(self.nodes.info()["backups"]), 1)
 
         self.nodes.create("--replicas", "1", name="copy", port=PORT + 2)
-        secure = ["database", "restore", "copy", "--yes", "--source", "db", "--from", "s3://backups/shop", "--credentials", "keys"]
+        secure = [
+            "database",
+            "restore",
+            "copy",
+            "--yes",
+            "--source",
+            "db",
+            "--from",
+            "s3://backups/shop",
+            "--credentials",
+            "keys",
+        ]
         secure += ["--endpoint", f"https://{server.address}:8443"]
         self.assertIn("certificate", self.cli(*secure, code=1).stderr)
         self.cli(*secure, "--ca-file", server.directory / "ca")

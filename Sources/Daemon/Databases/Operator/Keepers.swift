@@ -93,7 +93,8 @@ actor Keepers {
         }
     }
 
-    func step(_ app: ObjectKey, _ service: String, hearing heard: (task: TaskID, beat: ReplicaHeartbeat)? = nil) async throws
+    func step(_ app: ObjectKey, _ service: String, hearing heard: (task: TaskID, beat: ReplicaHeartbeat)? = nil)
+        async throws
         -> Outcome
     {
         try await lock(app)

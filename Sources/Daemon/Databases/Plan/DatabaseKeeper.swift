@@ -108,7 +108,9 @@ extension ReplicaHeartbeat.Report {
 }
 
 extension DatabaseState {
-    fileprivate mutating func apply(_ action: ReplicaHeartbeat.Action, from replica: Int, _ report: ReplicaHeartbeat.Report) -> Bool {
+    fileprivate mutating func apply(
+        _ action: ReplicaHeartbeat.Action, from replica: Int, _ report: ReplicaHeartbeat.Report
+    ) -> Bool {
         switch action.kind {
         case .initialize:
             guard systemId == nil, replica == lastPrimary else { return false }

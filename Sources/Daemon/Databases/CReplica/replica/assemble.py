@@ -23,9 +23,35 @@ from pathlib import Path
 
 NAME = "hive.internal/postgres-tools:1"
 PACKAGES = ("patroni", "dateutil", "psutil", "psycopg2", "six", "urllib3", "yaml")
-UNUSED = {"asyncio", "curses", "dist-packages", "distutils", "ensurepip", "idlelib", "lib2to3", "pydoc_data", "site-packages"}
+UNUSED = {
+    "asyncio",
+    "curses",
+    "dist-packages",
+    "distutils",
+    "ensurepip",
+    "idlelib",
+    "lib2to3",
+    "pydoc_data",
+    "site-packages",
+}
 UNUSED |= {"sitecustomize.py", "test", "tests", "tkinter", "turtledemo", "unittest", "venv", "xml", "xmlrpc"}
-EXTENSIONS = ("_bz2", "_contextvars", "_ctypes", "_decimal", "_hashlib", "_json", "_lzma", "_multiprocessing", "_posixshmem", "_queue", "_ssl", "_typing", "mmap", "resource", "termios")
+EXTENSIONS = (
+    "_bz2",
+    "_contextvars",
+    "_ctypes",
+    "_decimal",
+    "_hashlib",
+    "_json",
+    "_lzma",
+    "_multiprocessing",
+    "_posixshmem",
+    "_queue",
+    "_ssl",
+    "_typing",
+    "mmap",
+    "resource",
+    "termios",
+)
 START = 'exec /.hivemind/lib/ld.so --library-path /.hivemind/lib --argv0 /.hivemind/bin/{0} /.hivemind/lib/{0} "$@"\n'
 # The image's own pgBackRest is the one that knows its version of PostgreSQL.
 OWN_PGBACKREST = 'command -v pgbackrest >/dev/null && exec pgbackrest "$@"\n'
@@ -60,7 +86,7 @@ def collect() -> dict[str, bytes]:
     for program in ("pgbackrest", "openssl"):
         binaries[f"lib/{program}"] = Path(shutil.which(program) or sys.exit(f"{program} is not installed"))
     files = {f"bin/{name}": START.format(name) for name in ("python3", "pgbackrest", "openssl")}
-    files |= {"bin/pgbackrest": OWN_PGBACKREST + files["bin/pgbackrest"], "bin/archive": ARCHIVE}
+    files |= {"bin/pgbackrest": OWN_PGBACKREST + files["bin/pgbackrest"], "bin/pgbackrest-archive": ARCHIVE}
     content = {name: f"#!/bin/sh\n{text}".encode() for name, text in files.items()}
     content["bin/python3._pth"] = b"../python.zip\n../python\n"
     authorities = Path("/etc/ssl/certs/ca-certificates.crt")

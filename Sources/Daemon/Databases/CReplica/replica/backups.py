@@ -14,9 +14,9 @@ from .link import Json, Link
 from .repository import Repository
 from .settings import DATA, ROLE, RUN, TOOLS, VOLUME, Fault, flush, now, write_atomically
 
-# While this file exists, `bin/archive` sends WAL to the stanza that it names.
+# While this file exists, `bin/pgbackrest-archive` sends WAL to the stanza that it names.
 STANZA = RUN / "stanza"
-# `bin/archive` creates it. pgBackRest drops WAL once too much of it waits, so a new backup must follow a failure.
+# `bin/pgbackrest-archive` creates it. pgBackRest drops WAL once too much of it waits, so a new backup must follow a failure.
 FAILED = RUN / "archive.failed"
 log = logging.getLogger(__name__)
 
@@ -141,7 +141,10 @@ class Backups:
         repository.run("backup", f"--type={kind}", f"--repo1-retention-full={keep}")
         log.info("finished a backup of type %s", kind)
         # The backups from before a restore expire together with the first backup after it.
-        if kind == "full" and sum(old["stanza"] == repository.stanza and old["type"] == "full" for old in before) >= keep:
+        if (
+            kind == "full"
+            and sum(old["stanza"] == repository.stanza and old["type"] == "full" for old in before) >= keep
+        ):
             for stanza in {old["stanza"] for old in before} - {repository.stanza}:
                 if stanza.startswith(self.link.state["id"] + "-"):
                     repository.run("stop", stanza=stanza)
@@ -188,7 +191,9 @@ class Backups:
         except Fault as fault:
             if "recovery ended before" not in str(fault):
                 raise
-            raise Fault("the archive has no commit after that time; choose an earlier time, or omit --to-time") from fault
+            raise Fault(
+                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
+            ) from fault
         finally:
             shutil.rmtree(draft, ignore_errors=True)
 
@@ -196,14 +201,22 @@ class Backups:
         draft, stanza = VOLUME / "restoring", backup["stanza"]
         repository.run("restore", f"--pg1-path={draft}", f"--set={backup['label']}", "--type=none", stanza=stanza)
         (draft / "recovery.signal").touch()
-        fetch = f"{TOOLS}/bin/pgbackrest --config={repository.file} --stanza={stanza} --pg1-path={draft} archive-get %f %p"
+        fetch = (
+            f"{TOOLS}/bin/pgbackrest --config={repository.file} --stanza={stanza} --pg1-path={draft} archive-get %f %p"
+        )
         # PostgreSQL takes exit codes below 126 for the end of the archive. Only 1 means that.
-        settings = {"restore_command": f"{fetch} || exit $(($? == 1 ? 1 : 200))", "archive_mode": "off", "shared_buffers": "128MB"}
+        settings = {
+            "restore_command": f"{fetch} || exit $(($? == 1 ? 1 : 200))",
+            "archive_mode": "off",
+            "shared_buffers": "128MB",
+        }
         if target:
             settings |= {"recovery_target_time": str(moment(target)), "recovery_target_action": "promote"}
         # Patroni's file may still have the empty recovery targets of a standby.
         lines = (draft / "postgresql.conf").read_text().splitlines(keepends=True)
-        write_atomically(draft / "postgresql.conf", "".join(line for line in lines if not line.startswith("recovery_target")))
+        write_atomically(
+            draft / "postgresql.conf", "".join(line for line in lines if not line.startswith("recovery_target"))
+        )
         with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
             data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
             data.apply_password(cursor, self.link)

@@ -49,7 +49,9 @@ def error_in(output: str) -> str:
 def session(host: Path | str = RUN, password: str | None = None, user: str = ROLE) -> Iterator[Any]:
     options = "-c synchronous_commit=local -c log_statement=none -c default_transaction_read_only=off"
     login = {"host": str(host), "user": user, "password": password, "dbname": "postgres"}
-    with contextlib.closing(psycopg2.connect(**login, options=options, connect_timeout=3, tcp_user_timeout=3000)) as connection:
+    with contextlib.closing(
+        psycopg2.connect(**login, options=options, connect_timeout=3, tcp_user_timeout=3000)
+    ) as connection:
         connection.autocommit = True
         yield connection.cursor()
 
@@ -62,9 +64,17 @@ def control(directory: Path) -> dict[str, str]:
 @contextlib.contextmanager
 def private_server(directory: Path, settings: dict[str, str]) -> Iterator[str]:
     """Runs PostgreSQL without a network port, and yields its socket directory once it accepts writes."""
-    with tempfile.TemporaryDirectory(dir=RUN) as sockets, tempfile.TemporaryFile("a+", dir=VOLUME, errors="replace") as output:
+    with (
+        tempfile.TemporaryDirectory(dir=RUN) as sockets,
+        tempfile.TemporaryFile("a+", dir=VOLUME, errors="replace") as output,
+    ):
         Path(sockets, "hba").write_text("local all all trust\n")
-        settings = settings | {"listen_addresses": "", "port": "5432", "unix_socket_directories": sockets, "hba_file": f"{sockets}/hba"}
+        settings = settings | {
+            "listen_addresses": "",
+            "port": "5432",
+            "unix_socket_directories": sockets,
+            "hba_file": f"{sockets}/hba",
+        }
         settings |= {"hot_standby": "off", "synchronous_standby_names": "", "logging_collector": "off"}
         flags = [f"--{name}={value}" for name, value in settings.items()]
         server = subprocess.Popen(["postgres", "-D", directory, *flags], stderr=output)
@@ -86,7 +96,9 @@ def set_superuser(cursor: Any, name: str, password: str) -> None:
     if not cursor.rowcount:
         cursor.execute(f"CREATE ROLE {role} LOGIN SUPERUSER REPLICATION")
     method = None if name != ROLE else "scram-sha-256"
-    cursor.execute(f"ALTER ROLE {role.replace('%', '%%')} PASSWORD %s", [encrypt_password(password, name, cursor, method)])
+    cursor.execute(
+        f"ALTER ROLE {role.replace('%', '%%')} PASSWORD %s", [encrypt_password(password, name, cursor, method)]
+    )
 
 
 def apply_password(cursor: Any, link: Link, is_known: bool = False) -> None:
@@ -127,7 +139,10 @@ def prepare(link: Link, given: dict[str, str]) -> None:
     enter_epoch(link)
     os.environ["PGDATA"] = str(DATA)
     # The supervisor has killed all earlier processes, whose numbers may be in use again.
-    for path in [DATA / "postmaster.pid", *(Path(place, ".s.PGSQL.5432.lock") for place in (RUN, "/tmp", "/var/run/postgresql"))]:
+    for path in [
+        DATA / "postmaster.pid",
+        *(Path(place, ".s.PGSQL.5432.lock") for place in (RUN, "/tmp", "/var/run/postgresql")),
+    ]:
         with contextlib.suppress(OSError):
             path.unlink()
     exists = (DATA / "global/pg_control").exists() and (DATA / "PG_VERSION").exists()

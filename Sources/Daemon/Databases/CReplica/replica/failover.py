@@ -69,7 +69,11 @@ def shared_configuration(link: Link, given: dict[str, str]) -> Json:
         "wal_retrieve_retry_interval": "250ms",
     }
     sockets = [str(RUN), *(path for path in ("/var/run/postgresql", "/tmp") if os.access(path, os.W_OK))]
-    fixed = {"archive_mode": "on", "archive_command": f"{TOOLS}/bin/archive %p", "unix_socket_directories": ",".join(sockets)}
+    fixed = {
+        "archive_mode": "on",
+        "archive_command": f"{TOOLS}/bin/pgbackrest-archive %p",
+        "unix_socket_directories": ",".join(sockets),
+    }
     return {
         "ttl": LEASE,
         "loop_wait": 1,
@@ -100,10 +104,14 @@ class Loop(patroni.ha.Ha):
         self.has_streaming_partner = False
         server = self.state_handler
         set_names = server.config.set_synchronous_standby_names
-        server.config.set_synchronous_standby_names = lambda names: set_names(self.any_partner() if names is None else names)
+        server.config.set_synchronous_standby_names = lambda names: set_names(
+            self.any_partner() if names is None else names
+        )
         server.config.set_synchronous_standby_names(None)
         is_ready = server.pg_isready
-        server.pg_isready = lambda: patroni.postgresql.STATE_REJECT if server.is_running() and is_starting() else is_ready()
+        server.pg_isready = lambda: (
+            patroni.postgresql.STATE_REJECT if server.is_running() and is_starting() else is_ready()
+        )
         server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica)
         self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind)
         # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
@@ -210,7 +218,9 @@ class Loop(patroni.ha.Ha):
         report, server = self.link.report, self.state_handler
         if report["state"] == "primary" and not self._async_executor.busy:
             lost = "wal_status = 'lost' AND slot_type = 'physical' AND NOT active"
-            if server.query(f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}").rowcount:
+            if server.query(
+                f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}"
+            ).rowcount:
                 server.slots_handler.schedule()
         is_needed = self.link.reply["replica"] in (self.link.state["last_primary"], self.link.state.get("standby"))
         is_working = report["state"] in ("streaming", "copying") or report.get("position") != self.progress
@@ -259,12 +269,16 @@ def run(link: Link, given: dict[str, str]) -> None:
     patroni.ha.time = patroni.dcs.time = patroni.postgresql.time = patroni.utils.time = clock
     # It drops parameters of PostgreSQL versions that it does not know. `data.check` has validated them.
     known = patroni.postgresql.config.transform_postgresql_parameter_value
-    patroni.postgresql.config.transform_postgresql_parameter_value = lambda version, name, value: value if name in given else known(version, name, value)
+    patroni.postgresql.config.transform_postgresql_parameter_value = lambda version, name, value: (
+        value if name in given else known(version, name, value)
+    )
     patroni.dcs.get_dcs = lambda _: Store(link, lambda: shared_configuration(link, given))
     patroni.ha.Ha = Loop
     patroni.api.RestApiHandler.do_GET_serving = serving
     logging.getLogger("patroni.__main__").addFilter(NoRepeats())
-    logging.getLogger("patroni.ha").addFilter(lambda record: not str(record.msg).startswith(("Lock owner", "pg_controldata")))
+    logging.getLogger("patroni.ha").addFilter(
+        lambda record: not str(record.msg).startswith(("Lock owner", "pg_controldata"))
+    )
     link.insist("settle")
     daemon = Patroni(Config("", validator=None))
     try:

@@ -107,7 +107,10 @@ class Link:
             peers = [peer | {"report": peer.get("report", {}).get("state")} for peer in reply.get("peers", [])]
             return reply.get("state"), peers
 
-        report = self.report | {"responsive": self.cycle_at is not None and not self.is_hung, "disk_full": is_disk_full()}
+        report = self.report | {
+            "responsive": self.cycle_at is not None and not self.is_hung,
+            "disk_full": is_disk_full(),
+        }
         sent = now()
         reply = call("/replica/heartbeat", {"report": report, "action": action})
         if reply["renewed"]:

@@ -24,7 +24,9 @@ class Repository:
         self.file = RUN / f"{purpose}.conf"
         self.stanza = f"{link.state['id']}-{link.report['epoch']}"
         access = place["bucket"]
-        keys = next((keys for keys in link.reply["secrets"]["buckets"] if keys["secret"] == access["credentials"]), None)
+        keys = next(
+            (keys for keys in link.reply["secrets"]["buckets"] if keys["secret"] == access["credentials"]), None
+        )
         if not keys:
             raise Fault(f"secret `{access['credentials']}` does not contain bucket access keys")
         bucket, _, prefix = place["url"].removeprefix("s3://").partition("/")
@@ -77,7 +79,9 @@ class Repository:
 
     def run(self, *words: str, stanza: str | None = None) -> str:
         try:
-            return execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", f"--stanza={stanza or self.stanza}", *words)
+            return execute(
+                TOOLS / "bin/pgbackrest", f"--config={self.file}", f"--stanza={stanza or self.stanza}", *words
+            )
         except Fault as fault:
             if "unexpected control version" not in str(fault):
                 raise
@@ -95,7 +99,11 @@ class Repository:
 
 def connect(address: tuple[str, int], authority: str | None) -> socket.socket:
     plain = socket.create_connection(address, 15)
-    return plain if authority is None else ssl.create_default_context(cadata=authority).wrap_socket(plain, server_hostname=address[0])
+    return (
+        plain
+        if authority is None
+        else ssl.create_default_context(cadata=authority).wrap_socket(plain, server_hostname=address[0])
+    )
 
 
 @functools.cache
@@ -110,7 +118,11 @@ def relay(address: tuple[str, int], authority: str | None) -> int:
 
     def forward(accepted: socket.socket, *_: Any) -> Any:
         accepted.settimeout(60)
-        with contextlib.suppress(OSError), context.wrap_socket(accepted, server_side=True) as near, connect(address, authority) as far:
+        with (
+            contextlib.suppress(OSError),
+            context.wrap_socket(accepted, server_side=True) as near,
+            connect(address, authority) as far,
+        ):
             for end in (near, far):
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             # A read takes a whole TLS record, so none is left in a buffer that `select` cannot see.

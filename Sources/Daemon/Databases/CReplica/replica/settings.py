@@ -17,7 +17,14 @@ DATA = VOLUME / "pgdata"
 ROLE = "hivemind_replication"
 # The agent's exit code for a fault that a restart cannot fix.
 FATAL = 78
-MANAGED = {"archive_command", "archive_library", "archive_mode", "data_directory", "hba_file", "synchronous_standby_names"}
+MANAGED = {
+    "archive_command",
+    "archive_library",
+    "archive_mode",
+    "data_directory",
+    "hba_file",
+    "synchronous_standby_names",
+}
 
 
 class Fault(Exception):

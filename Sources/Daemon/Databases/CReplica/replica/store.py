@@ -67,7 +67,9 @@ class Store(AbstractDCS):
             failover = Failover(self.revision, last, member_name(target), None)
         config = ClusterConfig(reply["index"], self.configuration(), reply["index"])
         failsafe = {member.name: member.api_url for member in members.values() if member.api_url}
-        return Cluster(state.get("system_id"), config, leader, 0, list(members.values()), failover, sync, None, None, failsafe)
+        return Cluster(
+            state.get("system_id"), config, leader, 0, list(members.values()), failover, sync, None, None, failsafe
+        )
 
     def member(self, peer: Json) -> Any:
         """A silent replica stays a member, so that its replication slot keeps the WAL that it will need."""
@@ -85,7 +87,9 @@ class Store(AbstractDCS):
 
     def touch_member(self, data: Json) -> bool:
         record = {key: value for key, value in data.items() if key not in ("conn_url", "api_url", "xlog_location")}
-        self.link.report.update(patroni=json.dumps(record), timeline=data.get("timeline"), position=data.get("xlog_location"))
+        self.link.report.update(
+            patroni=json.dumps(record), timeline=data.get("timeline"), position=data.get("xlog_location")
+        )
         return True
 
     def attempt_to_acquire_leader(self) -> bool:
