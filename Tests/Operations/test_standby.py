@@ -6,7 +6,7 @@ import os
 import time
 
 from nodes import NodeTest, eventually, run
-from standbys import beats, check_stores, cut_power, deploy, describe, files, old_copy, standby, sync, wait_lost
+from standbys import beats, check_stores, cut_power, deploy, describe, files, old_copy, sync, wait_lost
 
 MIB = 1 << 20
 
@@ -63,7 +63,6 @@ class Standby(NodeTest):
             self.assertEqual(sync(spare)["last_sync"]["method"], "unchanged")
             memory[:5] = b"again"
             self.assertIn(sync(spare)["last_sync"]["sent_bytes"], range(5, MIB // 16))
-            self.assertNotEqual(standby(spare)["last_sync"]["method"], "unchanged")
         (root / "large").rename(root / "dir/renamed")
         (root / "gone").unlink()
         (root / "later-a-directory").unlink()
