@@ -45,8 +45,10 @@ import VolumeDelta
                 try receiver.feed(Array(chunk.dropFirst(21)))
             }
             _ = try sender.precopy()
-            try write()
-            try sender.capture(within: .seconds(600))
+            for _ in 0...round % 2 {
+                try write()
+                try sender.capture(within: .seconds(600))
+            }
             let instant = try paths.map(Self.contents)
             try write()
             try sender.finish(as: "v\(round)")

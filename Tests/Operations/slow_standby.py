@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Automatic failover of volumes, and faults. ROUNDS sets the number of failovers, of about 40 seconds each."""
 
-import glob
 import os
+import shutil
 import signal
 import time
 from pathlib import Path
@@ -27,6 +27,16 @@ from standbys import (
 
 MIB = 1 << 20
 LEASE = 15
+FAST_CLOCK = """
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int result = syscall(SYS_clock_gettime, clock, time);
+    if (clock == CLOCK_REALTIME) time->tv_sec += 600;
+    return result;
+}
+"""
 
 
 def app_pid(node):
@@ -155,7 +165,7 @@ class Faults(NodeTest):
         copied = describe(files(home))
         (files(home) / "file").write_bytes(os.urandom(20 * MIB))
         self.assertIn("disk is full", spare.cli("volume", "standby", "sql", "--every", "1s", "--now", code=1).stderr)
-        self.assertIn("disk is full", spare.cli("why", "node", spare.name, code=None).stdout)
+        self.assertIn("disk is full", str(spare.json("why", "node", spare.name, code=None)))
         eventually(lambda: "standby_stale" in str(spare.api("GET", "/v1/alerts")), "the alert")
         self.check_failover(home, spare, copied)
 
@@ -177,9 +187,8 @@ class Faults(NodeTest):
     def test_a_wrong_clock_changes_no_age_and_a_drain_moves_the_copy(self):
         cluster = self.cluster(3)
         home, spare, third = cluster.nodes
-        library = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0]
-        spare.env |= {"LD_PRELOAD": library, "FAKETIME": "+10m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-        spare.env["FAKETIME_FORCE_MONOTONIC_FIX"] = "0"
+        run("clang", "-shared", "-fPIC", "-xc", "-", "-o", spare.directory / "clock.so", stdin=FAST_CLOCK)
+        spare.env["LD_PRELOAD"] = str(spare.directory / "clock.so")
         spare.restart()
         cluster.wait_healthy()
         home.cli("volume", "create", "sql")
@@ -200,3 +209,13 @@ class Faults(NodeTest):
         spare.cli("volume", "failover", "sql", "--yes")
         self.assertEqual((files(spare) / "newer").read_text(), "after the copy")
         self.assertEqual(sync(spare)["status"]["node"], home.name)
+
+    def test_a_node_that_lost_the_files_does_not_erase_the_copy(self):
+        spare, home = self.real_cluster(2).nodes
+        home.cli("volume", "create", "sql")
+        (files(home) / "file").write_text("one")
+        spare.cli("volume", "standby", "sql", "--every", "1h")
+        copied = describe(files(home))
+        shutil.rmtree(home.data / "volumes")
+        self.assertIn("lost or replaced", spare.cli("volume", "failover", "sql", "--yes", code=7).stderr)
+        self.check_failover(home, spare, copied)

@@ -41,7 +41,7 @@ class Standby(NodeTest):
         sync(spare)
         cut_power(home)
         wait_lost(spare)
-        why = spare.cli("why", "app", "shop", code=None).stdout
+        why = str(spare.json("why", "app", "shop", code=None))
         self.assertIn("failover is manual", why)
         self.assertIn("hivemind volume failover sql", why)
         spare.cli("volume", "failover", "sql", "--yes")

@@ -4,6 +4,7 @@ internal import FoundationEssentials
 internal import Model
 internal import Sessions
 internal import StandbyAPI
+internal import StandbyPlan
 internal import Synchronization
 internal import VolumeDelta
 
@@ -48,7 +49,9 @@ final class ChangeSession: ReadOnlySession {
     private let hasEnded: Atomic<Bool> = Atomic(false)
 
     /// - Parameter earlier: sessions for the same volumes, which end first.
-    init(_ request: StandbyCall.Changes, of volumes: [ObjectKey], after earlier: [ChangeSession], _ host: StandbyHost) {
+    init(
+        _ request: StandbyCall.Changes, of volumes: [StoredStandby], after earlier: [ChangeSession], _ host: StandbyHost
+    ) {
         let queue: Queue = Queue()
         self.queue = queue
         work = Task {
@@ -66,21 +69,40 @@ final class ChangeSession: ReadOnlySession {
     }
 
     private static func send(
-        _ request: StandbyCall.Changes, _ volumes: [ObjectKey], _ host: StandbyHost, _ queue: Queue
+        _ request: StandbyCall.Changes, _ volumes: [StoredStandby], _ host: StandbyHost, _ queue: Queue
     ) async throws -> CopySummary {
         let start: Int64 = Clock.monotonic()
         var sources: [(path: String, base: CopyState)] = []
-        for (key, base) in zip(volumes, request.bases) {
-            sources.append((try await host.volumes(forContainers: false).ensure(key).path, base))
+        for (member, base) in zip(volumes, request.bases) {
+            let path: String = try await host.volumes(forContainers: false).ensure(member.volume).path
+            guard
+                try await blocking({ try SourceMark.ensure(besideData: path, isRequired: member.record.isFromSource) })
+            else {
+                throw Problem(
+                    .preconditionFailed, "the directory or disk of volume `\(member.volume)` was lost or replaced",
+                    hint: "to use the copy, shut that node down and run `hivemind volume failover`; "
+                        + "to discard the copy, turn the standby off and on")
+            }
+            sources.append((path, base))
         }
         let sender: DeltaSender = try await blocking { [sources] in
             try DeltaSender(sources, store: host.store, check: { try queue.check() }, send: { try queue.send($0) })
         }
         var summary: CopySummary = CopySummary()
         if try await blocking({ try sender.precopy() }) {
-            summary.delayMilliseconds = Clock.monotonic() - start
-            summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes) {
-                try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
+            // A container that restarts at this moment must not cost the whole transfer.
+            for attempt in 1...4 {
+                summary.delayMilliseconds = Clock.monotonic() - start
+                do {
+                    summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes.map(\.volume)) {
+                        try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
+                    }
+                    break
+                } catch let problem as Problem where problem.code == .busy {
+                    guard attempt < 4 else { throw Problem(.conflict, problem.detail, hint: problem.hint) }
+                    try await Task.sleep(for: .seconds(attempt))
+                    try queue.check()
+                }
             }
             summary.cost.method = sender.usesReflinks ? .reflink : .freeze
         }

@@ -19,13 +19,22 @@ actor CopyKeeper {
         var epoch: Int?
     }
 
-    private static let transfersMax: Int = 4
+    /// The last transfer of a volume.
+    private struct Attempt {
+        var startedAt: Int64
+        var requested: Int
+        var notBefore: Int64
+        /// In a row.
+        var failures: Int
+    }
+
+    /// First copies take long, so they leave slots free for updates.
+    private static let transfersMax: (first: Int, all: Int) = (3, 6)
 
     private let host: StandbyHost
     private let backend: NodeBackend
     private var jobs: [String: Job] = [:]
-    /// The last transfer of each volume. `retryAt` is set if it failed.
-    private var attempts: [String: (startedAt: Int64, requested: Int, retryAt: Int64?)] = [:]
+    private var attempts: [String: Attempt] = [:]
 
     init(host: StandbyHost, backend: NodeBackend) {
         self.host = host
@@ -42,7 +51,7 @@ actor CopyKeeper {
         let busy: Set<String> = Set(jobs.keys)
         let stored: [String] = try host.store.ids(.copies)
         let book: LeaseBook = await host.fence.book
-        let all: [StoredStandby] = try await host.state.read { try StoredStandby.all($0) }
+        let all: [StoredStandby] = try await host.records()
         let node: NodeID = host.node
         let mine: [StoredStandby] = all.filter {
             $0.record.target == node || $0.record.copy?.node == node || $0.record.isArriving && $0.home == node
@@ -69,7 +78,8 @@ actor CopyKeeper {
                 $0.record.target == node && $0.record.claim == nil && $0.home == $0.record.source
             }),
                 dueTime(group) <= Clock.monotonic(),
-                Set(jobs.values.filter { $0.epoch != nil }.map(\.task)).count < Self.transfersMax
+                Set(jobs.values.filter { $0.epoch != nil }.map(\.task)).count
+                    < (members[0].copy?.node == node ? Self.transfersMax.all : Self.transfersMax.first)
             {
                 start(members, isTransfer: true) { try await self.update(group) }
             }
@@ -79,7 +89,7 @@ actor CopyKeeper {
     private func dueTime(_ group: [StoredStandby]) -> Int64 {
         group.map { (member: StoredStandby) -> Int64 in
             guard let last = attempts[member.record.id], last.requested == member.record.requested else { return 0 }
-            return last.retryAt ?? last.startedAt + member.record.rule.everySeconds * 1000
+            return max(last.notBefore, last.failures > 0 ? 0 : last.startedAt + member.record.rule.everySeconds * 1000)
         }.min() ?? 0
     }
 
@@ -108,10 +118,12 @@ actor CopyKeeper {
         }
         guard let source, source.liveness != .down else { return }
         let start: Int64 = Clock.monotonic()
-        let hasFailedBefore: Bool = attempts[group[0].record.id]?.retryAt != nil
-        func retry(after pause: Int64?) {
+        let failures: Int = attempts[group[0].record.id]?.failures ?? 0
+        func pause(_ milliseconds: Int64, failures: Int) {
             for record in group.map(\.record) {
-                attempts[record.id] = (start, record.requested, pause.map { Clock.monotonic() + $0 })
+                attempts[record.id] = Attempt(
+                    startedAt: start, requested: record.requested, notBefore: Clock.monotonic() + milliseconds,
+                    failures: failures)
             }
         }
         let copy: StandbyRecord.Copy
@@ -119,23 +131,33 @@ actor CopyKeeper {
             let isBrief: Bool =
                 Task.isCancelled || error is PeerError || [.busy, .notFound].contains((error as? Problem)?.code)
             // A failure that repeats must not keep the app frozen or the network busy.
-            let pause: Int64 = min(600_000, max(5000, 10 * (Clock.monotonic() - start)))
-            retry(after: isBrief ? (hasFailedBefore ? 10_000 : 1000) : pause)
-            if Task.isCancelled || isBrief && !hasFailedBefore { throw error }
-            let failure: Reason = Reason(
-                (error as? DeltaError)?.reason.code ?? .volumeFailed,
-                "the copy failed \(error is DeltaError ? "on standby node `\(backend.identity.name)`" : "at node `\(source.name)`"): "
-                    + failureText(error), hint: (error as? Problem)?.hint ?? (error as? DeltaError)?.reason.hint)
+            let backoff: Int64 = isBrief ? 0 : min(3_600_000, (Clock.monotonic() - start) << min(failures, 7))
+            pause(failures == 0 ? 1000 : max(5000, backoff), failures: failures + 1)
+            if Task.isCancelled || isBrief && failures == 0 { throw error }
+            let failure: Reason = explain(error, source: source)
             try await backend.updateStandbys(group) { record, old in
                 (record.failure, record.served) = (failure, old.requested)
             }
             throw error
         }
-        retry(after: 10_000)
+        // A short interval must not keep the app frozen for more than a tenth of the time.
+        let rest: Int64 = 9 * copy.cost.frozenMilliseconds
+        pause(max(rest, 10_000), failures: 1)
         try await backend.updateStandbys(group) { record, old in
-            (record.copy, record.failure, record.served) = (copy, nil, old.requested)
+            (record.copy, record.isFromSource, record.failure, record.served) = (copy, true, nil, old.requested)
         }
-        retry(after: nil)
+        pause(rest, failures: 0)
+    }
+
+    private func explain(_ error: any Error, source: NodeRow) -> Reason {
+        if let own = (error as? DeltaError)?.reason {
+            return Reason(
+                own.code, "the copy failed on standby node `\(backend.identity.name)`: \(own.message)", hint: own.hint)
+        }
+        let problem: Problem? = error as? Problem
+        return Reason(
+            problem?.code == .preconditionFailed ? .mountSourceMissing : .volumeFailed,
+            "cannot copy from node `\(source.name)`: \(failureText(error))", hint: problem?.hint)
     }
 
     private nonisolated func fetch(

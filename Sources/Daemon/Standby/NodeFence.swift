@@ -13,11 +13,12 @@ actor NodeFence {
     static let freezeLimit: Duration = .seconds(10)
     static let expired: Reason = Reason(
         .waiting,
-        "this node reaches neither a quorum nor the standby node, so the volume's apps are suspended to prevent a split brain",
-        hint: "they continue when the connection returns; run `hivemind cluster status` to check it")
+        "this node has no lease from a quorum or the standby node, so the apps are suspended to prevent a split brain",
+        hint: "they continue when the node reaches a quorum; run `hivemind cluster status` to check it")
 
     private let node: NodeID
     private let state: StateMachine
+    private let cache: RecordCache
     /// Nil for the simulated runtime, which has no processes.
     private let runtime: ContainerdRuntime?
     private let roots: [String]
@@ -33,10 +34,11 @@ actor NodeFence {
     private var suspended: Set<TaskID> = []
     private var hasOrders: Bool
 
-    init(node: NodeID, state: StateMachine, runtime: any Runtime, store: CopyStore, log: Logger) {
+    init(node: NodeID, state: StateMachine, cache: RecordCache, runtime: any Runtime, store: CopyStore, log: Logger) {
         let real: ContainerdRuntime? = runtime as? ContainerdRuntime
         self.node = node
         self.state = state
+        self.cache = cache
         self.runtime = real
         self.store = store
         self.log = log
@@ -53,8 +55,8 @@ actor NodeFence {
 
     /// Reads the state and passes the leases on to the watchdog.
     func refresh() async throws {
-        let (all, tasks, index): ([StoredStandby], [TaskRow], UInt64) = try await state.read { [node] view in
-            let all: [StoredStandby] = try StoredStandby.all(view)
+        let (all, tasks, index): ([StoredStandby], [TaskRow], UInt64) = try await state.read { [node, cache] view in
+            let all: [StoredStandby] = try cache.all(view)
             let isNeeded: Bool = all.contains { $0.home == node && $0.record.needsLease }
             return (all, isNeeded ? try view.livingTasks(node: node) : [], try view.meta().appliedIndex)
         }

@@ -14,6 +14,7 @@ package struct StandbyHost: Sendable {
     let store: CopyStore
     let fence: NodeFence
     let driver: any VolumeDriver
+    private let cache: RecordCache = RecordCache()
 
     package init(
         node: NodeID, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver, dataDirectory: String,
@@ -23,8 +24,10 @@ package struct StandbyHost: Sendable {
         self.state = state
         driver = volumes
         store = CopyStore(path: "\(dataDirectory)/volumes/.standby")
-        fence = NodeFence(node: node, state: state, runtime: runtime, store: store, log: log)
+        fence = NodeFence(node: node, state: state, cache: cache, runtime: runtime, store: store, log: log)
     }
+
+    func records() async throws -> [StoredStandby] { try await state.read(cache.all) }
 
     /// The node's volumes, each available only when a failover has put its files in place.
     /// - Parameter forContainers: a volume also needs its lease.

@@ -14,6 +14,7 @@ package enum StandbyRules {
     }
 
     package static func put(_ key: ObjectKey, _ rule: StandbyRule, _ backend: NodeBackend) async throws {
+        try await backend.permit(toOverwrite: key)
         try await backend.changeStandbyGroup(of: key) { try $0.setRule(rule, of: key, $1) }
     }
 

@@ -89,7 +89,7 @@ package final class StandbyService: Service {
         if members.contains(where: { $0.record.needsLease && !$0.record.isArmed }) { try await renewByQuorum() }
         return senders.withLock { senders in
             let session: ChangeSession = ChangeSession(
-                request, of: members.map(\.volume), after: ids.compactMap { senders[$0] }, host)
+                request, of: members, after: ids.compactMap { senders[$0] }, host)
             for id in ids { senders[id] = session }
             return session
         }
@@ -142,7 +142,7 @@ package final class StandbyService: Service {
     // MARK: - The source
 
     private func leased() async throws -> [StoredStandby] {
-        try await host.state.read { try StoredStandby.all($0) }.filter { $0.allowsLease(for: host.node) }
+        try await host.records().filter { $0.allowsLease(for: host.node) }
     }
 
     private func renewByQuorum() async throws {
@@ -176,7 +176,7 @@ package final class StandbyService: Service {
 
     private func deleteIndexes() async throws {
         let stored: [String] = try host.store.ids(.indexes)
-        let all: [StoredStandby] = try await host.state.read { try StoredStandby.all($0) }
+        let all: [StoredStandby] = try await host.records()
         for id in stored where !all.contains(where: { $0.record.id == id && $0.home == host.node }) {
             await senders.withLock { $0.removeValue(forKey: id) }?.close()
             try await blocking { [host] in try host.store.delete(.indexes, id) }

@@ -48,7 +48,8 @@ extension StandbyGroup {
             let flags: String = "--from latest" + (holder.map { " --node \($0.name)" } ?? "")
             return Reason(
                 .volumeElsewhere, "volume `\(member.volume)` has no complete standby copy",
-                hint: "start its node, or restore a backup: \(VolumeRecovery.command("restore", member.volume, flags))")
+                hint: "start its node, or restore a backup: \(VolumeRecovery.command("restore", member.volume, flags))"
+                    + " (--empty starts without its data)")
         }
         return holder.flatMap(Self.outage)
     }

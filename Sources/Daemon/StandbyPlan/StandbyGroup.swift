@@ -53,9 +53,10 @@ package struct StandbyGroup: Sendable {
         return groups
     }
 
+    /// Jobs do not count: their other volumes would join the group, and be copied in full, for each run.
     private static func services(in namespace: String, _ view: StateView) throws -> [ServiceRow] {
         try view.services(namespace: namespace).filter {
-            try !$0.removed && !$0.spec.mounts.isEmpty && view.job($0.app)?.endedAt == nil
+            try !$0.removed && !$0.spec.mounts.isEmpty && view.job($0.app) == nil
         }
     }
 
@@ -99,6 +100,7 @@ package struct StandbyGroup: Sendable {
             if rule.failover == .auto, record.rule.failover != .auto { record.requested += 1 }
             (record.rule, record.group) = (rule, members[0].record.id)
             if !record.needsLease { record.isArmed = false }
+            record.pendingSince = record.copy == nil && target != nil ? record.pendingSince ?? now : nil
         }
         var claim: UInt64?
         if isLost, try next.missingCopy(view) == nil {
@@ -163,7 +165,7 @@ package struct StandbyGroup: Sendable {
         guard exists else {
             throw Problem(.notFound, "no volume `\(key)`", hint: "run `hivemind volume ls` to list the volumes")
         }
-        if let database = users.first(where: { $0.spec.labels["hivemind.operator"] != nil }) {
+        if let database = users.first(where: { $0.spec.operatorName != nil }) {
             throw Problem(
                 .conflict,
                 "volume `\(key)` belongs to a database of app `\(database.app.name)`, which replicates its own data",

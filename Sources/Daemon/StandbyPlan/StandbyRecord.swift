@@ -33,6 +33,10 @@ package struct StandbyRecord: Hashable, Codable, Sendable {
     /// Rises when the source or the target changes. A copy that started in an earlier epoch does not count.
     package var epoch: Int = 0
     package var copy: Copy?
+    /// The copy came from the present source, which must therefore still have the same directory.
+    package var isFromSource: Bool = false
+    /// Since when the volume has been waiting for its first copy.
+    var pendingSince: Timestamp?
     /// The source has confirmed that it freezes the volume's containers when its lease expires.
     package var isArmed: Bool = false
     /// Identifies a failover in progress. No lease is granted while it is set.
@@ -57,6 +61,7 @@ package struct StandbyRecord: Hashable, Codable, Sendable {
         if target == node || copy?.node == node { target = source }
         if copy?.node == node { copy = nil }
         (source, isArmed, isArriving, claim, failure) = (node, false, false, nil, nil)
+        isFromSource = false
         epoch += 1
         requested += 1
     }

@@ -27,6 +27,9 @@ extension StandbyGroup {
             let failure: Reason? = obstacle ?? record.failure
             status.reason =
                 try loss == nil ? failure ?? warning(member, status, view) : nextStep(member, view, now: now)
+            if status.reason == nil, record.copy == nil, now - (record.pendingSince ?? now) > 900_000 {
+                status.reason = Reason(.waiting, "the first copy has not finished after 15 minutes")
+            }
             if let age = status.ageSeconds, let node = status.node {
                 status.reason?.message +=
                     "; the copy on node `\(node)` is \(DurationText.text(milliseconds: age * 1000)) old"
@@ -91,7 +94,8 @@ extension StandbyGroup {
 extension StandbyView {
     /// A single failed copy raises no alert while the last good one is recent.
     package var alert: Alert? {
-        guard source != nil, let reason = status.reason, status.state != .current || failure == nil else { return nil }
+        guard source != nil, let reason = status.reason else { return nil }
+        if status.state == .current, failure != nil, reason.code != .mountSourceMissing { return nil }
         if status.state == .failingOver, reason.code != .startFailed { return nil }
         return Alert(
             rule: AlertRule.standbyStale.rawValue, kind: "volume", namespace: namespace, name: volume,

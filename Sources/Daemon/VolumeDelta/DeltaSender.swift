@@ -40,11 +40,11 @@ package final class DeltaSender: @unchecked Sendable {
         return true
     }
 
-    /// Saves the last changes on the local disk, so that the freeze never waits for the network.
+    /// Saves the last changes on the local disk, so that the freeze never waits for the network. It can be repeated.
     package func capture(within limit: Duration) throws {
-        guard let file = try volumes.first?.work.createTemporary() else { return }
+        guard let file = try spool ?? volumes.first?.work.createTemporary() else { return }
         let end: ContinuousClock.Instant = .now + limit
-        var size: Int = 0
+        var size: Int = try file.status().size
         spool = file
         writer.sink = { chunk in
             try file.requireSpace(chunk.count)

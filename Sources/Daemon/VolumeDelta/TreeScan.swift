@@ -13,8 +13,11 @@ struct TreeScan {
 
     private static let depthMax: Int = 200
     private static let itemsMax: Int = 1_000_000
+    /// Paths and attributes stay in memory on both nodes.
+    private static let bytesMax: Int = 128 << 20
 
     private(set) var items: [Item] = []
+    private var bytes: Int = 0
     private let known: [[UInt8]: SourceIndex.Name]
     private let check: () throws -> Void
     /// As large as the kernel's limit for an attribute and for a list of their names.
@@ -28,10 +31,11 @@ struct TreeScan {
 
     private mutating func visit(_ name: [UInt8], in parent: OpenFile, path: [UInt8], depth: Int) throws {
         try check()
-        guard depth <= Self.depthMax, items.count < Self.itemsMax else {
+        guard depth <= Self.depthMax, items.count < Self.itemsMax, bytes <= Self.bytesMax else {
             throw DeltaError(
                 .volumeFailed,
-                "the volume has more than \(Self.itemsMax) files or \(Self.depthMax) levels of directories",
+                "the volume has more than \(Self.itemsMax) files, \(Self.depthMax) levels of directories, "
+                    + "or \(Self.bytesMax >> 20) MiB of paths and attributes",
                 hint: "use backups for this volume")
         }
         let text: [CChar] = name.terminated
@@ -48,6 +52,7 @@ struct TreeScan {
             if entry.type == S_IFLNK { entry.linkTarget = try read { readlinkat(parent.raw, text, $0, $1) } }
             entry.attributes = try attributes(of: text, in: parent)
         }
+        bytes += path.count + entry.linkTarget.count + entry.attributes.count
         items.append(Item(path: path, name: .init(entry: entry, inode: status.inode, stamp: stamp), size: status.size))
         guard entry.type == S_IFDIR, let directory = try parent.open(name, O_RDONLY | O_DIRECTORY) else { return }
         let prefix: [UInt8] = path + [UInt8(ascii: "/")]

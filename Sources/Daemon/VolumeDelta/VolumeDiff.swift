@@ -35,6 +35,7 @@ final class VolumeDiff {
 
     /// - Parameter isFrozen: no app is writing, and time is short.
     func pass(isFrozen: Bool) throws {
+        clones = []
         try writer.add(.volume(position))
         if index.names.isEmpty { try add(.reset) }
         let root: OpenFile = try OpenFile(directory: path)

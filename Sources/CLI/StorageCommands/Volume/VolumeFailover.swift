@@ -40,6 +40,15 @@ struct VolumeFailover: AsyncParsableCommand {
         }
         if try await client.call(VolumeAPI.get, name).value.lost == nil {
             try output.terminal.confirm("move \(names) to `\(node)` and restart the apps there", yes: yes)
+            if !dry.dryRun {
+                // If the node has lost the files, a move would replace the good copy with an empty volume.
+                let started: Answer<StandbyView> = try await client.call(StandbyAPI.sync, name)
+                let failure: Reason? = try await VolumeStandby.wait(started, client, output) { $0.syncing }.value
+                    .failure
+                if let failure, failure.code == .mountSourceMissing {
+                    throw CLIError(.conflict, failure.message, hint: failure.hint ?? "hivemind volume info \(name)")
+                }
+            }
             var move: VolumeMove = try await VolumeMove.asyncParse([
                 name, "--to", node, "--namespace", before.namespace,
             ])

@@ -11,6 +11,14 @@ internal import Synchronization
 
 extension ContainerdRuntime {
     public func probe(_ request: ProbeRequest) async throws -> ProbeResult {
+        let result: ProbeResult = try await probeOnce(request)
+        // A check that timed out during a brief freeze is repeated after it.
+        guard result.outcome == .failed, execGate.isClosed(request.container) else { return result }
+        try await execGate.admit(request.container) {}
+        return try await probeOnce(request)
+    }
+
+    private func probeOnce(_ request: ProbeRequest) async throws -> ProbeResult {
         switch request.question {
         case .listening(let ports):
             return await ListeningWait.result(

@@ -21,6 +21,10 @@ final class ExecGate: Sendable {
         return try await start()
     }
 
+    func isClosed(_ container: ContainerID) -> Bool {
+        container.parts.map { parts in state.withLock { $0.closed.contains(parts.task.pod) } } ?? false
+    }
+
     private func enter(_ task: TaskID) -> Bool {
         state.withLock { state in
             if state.closed.contains(task) { return false }
