@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-import FoundationEssentials
-import Model
+import Foundation
+import TestSupport
 import Testing
 import VolumeDelta
 
@@ -11,7 +11,7 @@ import VolumeDelta
         }
     }
 
-    private static func change(_ path: String, _ random: inout SplitMix64) throws {
+    private static func change(_ path: String, _ random: inout SeededRandom) throws {
         let (one, other) = ("\(path)/\(random.next() % 4)", "\(path)/\(random.next() % 4)")
         let old = FileManager.default.contents(atPath: one)
         var data = old ?? Data()
@@ -29,7 +29,7 @@ import VolumeDelta
 
     @Test(arguments: UInt64(1)...3)
     func `after any interruption the standby has the last committed instant of all volumes`(seed: UInt64) throws {
-        var random = SplitMix64(seed: seed)
+        var random = SeededRandom(seed: seed)
         let root = "\(FileManager.default.temporaryDirectory.path)/hmt-delta-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: root) }
         let ids = ["a", "b"], paths = ids.map { "\(root)/\($0)" }

@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """Automatic failover of volumes, and faults. ROUNDS sets the number of failovers, of about 40 seconds each."""
 
+import json
 import os
 import shutil
 import signal
+import subprocess
 import time
 from pathlib import Path
 
-from nodes import NodeTest, eventually, run
+from nodes import PROGRAMS, NodeTest, eventually, run
 from standbys import (
     beats,
     check_stores,
@@ -219,3 +221,23 @@ class Faults(NodeTest):
         shutil.rmtree(home.data / "volumes")
         self.assertIn("lost or replaced", spare.cli("volume", "failover", "sql", "--yes", code=7).stderr)
         self.check_failover(home, spare, copied)
+
+
+class Watchdog(NodeTest):
+    def test_it_freezes_and_thaws_in_cgroup_v2_also_if_containers_use_v1(self):
+        tree = run("findmnt", "--types", "cgroup2", "--noheadings", "--output", "TARGET").stdout.split()[0]
+        root, task = Path(tree, f"hmt-standby-{os.getpid()}"), "abcdefgh1234"
+        for group in (root, root / f"{task}.0"):
+            group.mkdir()
+            self.addCleanup(group.rmdir)
+        app = self.enterContext(subprocess.Popen(["sleep", "300"]))
+        self.addCleanup(app.kill)
+        (group / "cgroup.procs").write_text(str(app.pid))
+        reader, writer = os.pipe2(os.O_NONBLOCK)
+        watchdog = self.enterContext(subprocess.Popen([PROGRAMS / "hivemindd", "--volume-watchdog"], stdin=reader))
+        self.addCleanup(watchdog.kill)
+        for leases, state in (([{"task": task, "until": 0}], "frozen 1"), ([], "frozen 0")):
+            thaws = [{"container": group.name, "at": 0}]
+            orders = {"daemon": os.getpid(), "roots": [str(root)], "leases": leases, "thaws": thaws}
+            os.write(writer, json.dumps(orders).encode() + b"\0")
+            eventually(lambda state=state: state in (group / "cgroup.events").read_text(), state, within=20)
