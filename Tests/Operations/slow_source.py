@@ -12,7 +12,7 @@ import time
 import urllib.request
 from pathlib import Path
 
-from git_servers import GIT_ENV, SourceTest, compose
+from git_servers import GIT_ENV, Repository, SourceTest, compose
 from nodes import CHECKOUT, PROGRAMS, Cluster, eventually, free_port, image_archive, run
 from ssh_server import Machine
 
@@ -55,9 +55,11 @@ class Simulated(SourceTest):
         self.assertIn("Host key", self.source("set", "--known-hosts", machine.known_hosts, code=1).stderr)
 
     def test_a_deploy_has_only_the_permissions_of_its_owner(self):
-        self.repo.push(compose())
         self.set(env=self.token("--role", "viewer")[1], code=5)
         token, env = self.token("--role", "operator", "--namespace", "default")
+        self.set(env=env, code=5)
+        self.repo = self.keep(Repository(self.network().gateway))
+        self.repo.push(compose())
         self.set("--preview-domain", "preview.test", env=env, code=5)
         self.set(env=env)
         self.repo.push(compose(privileged=True))
@@ -93,6 +95,29 @@ class Simulated(SourceTest):
             with self.subTest(files):
                 self.repo.push(files)
                 self.assertIn("outside the repository", self.set(interval="1h", code=9).stderr)
+
+    def test_a_new_url_keeps_the_branch_and_a_grown_directory_fails(self):
+        self.repo.push(compose("web:main"))
+        self.repo.push(compose(volumes=["./site:/site"]) | {"site/0": "page"}, branch="live")
+        self.assertIn("is mounted instead", self.set("--branch", "live").stdout)
+        self.set("--branch", "typo", code=1)
+        self.set(url=self.repo.serve_http())
+        self.assertEqual(self.view()["branch"], "live")
+        self.repo.push({f"site/{number}": "page" for number in range(60)}, branch="live")
+        self.failed("too many or too large files")
+
+    def test_declarations_are_deployed_and_a_stopped_service_pauses_the_source(self):
+        extra = {"schedules": {"mail": {"schedule": "@yearly", "command": "true"}}}
+        services = {"web": {"image": "web:1", "x-hivemind": extra}, "worker": {"image": "web:1"}}
+        self.repo.push(compose(top={"services": services}))
+        self.repo.push({}, branch="next")
+        self.set("--preview-domain", "next.test")
+        self.until(lambda view: view["previews"][0]["state"] == "synced")
+        self.assertEqual([cron["namespace"] for cron in self.one.api("GET", "/v1/crons")["items"]], ["default"])
+        self.one.cli("stop", f"{self.app}/worker")
+        self.assertEqual(self.view()["state"], "paused")
+        self.source("sync")
+        self.assertEqual(self.view()["state"], "synced")
 
     def test_a_huge_commit_is_not_checked_out(self):
         blob = self.repo.git("hash-object", "-w", "--stdin", stdin="x" * (1 << 20))
@@ -232,7 +257,9 @@ class Real(SourceTest):
             'USER 1000\nCMD ["/busybox", "httpd", "-f", "-p", "8080", "-h", "/site"]\n'
         )
         files = compose(build="web", ports=["8080:8080"], stop_grace_period="1s", deploy={"replicas": replicas})
-        return self.repo.push(files | {"web/Dockerfile": dockerfile, "web/index.html": text})
+        return self.repo.push(
+            files | {"web/Dockerfile": dockerfile, "web/index.html": text, "web/.dockerignore": "*.md\n"}
+        )
 
     def page(self):
         with HTTP.open(f"http://{self.one.address}:8080/", timeout=10) as reply:
@@ -243,7 +270,7 @@ class Real(SourceTest):
 
     def test_pushes_are_built_and_go_live_without_a_failed_request(self):
         self.push("v0")
-        self.set("--build-memory", "64m")
+        self.set("--build-memory", "64m", "--env-file", "-", stdin="TOKEN=long-secret\n")
         answers, done = [], threading.Event()
 
         def load():
@@ -259,8 +286,9 @@ class Real(SourceTest):
         for version in versions[1:]:
             self.deployed(self.push(version))
             self.assertEqual(self.page(), version)
-        self.deployed(self.repo.push({"README": "outside the build context"}))
-        self.failed(self.push("bad", "/busybox dd if=/dev/zero of=/dev/null bs=200M count=1"))
+        self.deployed(self.repo.push({"README": "outside the build context", "web/a.md": "ignored"}))
+        error = self.failed(self.push("bad", "echo long-secret; /busybox dd if=/dev/zero of=/dev/null bs=200M count=1"))
+        self.assertIn("<redacted>", error["log"])
         self.push("bad", f"/busybox sleep {self.repo.port}")
         self.assertIn("did not finish within 10s", self.source("set", "--deploy-timeout", "10s", code=8).stderr)
         eventually(lambda: not self.is_building(), "the end of the build")
@@ -293,6 +321,17 @@ class Real(SourceTest):
         leader.run("ip", "link", "set", "eth0", "up")
         leader.start()
         eventually(lambda: not list(leader.data.glob("git/*/repository")), "the removal of the old checkout")
+
+    def test_an_app_that_is_stopped_during_a_build_stays_stopped(self):
+        self.push("v1")
+        self.set()
+        commit = self.push("v2", f"/busybox sleep {self.repo.port} & /busybox sleep 6")
+        eventually(self.is_building, "the build")
+        self.one.cli("stop", self.app)
+        self.failed("the app is stopped")
+        self.assertEqual(len(self.history()), 1)
+        self.one.cli("start", self.app)
+        self.deployed(commit)
 
     def test_two_bad_commits_in_a_row_leave_the_good_release(self):
         image, keys = self.nodes.import_image(), {"ports": ["8080:8080"], "stop_grace_period": "1s"}

@@ -38,6 +38,7 @@ class Sources(SourceTest):
         self.set("--branch", "live", "--path", "deploy/live.yaml", interval="1h")
         self.one.cli("app", "update", self.app, "--env", "A=1", "--replicas", "2")
         self.assertEqual(self.view()["drift"], ["service web: env A, replicas changed"])
+        self.source("set", "--interval", "2h")
         self.assertIn("drifted", self.one.cli("app", "source", "ls").stdout)
         self.source("sync")
         self.assertEqual((self.view()["state"], self.spec()["environment"]), ("synced", {}))

@@ -17,6 +17,8 @@ package struct RolloutOutcome: Sendable {
     /// Paths of services at which what was asked for mounts something itself.
     package var namedMounts: [String: Set<String>]
     package var steps: (any DeploySteps)?
+    /// A failed declaration is only a warning, also for a deploy.
+    package var toleratesDeclarations: Bool = false
     /// The previous release may have declared objects that this change removes.
     package var hadDeclarations: Bool = false
 
@@ -100,7 +102,8 @@ package struct RolloutOutcome: Sendable {
         if tellRest(view.value) { return }
         if hadDeclarations || view.value.services.contains(where: { $0.spec.automation != nil }) {
             let key: ObjectKey = ObjectKey(namespace: view.value.namespace, name: app)
-            try await DeclarationWatch.wait(for: key, isStrict: verb == "deploy", client, output)
+            try await DeclarationWatch.wait(
+                for: key, isStrict: verb == "deploy" && !toleratesDeclarations, client, output)
         }
         output.next("logs \(app) -f", "ps \(app)")
     }

@@ -76,6 +76,12 @@ struct Checkout: Sendable {
     /// Names each built image after its inputs, so that a commit rebuilds and restarts only the services that it changes.
     func nameImages(in project: inout Project) throws -> [ImageBuild] {
         let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: files))
+        // `up` would keep mounting the old files.
+        if let large: KeyFinding = plan.refused.first(where: { $0.remedy == .importVolume }) {
+            throw CLIError.usage(
+                "service `\(large.service ?? "")`: the directory of \(large.key) has too many or too large files for a bind mount",
+                hint: "copy it into the image with a Dockerfile")
+        }
         var builds: [ImageBuild] = []
         for var build in plan.builds {
             let users: [Int] = project.services.indices.filter { index in
@@ -92,7 +98,7 @@ struct Checkout: Sendable {
             hash.update(
                 data: try JSON.encodeExact([build.target ?? "", isAlwaysBuilt ? job.commit : ""] + build.arguments))
             hash.update(data: Data(try files.read(file)))
-            try Self.add("\(build.context)/", to: &hash)
+            try Self.add("", in: build.context, ignoring: try ignored(in: build.context, dockerfile: file), to: &hash)
             let tag: Substring = Hexadecimal.text(hash.finalize()).prefix(16)
             build.image =
                 "\(CommitJob.imagePrefix)\(job.app.namespace)/\(job.app.name)/\(ObjectName.make(project.services[first].name)):\(tag)"
@@ -127,17 +133,36 @@ struct Checkout: Sendable {
             hint: "commit the files, or use a named volume, a secret or a config")
     }
 
+    /// The patterns of `.dockerignore` that certainly apply. A pattern that is left out only causes an extra build.
+    private func ignored(in context: String, dockerfile: String) throws -> [String] {
+        let path: String = "\(context)/.dockerignore"
+        let others: [String] = [
+            "\(context)/.containerignore", "\(dockerfile).dockerignore", "\(dockerfile).containerignore",
+        ]
+        guard files.kind(path) == .file, others.allSatisfy({ files.kind($0) == .missing }) else { return [] }
+        let text = String(decoding: try files.read(path), as: UTF8.self)
+        guard !text.containsBytes("!") else { return [] }
+        return text.splitBytes(at: "\n").filter { !$0.contains { "#[\\ ".contains($0) } }.map {
+            "/" + $0.splitBytes(at: "/").joined(separator: "/")
+        }
+    }
+
     /// Hashes a tree without following its links.
-    private static func add(_ path: String, to hash: inout SHA256) throws {
+    private static func add(_ below: String, in context: String, ignoring patterns: [String], to hash: inout SHA256)
+        throws
+    {
+        let path: String = context + (below.isEmpty ? "/" : below)
         var info = stat()
         guard lstat(path, &info) == 0 else {
             throw CLIError.usage("cannot read `\(path)` in the build context", hint: "check `build.context`")
         }
         switch info.st_mode & S_IFMT {
         case S_IFDIR:
-            let names: [String] = try FileManager.default.contentsOfDirectory(atPath: path).sorted()
+            let names: [String] = try FileManager.default.contentsOfDirectory(atPath: path).sorted().filter { name in
+                !patterns.contains { fnmatch($0, "\(below)/\(name)", FNM_PATHNAME) == 0 }
+            }
             hash.update(data: try JSON.encodeExact(names))
-            for name in names { try add("\(path)/\(name)", to: &hash) }
+            for name in names { try add("\(below)/\(name)", in: context, ignoring: patterns, to: &hash) }
         case S_IFLNK:
             hash.update(data: Data("link \(try FileManager.default.destinationOfSymbolicLink(atPath: path))\0".utf8))
         default:

@@ -23,7 +23,7 @@ package enum SourceAPI {
         statuses: [202])
 }
 
-/// The settings of a source. In a request, nil keeps a value and an empty value removes it. `git` resets `branch` and `path`.
+/// The settings of a source. In a request, nil keeps a value and an empty value removes it.
 package struct SourceSettings: Hashable, Codable, Sendable {
     package var git: String?
     package var branch: String?

@@ -58,6 +58,8 @@ package struct SourceView: Hashable, Codable, Sendable {
     /// The differences between the app and `commit`.
     package var drift: [String] = []
     package var notes: [String] = []
+    /// The notes and warnings that the deploy of `commit` printed.
+    package var warnings: [String] = []
     package var previews: [Preview] = []
     package var webhookPath: String?
     /// Each `set` and `sync` raises it. The result is known once `observedRevision` has reached it.

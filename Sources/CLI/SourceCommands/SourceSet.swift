@@ -14,8 +14,8 @@ struct SourceSet: AsyncParsableCommand {
             The cluster builds and deploys the repository's Compose file with your
             permissions. If a commit fails, the previous release keeps running.
 
-            --git resets --branch and --path. Other settings stay until you change them;
-            an empty value removes one.
+            Settings stay until you change them, and an empty value removes one. With
+            --git, --branch and --path default to those of the last successful deploy.
 
             Examples:
               hivemind app source set shop --git https://git.example.com/team/shop.git

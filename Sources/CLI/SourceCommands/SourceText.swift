@@ -31,7 +31,7 @@ enum SourceText {
         ]
         for case (let label, let text?) in fields { block.add(label, text) }
         for line in source.drift { block.add("drift", line) }
-        for line in source.notes { block.add("note", line) }
+        for line in source.notes + source.warnings { block.add("note", line) }
         let rows: [[Cell]] = source.previews.map { (preview: SourceView.Preview) -> [Cell] in
             [
                 Cell(preview.branch), Cell.state(preview.state.rawValue), Cell(short(preview.commit)),

@@ -18,7 +18,8 @@ extension StateView {
     func pause(of deployment: Deployment) throws -> String? {
         guard deployment.success != nil else { return nil }
         guard try app(deployment.app)?.deleting == false else { return "the app was deleted or renamed" }
-        return try stopTime(of: deployment.app) == nil ? nil : "the app is stopped"
+        guard try stopTime(of: deployment.app) == nil else { return "the app is stopped" }
+        return try stoppedServices(of: deployment.app).min().map { "service \($0) is stopped" }
     }
 
     func fingerprint(of key: ObjectKey) throws -> AppFingerprint {
@@ -36,7 +37,7 @@ extension StateView {
             objects["config \(file.name)"] = try config(ObjectKey(namespace: key.namespace, name: file.name))?.data
         }
         for row in try autoscalers(of: key) {
-            objects["autoscaling of \(row.service)"] = try exactJSON(row.rule)
+
             automatic[row.service] = ["replicas"]
         }
         for row in try serviceSizes(of: key) { automatic[row.service, default: []].append("resources.") }

@@ -14,12 +14,14 @@ struct ChildProcess: Sendable {
         var status: Int32
         /// Standard output and standard error.
         var output: [UInt8]
+        var secrets: [Secret]
 
         var text: String { String(decoding: output, as: UTF8.self) }
 
         func lastLines(_ count: Int) -> [String] {
-            String(decoding: output.suffix(32_768), as: UTF8.self).split(whereSeparator: \.isNewline).suffix(count).map
-            { oneLine($0, 300) }
+            Secret.hide(secrets, in: String(decoding: output.suffix(32_768), as: UTF8.self)).split(
+                whereSeparator: \.isNewline
+            ).suffix(count).map { oneLine($0, 300) }
         }
     }
 
@@ -43,6 +45,8 @@ struct ChildProcess: Sendable {
 
     let directory: String
     var environment: [String: String]
+    /// Hidden in `lastLines`.
+    var secrets: [Secret] = []
 
     /// The program gets only the daemon's variables for proxies and certificates, and those in `inheriting`.
     init(in directory: String, inheriting names: [String] = []) {
@@ -94,7 +98,7 @@ struct ChildProcess: Sendable {
             }
         }
         if cause != nil { kill(-pid, SIGKILL) }
-        let outcome = Outcome(status: ProgramStart.wait(for: pid), output: output)
+        let outcome = Outcome(status: ProgramStart.wait(for: pid), output: output, secrets: secrets)
         if cause == .disk {
             throw SourceFailure(
                 "the disk of the leader is nearly full", hint: "free disk space with `hivemind system prune`")

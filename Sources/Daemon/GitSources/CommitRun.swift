@@ -25,6 +25,12 @@ struct CommitRun: Sendable {
             do { try await run.store.checkOwner(of: run.source) } catch let failure as SourceFailure {
                 throw Problem(.unauthenticated, failure.message, hint: failure.hint)
             }
+            if !run.resumes, let pause: String = try await run.backend.state.read({ try $0.pause(of: run.deployment) })
+            {
+                throw Problem(
+                    .unauthenticated, "the deploy was interrupted because \(pause)",
+                    hint: "start the app, or run `hivemind app source sync`")
+            }
             let owner: Source.Owner = run.source.owner
             let isConfined: Bool = run.isPreview && text != Authentication.header + CommitJob.builderToken
             return Caller(
@@ -44,6 +50,8 @@ struct CommitRun: Sendable {
     let workspace: Workspace
     let source: Source
     let deployment: Deployment
+    /// The app was already stopped or deleted when a user requested this attempt.
+    let resumes: Bool
     let id: String = newID()
 
     private var backend: NodeBackend { store.backend }
@@ -77,7 +85,7 @@ struct CommitRun: Sendable {
         try await store.update(source) { current in
             guard current.allows(id, of: app) else { return }
             current[app]?.end(id, result)
-            if case .success = result, !isPreview { current.baseline = fingerprint }
+            if case .success = result, !isPreview { current.noteDeployed(fingerprint) }
         }
     }
 
@@ -102,19 +110,22 @@ struct CommitRun: Sendable {
             _ = try await backend.putSecret(
                 ObjectKey(namespace: app.namespace, name: copy.name), try await store.secret(copy.source, of: source))
         }
-        let outcome: Result<Void, any Error>
+        let outcome: Result<[String], any Error>
         do { outcome = .success(try await serveAndRun(job)) } catch { outcome = .failure(error) }
         await workspace.tidy(after: job)
-        try outcome.get()
+
         var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
         success.notes = notes
+        success.warnings = try outcome.get().filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
+            .map { String($0.drop { $0 != " " }.dropFirst()) }
         success.release = try await backend.state.read {
             try $0.releases(of: app).first { $0.rollout?.state != .rolledBack }?.number
         }
         return success
     }
 
-    private func serveAndRun(_ job: CommitJob) async throws {
+    /// - Returns: the last lines that the CLI printed.
+    private func serveAndRun(_ job: CommitJob) async throws -> [String] {
         try Workspace.write(try exactJSON(job), to: job.jobFile)
         try Workspace.write(CommitJob.builderToken, to: job.builderTokenFile)
         try ensureDirectory("\(job.directory)/spool", mode: 0o700)
@@ -125,7 +136,7 @@ struct CommitRun: Sendable {
             socketPath: job.socket, dataDirectory: job.directory, routes: routes, node: backend, logger: log,
             authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
             onListening: { signal.finish() })
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        return try await withThrowingTaskGroup(of: [String].self) { group in
             defer { group.cancelAll() }
             group.addTask {
                 try await server.run()
@@ -133,19 +144,20 @@ struct CommitRun: Sendable {
             }
             group.addTask {
                 for await _ in listening {}
-                try await runCLI(job)
+                return try await runCLI(job)
             }
-            try await group.next()
+            return try await group.next() ?? []
         }
     }
 
-    private func runCLI(_ job: CommitJob) async throws {
+    private func runCLI(_ job: CommitJob) async throws -> [String] {
         let daemon: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let program: String = "/" + (daemon.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
         let limit: Int64 = source.settings.deployTimeoutMilliseconds
         var process = ChildProcess(in: job.directory, inheriting: Self.builderVariables)
         process.environment["HIVEMIND_SOCKET"] = job.socket
         process.environment["HIVEMIND_NAMESPACE"] = app.namespace
+        process.secrets = Self.values(in: job.env)
         let outcome: ChildProcess.Outcome
         do { outcome = try await process.run([program, CommitJob.verb, job.jobFile], milliseconds: limit) } catch let
             killed as ChildProcess.Killed
@@ -156,16 +168,25 @@ struct CommitRun: Sendable {
                 : SourceFailure(
                     "the build and the deploy did not finish within \(DurationText.text(milliseconds: limit))",
                     hint: "fix the step that hangs, or raise --deploy-timeout")
-            (failure.log, failure.permanent) = (killed.log, true)
+            // A rollout continues without the CLI, so the next attempt finds its result.
+            let isRollingOut: Bool = try await backend.state.read { try $0.rollout(app: app)?.state == .running }
+            (failure.log, failure.permanent) = (killed.log, !isRollingOut || deployment.failure?.commit == job.commit)
             throw failure
         }
-        if outcome.status == 0 { return }
+        if outcome.status == 0 { return outcome.lastLines(100) }
         var failure: SourceFailure =
             try FileManager.default.contents(atPath: job.failureFile).map {
                 try JSON.decodeExact(SourceFailure.self, from: $0)
             }
             ?? SourceFailure("`\(program)` exited with code \(outcome.status)")
-        failure.log = outcome.lastLines(30)
+        (failure.message, failure.log) = (Secret.hide(process.secrets, in: failure.message), outcome.lastLines(30))
         throw failure
+    }
+
+    /// The values of a `.env` file that are long enough to be passwords. Viewers can read the log of a deploy.
+    private static func values(in env: Secret?) -> [Secret] {
+        let values: [Substring] = (env?.text ?? "").split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
+            .compactMap { $0.split(separator: "=", maxSplits: 1).last }
+        return values.flatMap { $0.split { "\"' ".contains($0) } }.filter { $0.count >= 8 }.map { Secret(String($0)) }
     }
 }

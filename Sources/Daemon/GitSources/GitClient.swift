@@ -20,7 +20,6 @@ struct GitClient: Sendable {
     private var options: [String] = [
         "gc.auto=0", "maintenance.auto=false", "pack.threads=1", "core.bigFileThreshold=32m",
     ]
-    private var secrets: [Secret] = []
 
     init(_ source: Source, _ store: SourceStore, in directory: String) async throws {
         try await store.checkOwner(of: source)
@@ -53,9 +52,9 @@ struct GitClient: Sendable {
                 hint: "a private key needs an ssh URL")
         }
         let parts: [Substring] = secret.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        secrets = [Secret(String(parts[parts.count - 1]))]
+        process.secrets = [Secret(String(parts[parts.count - 1]))]
         process.environment["GIT_USER"] = parts.count == 2 ? String(parts[0]) : "x-access-token"
-        process.environment["GIT_PASSWORD"] = secrets[0].text
+        process.environment["GIT_PASSWORD"] = process.secrets[0].text
         // Limited to the origin, so that a redirect to another server gets no credentials.
         options.append("credential.\(url.origin).helper=\(Self.credentialProgram)")
     }
@@ -143,8 +142,7 @@ struct GitClient: Sendable {
         let lines: [String] = outcome.lastLines(6).filter {
             !$0.hasPrefix("Please make sure") && !$0.hasPrefix("and the repository")
         }
-        var text: String = Secret.hide(
-            secrets, in: lines.suffix(3).map { $0.trimmingPrefix("fatal: ") }.joined(separator: "; "))
+        var text: String = lines.suffix(3).map { $0.trimmingPrefix("fatal: ") }.joined(separator: "; ")
         if text.contains("signal 25") || text.contains("Out of memory") { throw Self.tooLarge }
         if text.contains("terminal prompts disabled") { text = "the server requires credentials" }
         // The duration of a failed connection would make each poll write a new error to the log.

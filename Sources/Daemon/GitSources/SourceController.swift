@@ -107,8 +107,10 @@ package final class SourceController: Service {
             if deployment.phase == .removing {
                 try await PreviewRemoval(store: store, api: api, source: work.source, app: app).perform()
             } else {
+                let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
                 try await CommitRun(
-                    store: store, routes: api.routes, workspace: workspace, source: work.source, deployment: deployment
+                    store: store, routes: api.routes, workspace: workspace, source: work.source, deployment: deployment,
+                    resumes: isPaused && deployment.revision != work.source.revision
                 ).perform()
             }
         }

@@ -73,6 +73,10 @@ package enum SourceRoutes {
         let (backend, caller): (NodeBackend, Caller) = (store.backend, request.caller)
         let key: ObjectKey = try request.key("app")
         let body: SourceSettings = try request.json(for: SourceAPI.set)
+        guard caller.kind != .task, caller.kind != .fleet else {
+            throw Problem(
+                .forbidden, "\(caller) may not set a source, which would outlast its access", hint: "use an API token")
+        }
         try await backend.core.require(.level6)
         try await backend.readBarrier(.linearizable)
         var owner = Source.Owner(name: caller.label)
@@ -94,7 +98,7 @@ package enum SourceRoutes {
         }
         let written: Source? = try await store.update(key, with: files) { (source: inout Source?) in
             if let source { try permit(caller, toChange: source) }
-            let settings: SourceSettings = try (source?.settings ?? SourceSettings()).applying(body)
+            let settings: SourceSettings = try source?.settings(after: body) ?? SourceSettings().applying(body)
             try permit(request, toUse: settings)
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {
                 throw Problem(
@@ -105,7 +109,7 @@ package enum SourceRoutes {
                     .conflict, "namespace `\(key.namespace)` already has \(count) sources",
                     hint: "delete one with `hivemind app source rm`")
             }
-            source?.change(to: settings, by: owner)
+            source?.change(to: settings, for: body, by: owner)
             source = source ?? Source(key, id: newID(), settings: settings, owner: owner)
         }
         return written?.revision == 1
@@ -132,8 +136,14 @@ package enum SourceRoutes {
             throw Problem(
                 .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: hint)
         }
+        let url: GitURL = try settings.url()
+        guard url.scheme != .git || url.hasRemoteAddress else {
+            throw Problem(
+                .forbidden, "\(caller) may use the git protocol only with the IPv4 address of another machine",
+                hint: "use https or ssh, or \(hint)")
+        }
         // As for backups: a web server without a trusted certificate may be one that only the node may reach.
-        guard try settings.url().scheme != .http, settings.ca == nil else {
+        guard url.scheme != .http, settings.ca == nil else {
             throw Problem(
                 .forbidden, "\(caller) may not use plain http or a CA of its own for a repository",
                 hint: "use https or ssh, or \(hint)")

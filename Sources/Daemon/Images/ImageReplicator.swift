@@ -16,10 +16,13 @@ package struct ImageReplicator: Service {
         struct Answer: Codable, Sendable {}
     }
 
-    /// The copies are checked again when this changes.
-    private struct Situation: Equatable, Sendable {
-        var releases: [ObjectKey: Int]
-        var nodes: Set<NodeID>
+    private struct Situation: Sendable {
+        var index: UInt64 = 0
+        var releases: [ObjectKey: Int] = [:]
+        /// The other nodes that can take a copy. A drained node is likely to be shut down, so it does not count.
+        var nodes: Set<NodeID> = []
+        /// The images of the releases that were created since the last periodic check.
+        var digests: Set<String> = []
     }
 
     private static let freeBytesMin: Int64 = 1 << 30
@@ -45,14 +48,18 @@ package struct ImageReplicator: Service {
 
     package func run() async throws {
         await cancelWhenGracefulShutdown {
-            var checked: Situation?
+            var known = Situation()
             var dueAt: Int64 = 0
             while true {
                 do { try await Task.sleep(for: .seconds(2)) } catch { return }
                 do {
-                    guard let now: Situation = try await situation(), now != checked || Clock.monotonic() >= dueAt
-                    else { continue }
-                    (checked, dueAt) = (now, Clock.monotonic() + 15_000)
+                    let now: Situation = try await situation(after: known)
+                    let isChanged: Bool = now.nodes != known.nodes || now.digests != known.digests
+                    let isDue: Bool = Clock.monotonic() >= dueAt
+                    known = now
+                    if isDue { known.digests = [] }
+                    guard !now.nodes.isEmpty, isChanged || isDue else { continue }
+                    dueAt = Clock.monotonic() + 15_000
                     if try await replicate(to: now.nodes) { dueAt = Clock.monotonic() + 120_000 }
                 } catch {
                     if !Task.isCancelled {
@@ -64,15 +71,21 @@ package struct ImageReplicator: Service {
         }
     }
 
-    /// Nil if no other node can take a copy. A drained node is likely to be shut down, so it does not count.
-    private func situation() async throws -> Situation? {
-        try await disk.state.read { view -> Situation? in
-            let nodes: [NodeRow] = try view.nodes().filter {
-                $0.id != disk.own && $0.liveness != .down && $0.availability != .drained
+    /// Reads only the apps that have a new release, because jobs create apps all the time.
+    private func situation(after old: Situation) async throws -> Situation {
+        try await disk.state.read { view -> Situation in
+            var new: Situation = old
+            new.index = try view.meta().appliedIndex
+            guard new.index != old.index, try view.meta().level >= .level6 else { return old }
+            new.nodes = Set(
+                try view.nodes().filter { $0.id != disk.own && $0.liveness != .down && $0.availability != .drained }
+                    .map(\.id))
+            guard !new.nodes.isEmpty else { return new }
+            new.releases = Dictionary(try view.apps().map { ($0.key, $0.release) }) { $1 }
+            for (app, release) in new.releases where old.releases[app] != release {
+                new.digests.formUnion(try view.services(of: app).flatMap(\.spec.containers).compactMap(\.imageDigest))
             }
-            guard !nodes.isEmpty, try view.meta().level >= .level6 else { return nil }
-            return Situation(
-                releases: Dictionary(try view.apps().map { ($0.key, $0.release) }) { $1 }, nodes: Set(nodes.map(\.id)))
+            return new
         }
     }
 

@@ -11,7 +11,7 @@ package struct AppFingerprint: Hashable, Codable, Sendable {
     /// By service: prefixes of the fields that autoscaling changes.
     private var automatic: [String: [String]]
 
-    /// - Parameter objects: the content of the app's routes, configs and rules, by a name such as "route a.example".
+    /// - Parameter objects: the content of the app's routes and configs, by a name such as "route a.example".
     package init(_ specs: [ServiceSpec], objects: [String: String], automatic: [String: [String]]) throws {
         self.objects = objects.mapValues(StableHash.short)
         self.automatic = automatic

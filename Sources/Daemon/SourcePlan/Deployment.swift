@@ -12,6 +12,7 @@ package struct Deployment: Hashable, Codable, Sendable {
         package var at: Timestamp
         package var release: Int?
         package var notes: [String] = []
+        package var warnings: [String] = []
 
         package init(commit: String, subject: String, at: Timestamp) {
             self.commit = commit

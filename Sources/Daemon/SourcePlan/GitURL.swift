@@ -9,6 +9,8 @@ package struct GitURL: Hashable, Sendable {
     package let scheme: Scheme
     /// The scheme, host and port.
     package let origin: String
+    /// The host is an IPv4 address that is neither loopback nor link-local. A name could resolve to either.
+    package let hasRemoteAddress: Bool
 
     /// - Throws: `badRequest`, without repeating the text, which may contain a password.
     package init(_ text: String) throws(Problem) {
@@ -35,6 +37,8 @@ package struct GitURL: Hashable, Sendable {
         self.text = text
         self.scheme = scheme
         origin = "\(scheme.rawValue)://\(host)"
+        let name = String(host.prefix { $0 != ":" })
+        hasRemoteAddress = IPv4Address(name)?.description == name && !RegistryName.isLocal(name)
     }
 
     private static func isPlain(_ text: Substring, allowing signs: String) -> Bool {

@@ -39,6 +39,9 @@ package struct Source: Hashable, Codable, Sendable {
     package var baseline: AppFingerprint?
     package var webhookRejectedAt: Timestamp?
     var skippedBranches: Int = 0
+    /// The settings of the last successful deploy.
+    private var deployedBranch: String?
+    private var deployedPath: String?
 
     package init(_ app: ObjectKey, id: String, settings: SourceSettings, owner: Owner) {
         self.id = id
@@ -68,8 +71,35 @@ package struct Source: Hashable, Codable, Sendable {
         return !isDeleting && deployment.phase == .live && deployment.run == run && deployment.revision == revision
     }
 
-    package mutating func change(to new: SourceSettings, by owner: Owner) {
-        if new.git != settings.git || new.branch != settings.branch || production.head == nil {
+    package mutating func noteDeployed(_ app: AppFingerprint) {
+        (baseline, deployedBranch, deployedPath) = (app, settings.branch, settings.path)
+    }
+
+    /// A new URL keeps the branch and path that production runs, but not mistyped ones.
+    package func settings(after request: SourceSettings) throws(Problem) -> SourceSettings {
+        var request: SourceSettings = request
+        if request.git != nil {
+            (request.branch, request.path) = (request.branch ?? deployedBranch, request.path ?? deployedPath)
+        }
+        return try settings.applying(request)
+    }
+
+    package mutating func change(to new: SourceSettings, for request: SourceSettings, by owner: Owner) {
+        let namesFiles: Bool = request.git != nil || request.branch != nil || request.path != nil
+        for (index, old) in deployments.enumerated() {
+            let namesValues: Bool =
+                index == 0 ? request.env != nil : request.previewEnv != nil || request.previewSecrets != nil
+            // Another setting, such as the interval, must not undo a rollback or start a stopped app.
+            if !namesFiles, !namesValues, old.revision == revision, old.run == nil, old.failure == nil {
+                deployments[index].revision += 1
+            }
+            if old.phase == .live {
+                deployments[index].expiresAt = old.expiresAt.map {
+                    $0 + (new.previewMilliseconds - settings.previewMilliseconds)
+                }
+            }
+        }
+        if new.git != settings.git || new.branch != settings.branch || namesFiles && production.head == nil {
             deployments[0].branch = new.branch
             // Without this, the first commit of another branch would look like a force-push.
             deployments[0].attempted = nil
@@ -121,7 +151,7 @@ package struct Source: Hashable, Codable, Sendable {
             let head: String? = branches.commits[deployments[index].branch ?? ""]
             let end: Timestamp = now + settings.previewMilliseconds
             let kept: Timestamp? = head == deployments[index].head ? deployments[index].expiresAt : nil
-            (deployments[index].head, deployments[index].expiresAt) = (head, min(kept ?? end, end))
+            (deployments[index].head, deployments[index].expiresAt) = (head, kept ?? end)
         }
         let known = Set<String>(deployments.compactMap(\.branch))
         let new: [String] = branches.commits.keys.filter { !known.contains($0) && wantsPreview(of: $0) }.sorted()

@@ -19,7 +19,10 @@ extension Source {
         let isCurrent: Bool = production.revision == revision
         view.error = blocker ?? (isCurrent ? production.failure : nil)
         view.revision = revision
-        view.observedRevision = view.error != nil || isCurrent && production.run == nil ? revision : revision - 1
+        view.warnings = success?.warnings ?? []
+        let isIdle: Bool =
+            isCurrent && isChecked && production.run == nil && (pause != nil || production.attempted == production.head)
+        view.observedRevision = view.error != nil || isIdle ? revision : revision - 1
         if production.run != nil {
             view.deployingCommit = production.attempted
         } else if let pause {

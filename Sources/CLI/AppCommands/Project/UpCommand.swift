@@ -144,6 +144,7 @@ package struct UpCommand: AsyncParsableCommand {
             throw await ImageProblem.deployError(error, app: made.app, client: client)
         }
         var outcome = RolloutOutcome(client: client, output: output, app: made.app, verb: "deploy")
+        outcome.toleratesDeclarations = loaded != nil
         outcome.steps = RouteSteps(
             DeployedRoutes(made), client, output, changesFiles: checked?.changedFiles?.isEmpty == false,
             restartsServices: !same.isEmpty)
