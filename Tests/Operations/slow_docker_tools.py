@@ -4,6 +4,7 @@
 import http.client
 import io
 import json
+import re
 import subprocess
 import tarfile
 import threading
@@ -33,19 +34,14 @@ class Traefik(NodeTest):
 
         up(old)
         flags = ["--providers.docker.exposedByDefault=false", "--entrypoints.web.address=:8000"]
+        loader = re.search(r"/\S*ld-linux\S*", run("ldd", "/bin/sh").stdout)[0]
+        files = {"/traefik": str(CACHE / "docker-tools/bin/traefik"), loader: loader}
         proxy = {
             "name": "traefik",
             "image": old,
             "entrypoint": ["/traefik", "--global.checkNewVersion=false", *flags],
             "ports": [{"host_port": 8000, "container_port": 8000}],
-            "mounts": [
-                {
-                    "type": "bind",
-                    "source": str(CACHE / "docker-tools/bin/traefik"),
-                    "target": "/traefik",
-                    "read_only": True,
-                }
-            ],
+            "mounts": [{"type": "bind", "source": files[path], "target": path, "read_only": True} for path in files],
             "options": {"docker_socket": {"target": "/var/run/docker.sock", "access": "read"}},
         }
         first.api("PUT", "/v1/apps/traefik", {"services": [proxy]})
@@ -76,6 +72,9 @@ class Traefik(NodeTest):
 
         replies, done = [], threading.Event()
 
+        def tasks():
+            return len(first.api("GET", "/v1/tasks?app=site")["items"])
+
         def load():
             while not done.wait(0.02):
                 replies.append(fetch())
@@ -86,9 +85,9 @@ class Traefik(NodeTest):
             with engine.open("GET", f"{path}/logs?stdout=1&follow=1") as (followed, _):
                 up(new)
                 self.assertIn(b"listens on 8080", followed.read())
-            eventually(lambda: replicas("1.1") == 3 and len(engine.names("all=1")) == 4, "the old tasks to end")
+            eventually(lambda: replicas("1.1") == 3 and tasks() == 3, "the old tasks to end")
             first.cli("app", "scale", "site", "--replicas", "1")
-            eventually(lambda: len(engine.names("all=1")) == 2, "two replicas to end")
+            eventually(lambda: tasks() == 1, "two replicas to end")
         finally:
             done.set()
             client.join()

@@ -118,7 +118,7 @@ class Protocol(NodeTest):
         with self.engine.events(filters(container=[old], event=["die", "health_status"])) as events:
             self.one.cli("app", "update", "routed", "--image", "web:2", "--no-wait")
             eventually(lambda: events)
-            self.assertEqual(self.engine.names(filters(id=[old])), [])
+            self.assertEqual(self.engine.names("all=1&" + filters(id=[old])), [])
             eventually(lambda: events[-1]["Action"] == "die")
         self.assertGreater(events[-1]["timeNano"] / 1e9 - began, 4.9)
 

@@ -72,6 +72,8 @@ struct ContainerList {
         return try window(filters).filter { (container: DockerContainer) -> Bool in
             let name: String = request.shownName(container.name, in: container.namespace)
             let state: DockerContainer.State = container.listedState
+            // Traefik lists with `all`, and then trusts `inspect`, where a draining container still runs.
+            if container.isDraining, filters["status"].isEmpty { return false }
             guard showsAll || state == .running || state == .paused || state == .restarting,
                 filters.allows(labels: container.labels), hasName(name) || hasName("/\(name)"),
                 filters.allows("id", { container.id.hasPrefix($0) }),

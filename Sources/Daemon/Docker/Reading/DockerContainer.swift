@@ -43,7 +43,7 @@ package struct DockerContainer: Sendable {
     package var ports: [PortSpec]
     /// It was asked to stop, so a `stop` event follows its `die`.
     package var isStopping: Bool = false
-    /// It still runs, but proxies must stop using it. Lists show it as `removing`.
+    /// It still runs, but proxies must stop using it. Lists show it only for the filter `status=removing`.
     package var isDraining: Bool = false
     /// Members that replace those of `inspect`. The members of an object, such as `Config`, are replaced one by one.
     package var overrides: [String: JSONValue] = [:]
