@@ -24,18 +24,23 @@ extension ServiceSpec {
     /// The label with Compose's `container_name`.
     public static let containerNameLabel: String = "hivemind.container-name"
 
+    /// The label with the TCP ports of Compose's `expose`, separated by commas.
+    public static let exposeLabel: String = "hivemind.expose"
+
+    public var exposedPorts: [UInt16] { (labels[Self.exposeLabel] ?? "").split(separator: ",").compactMap { UInt16($0) } }
+
     /// Traefik finds such a service through Docker's API, and connects to its tasks instead of its VIP.
     public var isRoutedByLabels: Bool {
         labels["traefik.enable"]?.lowercased() != "false" && labels.keys.contains { $0.hasPrefix("traefik.") }
     }
 
-    /// The TCP ports that its Traefik labels name, sorted.
+    /// The TCP ports that its Traefik labels name, or else its exposed ports.
     public var routedPorts: [UInt16] {
         guard isRoutedByLabels else { return [] }
         let named: [String: String] = labels.filter {
             $0.key.lowercased().hasSuffix(".loadbalancer.server.port") && !$0.key.hasPrefix("traefik.udp.")
         }
-        return Set(named.values.compactMap { UInt16($0) }).sorted()
+        return named.isEmpty ? exposedPorts : Set(named.values.compactMap { UInt16($0) }).sorted()
     }
 }
 

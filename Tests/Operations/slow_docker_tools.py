@@ -94,6 +94,8 @@ class Traefik(NodeTest):
         self.assertGreater(len(replies), 30)
         self.assertEqual([text for text in replies if not text.startswith("200 hello")], [])
 
+
+class OtherNodes(NodeTest):
     def test_the_image_of_a_task_on_another_node_is_described(self):
         cluster = self.real_cluster(1, "--min-healthy", "0s")
         cluster[0].cli("deploy", "web", "--image", cluster.import_image())

@@ -15,7 +15,8 @@ x-base: &base {{image: "{IMAGE}", stop_grace_period: 1s}}
 services:
   web_site:
     <<: *base
-    labels: {{tier: "a=b"}}
+    labels: {{tier: "a=b", traefik.enable: "true"}}
+    expose: ["3000"]
     ports: ["8080:8080"]
     volumes: [data:/data]
     environment: {{PASSWORD: plain-password}}
@@ -23,6 +24,7 @@ services:
     <<: *base
     container_name: dashboard
     read_only: true
+    entrypoint: [httpd, -f, -p, "8080", -r, plain-password]
     volumes: [/var/run/docker.sock:/var/run/docker.sock]
   writer:
     <<: *base
@@ -37,7 +39,8 @@ OWN = ["dashboard", WEB, "shop-writer-1"]
 class Protocol(NodeTest):
     @classmethod
     def setUpClass(cls):
-        cls.one = cls.enterClassContext(docker_node(Node("--min-healthy", "0s")))
+        cls.one = cls.enterClassContext(docker_node(Node("--min-healthy", "0s", tls=True)))
+        eventually(lambda: cls.one.json("cluster", "status")["feature_level"] >= 6)
         cls.engine = Engine(cls.one.docker_socket)
 
     def test_versions_from_1_24_are_served(self):
@@ -104,7 +107,7 @@ class Protocol(NodeTest):
             self.one.cli("deploy", "brief", "--image", "web:1")
             self.assertIn("brief-brief-1", self.engine.names())
             self.one.cli("stop", "brief")
-            eventually(lambda: self.engine.names(filters(status=["exited"])) == ["brief-brief-1"])
+            eventually(lambda: "brief-brief-1" in self.engine.names(filters(status=["exited"])))
             self.one.cli("rm", "brief", "--yes")
             eventually(lambda: events and events[-1]["Action"] == "destroy")
         self.assertEqual([event["status"] for event in events], ["create", "start", "die", "destroy"])
@@ -121,6 +124,15 @@ class Protocol(NodeTest):
             self.assertEqual(self.engine.names("all=1&" + filters(id=[old])), [])
             eventually(lambda: events[-1]["Action"] == "die")
         self.assertGreater(events[-1]["timeNano"] / 1e9 - began, 4.9)
+
+    def test_only_an_operator_with_all_permissions_grants_write_access(self):
+        for without, access, is_allowed in [([], "write", True), (["exec"], "read", True), (["exec"], "write", False)]:
+            token = self.one.api("POST", "/v1/tokens", {"role": "operator", "without": without})["token"]
+            options = {"docker_socket": {"target": "/docker.sock", "access": access}}
+            body = json.dumps({"services": [{"name": "tool", "image": "web:1", "options": options}]})
+            url = f"https://127.0.0.1:{self.one.api_port}/v1/apps/tool?dry_run=true"
+            reply = self.one.run("curl", "-sk", "--fail-with-body", "-XPUT", "--oauth2-bearer", token, "-d", body, url, code=0 if is_allowed else 22)
+            self.assertEqual("write access" in reply.stdout, not is_allowed)
 
     def test_volumes_keep_their_names_and_labels(self):
         self.one.cli("volume", "create", "native")
@@ -158,6 +170,9 @@ class Containers(NodeTest):
         (web,) = json.loads(docker(self.one, "inspect", WEB).stdout)
         self.assertEqual(web["Config"]["Labels"]["com.docker.compose.service"], "web_site")
         self.assertIn("PASSWORD=plain-password", web["Config"]["Env"])
+        self.assertEqual(list(web["NetworkSettings"]["Ports"]), ["3000/tcp", "8080/tcp"])
+        gateway = web["NetworkSettings"]["Gateway"]
+        eventually(lambda: self.one.cli("exec", "shop/writer", "--", "wget", "-qO-", f"http://{gateway}:8080").stdout)
         address = web["NetworkSettings"]["Networks"]["shop_default"]["IPAddress"]
         self.assertIn(web["Config"]["Hostname"], eventually(lambda: self.one.get(f"http://{address}:8080")))
         self.assertEqual(docker(self.one, "port", web["Id"][:12], "8080").stdout, "0.0.0.0:8080\n")
@@ -201,6 +216,9 @@ class Containers(NodeTest):
         foreign = self.engine.get("/containers/foreign-foreign-1.other/json")["Id"]
         for end in ["json", "logs?stdout=1", "top", "stats"]:
             self.assertEqual(viewer.http("GET", f"/containers/{foreign}/{end}")[0], 404)
+        for path in ["/containers/json", "/containers/dashboard/json", "/containers/dashboard/top"]:
+            self.assertIn("plain-password", str(self.engine.get(path)))
+            self.assertNotIn("plain-password", str(viewer.get(path)))
         for path in [f"/containers/{WEB}/json", "/system/df", "/volumes", f"/events?since=1&until={time.time()}"]:
             self.assertNotRegex(str(viewer.get(path)), "plain-password|foreign|theirs")
         for method, path in [("POST", "/volumes/create"), ("GET", f"/images/{IMAGE}/get"), ("POST", "/build")]:

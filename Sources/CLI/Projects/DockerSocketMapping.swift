@@ -9,9 +9,11 @@ struct DockerSocketMapping: Sendable {
     private(set) var findings: [KeyFinding] = []
     private var socket: DockerSocket?
     private let containerName: String?
+    private let exposed: [UInt16]
 
     init(_ service: Project.Service, mounts: [Project.Mount], isSupported: Bool) {
         containerName = service.containerName
+        exposed = service.exposed.filter { !$0.hasSuffix("/udp") }.compactMap { UInt16($0.prefix(while: \.isNumber)) }
         var access: DockerSocket.Access = .read
         if let value = service.extensions[RouteMapping.key]?[Self.key] {
             let asked: DockerSocket.Access? = DockerSocket.Access(rawValue: value.text ?? "")
@@ -53,6 +55,10 @@ struct DockerSocketMapping: Sendable {
         if let socket {
             spec.options = spec.options ?? ContainerOptions()
             spec.options?.dockerSocket = socket
+        }
+        // Only proxies need these ports, and a new label restarts the service.
+        if !exposed.isEmpty, spec.isRoutedByLabels || spec.environment["VIRTUAL_HOST"] != nil {
+            spec.labels[ServiceSpec.exposeLabel] = exposed.prefix(100).map(String.init).joined(separator: ",")
         }
         guard let containerName else { return }
         // Version 0.2.0 did not set the label, and it is not worth a restart of the service.

@@ -54,7 +54,7 @@ enum KeyTable {
         "domainname": (.changed, "containers have a host name but no domain name"),
         "entrypoint": (.honoured, ""),
         "env_file": (.honoured, ""),
-        "expose": (.ignored, "does not open or publish any port"),
+        "expose": (.ignored, "does not open or publish any port; only Traefik and nginx-proxy read it"),
         "extends": (.honoured, ""),
         "external_links": (.changed, "apps in the same namespace reach each other by names such as SERVICE.APP"),
         "extra_hosts": (.honoured, ""),

@@ -127,6 +127,8 @@ package final class DockerServer: Sendable {
             if reply.status != 204, reply.status != 304 { reply.headers["Content-Length"] = String(bytes.count) }
             var buffer: ByteBuffer = Self.head(of: reply)
             if head?.method != "HEAD" { buffer.writeBytes(bytes) }
+            let timer: Scheduled<Void> = wire.close(in: Wire.stall)
+            defer { timer.cancel() }
             return (try? await wire.write(buffer)) != nil && keepsAlive
         case .stream(let produce):
             let isChunked: Bool = head?.isHTTP10 == false

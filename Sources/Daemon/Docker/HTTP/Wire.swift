@@ -10,7 +10,7 @@ final class Wire: @unchecked Sendable {
     /// The client has disconnected.
     struct Closed: Error {}
 
-    private static let stall: TimeAmount = .seconds(60)
+    static let stall: TimeAmount = .seconds(60)
 
     let channel: any Channel
     private var pieces: AsyncStream<ByteBuffer>.Iterator
@@ -111,7 +111,7 @@ final class Wire: @unchecked Sendable {
 
     private static let truncated: DockerError = DockerError(400, "the request ended unexpectedly")
 
-    private func close(in time: TimeAmount) -> Scheduled<Void> {
+    func close(in time: TimeAmount) -> Scheduled<Void> {
         channel.eventLoop.scheduleTask(in: time) { [channel] in channel.close(promise: nil) }
     }
 

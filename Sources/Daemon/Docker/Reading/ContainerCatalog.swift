@@ -14,6 +14,8 @@ package actor ContainerCatalog {
     package nonisolated let events: EventLog = EventLog()
     package nonisolated let images: ImageConfigs
     private var latest: ContainerSnapshot?
+    private var apps: AppContainers = AppContainers()
+    private var readTime: Duration = .zero
     private var reading: Task<Void, any Error>?
 
     package init(backend: NodeBackend) {
@@ -40,8 +42,7 @@ package actor ContainerCatalog {
     /// Waits until the condition holds. The container is nil once it was removed.
     package nonisolated func wait(for id: String, until holds: (DockerContainer?) -> Bool) async throws {
         while case let current = try await snapshot(), !holds(current[id]) {
-            try Task.checkCancellation()
-            try await backend.waitForIndex(beyond: current.index, limit: .seconds(1))
+            try await waitForChange(of: current, limit: .seconds(1))
         }
     }
 
@@ -49,11 +50,7 @@ package actor ContainerCatalog {
     package nonisolated func follow() async {
         while !Task.isCancelled {
             do {
-                let start: ContinuousClock.Instant = .now
-                let index: UInt64 = try await snapshot().index
-                // In a large and busy cluster, this takes at most a fifth of one CPU.
-                try await Task.sleep(for: min((ContinuousClock.now - start) * 4, .seconds(1)))
-                try await backend.waitForIndex(beyond: index, limit: .seconds(30))
+                try await waitForChange(of: try await snapshot(), limit: .seconds(30))
             } catch {
                 guard !Task.isCancelled else { return }
                 backend.log.warning("cannot read the containers for Docker events", metadata: ["error": "\(error)"])
@@ -62,21 +59,28 @@ package actor ContainerCatalog {
         }
     }
 
+    /// The pause limits the reading to about a fifth of one CPU in a large and busy cluster.
+    private func waitForChange(of current: ContainerSnapshot, limit: Duration) async throws {
+        try await Task.sleep(for: min(readTime * 4, .seconds(1)))
+        try await backend.waitForIndex(beyond: current.index, limit: limit)
+    }
+
     private func read() async throws {
         defer { reading = nil }
+        let start: ContinuousClock.Instant = .now
         let index: UInt64 = backend.appliedIndex
         let previous: UInt64 = latest?.index ?? index
-        let next: ContainerSnapshot = try await backend.state.read { view in
+        let (next, updated): (ContainerSnapshot, AppContainers) = try await backend.state.read { [apps] view in
             let exits: [ContainerExit] = try view.records(ContainerExit.kind, after: previous).map {
                 try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8))
             }
-            let tasks: TaskContainers = try TaskContainers(view)
-            return ContainerSnapshot(
-                index: max(index, try view.meta().appliedIndex), containers: tasks.containers(),
-                volumes: try DockerVolume.all(in: view),
-                exitCodes: tasks.rows.reduce(into: [:]) { $0[$1.id] = $1.status.exitCode }, exits: exits)
+            let updated: AppContainers = try apps.updated(from: view)
+            let next: ContainerSnapshot = ContainerSnapshot(
+                index: max(index, try view.meta().appliedIndex), containers: updated.all,
+                volumes: try DockerVolume.all(in: view), exitCodes: updated.exitCodes, exits: exits)
+            return (next, updated)
         }
         if let latest { events.publish(DockerEvent.between(latest, next)) }
-        latest = next
+        (latest, apps, readTime) = (next, updated, .now - start)
     }
 }

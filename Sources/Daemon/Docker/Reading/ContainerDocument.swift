@@ -7,10 +7,14 @@ internal import Model
 struct ContainerDocument {
     private typealias Members = [String: JSONValue]
 
+    /// docker-py reads logs only from this driver.
+    private static let logs: JSONValue = ["Type": "json-file", "Config": [:]]
+
     let container: DockerContainer
     /// The `config` of its image; nil if no node supplied it.
     let image: JSONValue?
     let volumes: [ObjectKey: DockerVolume]
+    let isRedacted: Bool
 
     private var spec: ServiceSpec { container.spec }
 
@@ -30,7 +34,7 @@ struct ContainerDocument {
         return .object(entry)
     }
 
-    func details(name: String, hidesEnvironment: Bool) -> JSONValue {
+    func details(name: String) -> JSONValue {
         let words: [String] = entrypoint + command
         var all: Members = ["Driver": "overlayfs", "Platform": "linux", "ExecIDs": .null, "Mounts": mounts]
         for key in [
@@ -53,12 +57,23 @@ struct ContainerDocument {
         all.merge(container.overrides) { own, given in
             own.members.isEmpty ? given : .object(own.members.merging(given.members) { $1 == .null ? $0 : $1 })
         }
-        if hidesEnvironment { all["Config"] = all["Config"].map(Redaction.config) }
+        if isRedacted {
+            all["Config"] = all["Config"].map(Redaction.config)
+            // Log options may have tokens.
+            all["HostConfig"] = all["HostConfig"].map { .object($0.members.merging(["LogConfig": Self.logs]) { $1 }) }
+        }
         return .object(all)
     }
 
-    private var entrypoint: [String] { spec.entrypoint ?? image?["Entrypoint"]?.textList ?? [] }
-    private var command: [String] { spec.command ?? (spec.entrypoint == nil ? image?["Cmd"]?.textList : nil) ?? [] }
+    private var entrypoint: [String] {
+        let words: [String] = spec.entrypoint ?? image?["Entrypoint"]?.textList ?? []
+        return isRedacted ? Redaction.command(words, keepsProgram: true) : words
+    }
+
+    private var command: [String] {
+        let words: [String] = spec.command ?? (spec.entrypoint == nil ? image?["Cmd"]?.textList : nil) ?? []
+        return isRedacted ? Redaction.command(words, keepsProgram: image != nil && entrypoint.isEmpty) : words
+    }
 
     private var state: JSONValue {
         var state: Members = ["Status": .text(container.state.rawValue), "Error": .text(container.error)]
@@ -123,8 +138,7 @@ struct ContainerDocument {
         }
         // The overrides of a standalone container have its mounts as the client sent them.
         host["Binds"] = container.isStandalone ? .null : .texts(binds)
-        // docker-py reads logs only from this driver.
-        host["LogConfig"] = ["Type": "json-file", "Config": [:]]
+        host["LogConfig"] = Self.logs
         host["NetworkMode"] = networkMode
         host["PortBindings"] = .object(bindings)
         host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": 0]
@@ -176,7 +190,7 @@ struct ContainerDocument {
 
     /// Such as `80/tcp`, sorted.
     var exposedPorts: [String] {
-        var all: Set<String> = Set(container.ports.map(Self.key))
+        var all: Set<String> = Set(container.ports.map(Self.key) + spec.exposedPorts.map { "\($0)/tcp" })
         for config in [image, container.overrides["Config"]] {
             all.formUnion((config?["ExposedPorts"]?.members ?? [:]).keys.map { $0.contains("/") ? $0 : "\($0)/tcp" })
         }
@@ -210,7 +224,7 @@ struct ContainerDocument {
         let hasAddress: Bool = container.address != nil
         members["IPAddress"] = .text(container.address?.description ?? "")
         members["IPPrefixLen"] = hasAddress ? 32 : 0
-        members["Gateway"] = hasAddress ? "169.254.1.1" : ""
+        members["Gateway"] = .text(container.gateway?.description ?? "")
         members["EndpointID"] = .text(hasAddress ? container.id : "")
         return members
     }

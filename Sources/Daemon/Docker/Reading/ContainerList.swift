@@ -47,16 +47,16 @@ struct ContainerList {
 
     /// Includes the closing brace.
     private func constantMembers(of container: DockerContainer, _ images: [String: JSONValue]) -> String {
-        if let known = snapshot.summaries.withLock({ $0[container.id] }) { return known }
+        if let known = container.summaries.texts.withLock({ $0[request.isRedacted] }) { return known }
         let document: ContainerDocument = document(container, images)
         let text: String = String(document.summary.jsonText.dropFirst())
-        if document.image != nil { snapshot.summaries.withLock { $0[container.id] = text } }
+        if document.image != nil { container.summaries.texts.withLock { $0[request.isRedacted] = text } }
         return text
     }
 
     private func document(_ container: DockerContainer, _ images: [String: JSONValue]) -> ContainerDocument {
         ContainerDocument(
-            container: container, image: images[container.spec.imageDigest ?? ""], volumes: snapshot.volumes)
+            container: container, image: images[container.spec.imageDigest ?? ""], volumes: snapshot.volumes, isRedacted: request.isRedacted)
     }
 
     private func matching(_ filters: DockerFilters, showsAll: Bool) throws -> [DockerContainer] {

@@ -78,9 +78,10 @@ final class ContainerLogs: Sendable {
             current?.isUp != true || current?.startedAt != container.startedAt || until.map { $0 < Clock.now() } == true
         }
         // The last lines may still be on their way. A restarted container may never pause.
-        for _ in 0..<5 {
+        let isLocal: Bool = container.node == catalog.backend.identity.id
+        for _ in 0..<(isLocal ? 16 : 5) {
             let start: Int64 = Clock.monotonic()
-            repeat { try await Task.sleep(for: .seconds(1)) } while idleSince.withLock({ $0 }) == nil
+            repeat { try await Task.sleep(for: .milliseconds(isLocal ? 300 : 1000)) } while idleSince.withLock({ $0 }) == nil
             if idleSince.withLock({ $0 ?? .max }) <= start { return }
         }
     }

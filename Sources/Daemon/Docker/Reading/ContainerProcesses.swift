@@ -13,7 +13,7 @@ enum ContainerProcesses {
             throw DockerError(409, "container \(container.id) is not running")
         }
         var processes: [TaskProcess] = try await request.call(TaskAPI.processes, task.raw).items
-        if request.caller.role == .viewer {
+        if request.isRedacted {
             // Entry points often expand a secret into the arguments of the program that they start.
             for index in processes.indices {
                 processes[index].command = String(processes[index].command.prefix { $0 != " " })

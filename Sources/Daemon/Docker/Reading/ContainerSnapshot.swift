@@ -2,7 +2,6 @@
 package import DockerHTTP
 package import Model
 internal import Store
-internal import Synchronization
 
 /// The containers and volumes at one index of the state.
 package final class ContainerSnapshot: Sendable {
@@ -14,8 +13,6 @@ package final class ContainerSnapshot: Sendable {
     let exitCodes: [TaskID: Int]
     /// The runs of standalone containers that ended since the previous snapshot, oldest first.
     let exits: [TaskID?: [ContainerExit]]
-    /// The constant part of each container's list entry, as JSON.
-    let summaries: Mutex<[String: String]> = Mutex([:])
     private let positions: [String: Int]
 
     init(

@@ -2,6 +2,7 @@
 internal import DockerHTTP
 package import JSONTree
 package import Model
+internal import Synchronization
 
 /// A container as Docker's clients see it. Lists, `inspect` and events are rendered from this value.
 package struct DockerContainer: Sendable {
@@ -16,6 +17,9 @@ package struct DockerContainer: Sendable {
         /// The endpoint settings that the client sent.
         package var settings: JSONValue?
     }
+
+    /// The constant part of its list entry as JSON, by whether it is redacted.
+    final class Summaries: Sendable { let texts: Mutex<[Bool: String]> = Mutex([:]) }
 
     /// 64 hexadecimal digits.
     package var id: String
@@ -39,6 +43,8 @@ package struct DockerContainer: Sendable {
     package var error: String = ""
     package var isTerminal: Bool
     package var address: IPv4Address?
+    /// The address at which it reaches its node.
+    var gateway: IPv4Address?
     package var networks: [Network] = []
     package var ports: [PortSpec]
     /// It was asked to stop, so a `stop` event follows its `die`.
@@ -51,6 +57,8 @@ package struct DockerContainer: Sendable {
     var mountOverrides: JSONValue?
     /// The number of its current or last run.
     var attempt: Int?
+    /// Copies share it, so it lasts until the container is derived from the state again.
+    let summaries: Summaries = Summaries()
 
     package init(id: String, name: String, app: ObjectKey, node: NodeID, spec: ServiceSpec, createdAt: Timestamp) {
         self.id = id

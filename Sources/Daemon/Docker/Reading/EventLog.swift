@@ -60,7 +60,7 @@ package final class EventLog: Sendable {
         shown.attributes["name"] = event.attributes["name"].map { request.shownName($0, in: namespace) }
         if event.type == "volume" { shown.id = request.shownName(event.id, in: namespace) }
         // The command of an exec may contain a password.
-        if request.caller.role == .viewer, event.action.hasPrefix("exec_") {
+        if request.isRedacted, event.action.hasPrefix("exec_") {
             shown.action = String(event.action.prefix { $0 != ":" })
         }
         return shown

@@ -17,6 +17,8 @@ package final class ImageConfigs: Sendable {
     private struct Cache {
         var configs: [String: JSONValue] = [:]
         var bytes: Int = 0
+        /// Nodes that did not answer are not asked again before this time.
+        var silent: [NodeID: ContinuousClock.Instant] = [:]
     }
 
     private static let documentBytesMax: Int = 512 << 10
@@ -37,11 +39,12 @@ package final class ImageConfigs: Sendable {
     package func document(_ digest: String, on node: NodeID? = nil) async -> JSONValue? {
         if let known = cache.withLock({ $0.configs[digest] }) { return known }
         var found: JSONValue? = try? await Self.read(digest, backend.effects.runtime)
-        if found == nil, let node, node != backend.identity.id,
+        if found == nil, let node, node != backend.identity.id, cache.withLock({ $0.silent[node].map { $0 < .now } ?? true }),
             let row = try? await backend.state.read({ try $0.node(node) }), row.liveness == .ready
         {
             let call: Call = .dockerImageConfig(digest: digest)
             let answer: Call.Answer? = try? await backend.calls.ask(call, of: row, deadline: .seconds(2))
+            if answer == nil { cache.withLock { $0.silent[node] = .now + .seconds(3) } }
             found = answer?.config.flatMap { JSONValue(parsing: $0) }
         }
         guard let found else { return nil }

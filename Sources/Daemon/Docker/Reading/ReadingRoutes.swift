@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import DockerHTTP
-internal import HTTPAPI
 package import JSONTree
 internal import Model
 
@@ -47,8 +46,7 @@ package enum ReadingRoutes {
         }
         let image: JSONValue? = await catalog.images.configs(of: [container]).values.first
         return .json(
-            ContainerDocument(container: container, image: image, volumes: snapshot.volumes).details(
-                name: request.shownName(container.name, in: container.namespace),
-                hidesEnvironment: request.caller.role == .viewer))
+            ContainerDocument(container: container, image: image, volumes: snapshot.volumes, isRedacted: request.isRedacted).details(
+                name: request.shownName(container.name, in: container.namespace)))
     }
 }

@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ByteText
-internal import DockerHTTP
+package import DockerHTTP
+internal import HTTPAPI
 package import JSONTree
 
-/// Compose files keep passwords in environment variables, so a read-only socket shows only their names.
+/// Compose files keep passwords in environment variables and arguments, so a read-only socket hides both.
 package enum Redaction {
     /// nginx-proxy and its ACME companion route by these variables.
     private static let shown: Set<String> = [
         "VIRTUAL_HOST", "VIRTUAL_PORT", "VIRTUAL_PATH", "VIRTUAL_PROTO", "VIRTUAL_DEST", "LETSENCRYPT_HOST",
     ]
+
+    static func command(_ words: [String], keepsProgram: Bool) -> [String] {
+        let program: [String] = keepsProgram ? words.prefix(1).filter { !$0.containsBytes(" ") } : []
+        return program.count == words.count ? words : program + ["<redacted>"]
+    }
 
     /// - Parameter config: the `Config` of a container or an image.
     package static func config(_ config: JSONValue) -> JSONValue {
@@ -22,4 +28,8 @@ package enum Redaction {
         members["Healthcheck"] = config["Healthcheck"].map { .object($0.members.filter { $0.key != "Test" }) }
         return .object(members)
     }
+}
+
+extension DockerRequest {
+    package var isRedacted: Bool { caller.role == .viewer }
 }

@@ -5,50 +5,43 @@ internal import Model
 internal import Orchestrator
 internal import Store
 
-/// Translates tasks into containers, with the names and labels that Docker Compose would give them.
+/// Translates the tasks of one app into containers, with the names and labels that Docker Compose would give them.
 struct TaskContainers {
     private struct Slot: Hashable {
-        var app: ObjectKey
         var service: String
         var replica: Int?
     }
 
-    /// All tasks of the cluster, newest first.
+    /// Newest first.
     let rows: [TaskRow]
     private let nodes: [NodeID: NodeRow]
     private let health: [TaskID: TaskHealthRow]
-    private let incidents: [TaskID: [TaskIncident]]
-    private let services: [Slot: ServiceRow]
+    private var incidents: [TaskID: [TaskIncident]] = [:]
+    private let services: [String: ServiceRow]
 
-    init(_ view: StateView) throws {
-        rows = try view.tasks().sorted { $0.sequence > $1.sequence }
-        nodes = Dictionary(try view.nodes().map { ($0.id, $0) }, uniquingKeysWith: { $1 })
-        health = try view.health()
-        incidents = try view.incidents()
-        services = Dictionary(
-            try view.services().map { (Slot(app: $0.app, service: $0.name), $0) }, uniquingKeysWith: { $1 })
+    init(of app: ObjectKey, in view: StateView, nodes: [NodeID: NodeRow]) throws {
+        self.nodes = nodes
+        rows = try view.tasks(app: app).sorted { $0.sequence > $1.sequence }
+        health = try view.health(app: app)
+        services = Dictionary(try view.services(of: app).map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        for row in rows where row.status.restarts > 0 { incidents[row.id] = try view.incidents(of: row.id)[row.id] }
     }
 
     /// A task that has ended counts as removed once it was replaced or scaled away.
     func containers() -> [DockerContainer] {
         var slots: Set<Slot> = []
-        var names: Set<ObjectKey> = []
         var found: [DockerContainer] = []
         // After a rollback, the task that stays is older than the one that ends.
         for row in rows.filter({ $0.goal == .run }) + rows.filter({ $0.goal != .run }) {
-            let service: ServiceRow? = services[Slot(app: row.app, service: row.service)]
+            let service: ServiceRow? = services[row.service]
             if let own = row.spec.standalone {
                 found.append(container(row, standalone: own))
                 continue
             }
-            let isCurrent: Bool = slots.insert(Slot(app: row.app, service: row.service, replica: row.replica)).inserted
+            let isCurrent: Bool = slots.insert(Slot(service: row.service, replica: row.replica)).inserted
             let isWanted: Bool = service.map { !$0.removed && row.replica ?? 1 <= $0.replicas } ?? false
             if row.status.state.isTerminal, !(isCurrent && (isWanted || row.goal == .run)) { continue }
-            var container: DockerContainer = container(row, current: service?.spec ?? row.spec)
-            if !names.insert(ObjectKey(namespace: row.app.namespace, name: container.name)).inserted {
-                container.name = "\(container.id.prefix(12))_\(container.name)"
-            }
-            found.append(container)
+            found.append(container(row, current: service?.spec ?? row.spec))
         }
         return found
     }
@@ -68,6 +61,7 @@ struct TaskContainers {
         container.restarts = status.restarts
         container.isOutOfMemory = status.reason?.code == .outOfMemory
         container.address = container.isUp && row.spec.isInCluster ? row.address : nil
+        container.gateway = container.address == nil ? nil : nodes[row.node]?.subnet[1]
         container.health = container.isUp ? health[row.id]?.state ?? .none : .none
         if container.state == .dead {
             container.error = "its node is not responding"
@@ -143,7 +137,7 @@ struct TaskContainers {
         guard container.isUp else { return container }
         if let host = row.spec.options?.networkOf {
             container.address =
-                rows.first { $0.app == row.app && $0.service == host && $0.node == row.node && $0.goal == .run }?
+                rows.first { $0.service == host && $0.node == row.node && $0.goal == .run }?
                 .address
         }
         if row.goal == .stop {

@@ -16,7 +16,7 @@ struct ImageRoutes: Sendable {
             DockerRoute("GET", "/images/{name}/json", .read, .image) { request in
                 .json(
                     try await images.find(request.name, request).details(
-                        hidesEnvironment: request.caller.role == .viewer))
+                        hidesEnvironment: request.isRedacted))
             },
             DockerRoute("GET", "/images/{name}/history", .read, .image, handler: history),
             DockerRoute("GET", "/images/get", .write, .image) { try await save($0.queries("names"), $0) },
@@ -50,7 +50,7 @@ struct ImageRoutes: Sendable {
             entry["Tags"] = isLast ? .texts(image.tags) : .null
             entry["Created"] = .integer(time.milliseconds / 1000)
             // Steps record build arguments and environment variables.
-            entry["CreatedBy"] = request.caller.role == .viewer ? "<redacted>" : step["created_by"] ?? ""
+            entry["CreatedBy"] = request.isRedacted ? "<redacted>" : step["created_by"] ?? ""
             entry["Size"] = .integer(sizes.dropFirst(index).first ?? 0)
             return .object(entry)
         }
