@@ -27,7 +27,9 @@ extension ServiceSpec {
     /// The label with the TCP ports of Compose's `expose`, separated by commas.
     public static let exposeLabel: String = "hivemind.expose"
 
-    public var exposedPorts: [UInt16] { (labels[Self.exposeLabel] ?? "").split(separator: ",").compactMap { UInt16($0) } }
+    public var exposedPorts: [UInt16] {
+        (labels[Self.exposeLabel] ?? "").split(separator: ",").compactMap { UInt16($0) }
+    }
 
     /// Traefik finds such a service through Docker's API, and connects to its tasks instead of its VIP.
     public var isRoutedByLabels: Bool {

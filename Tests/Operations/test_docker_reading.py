@@ -130,8 +130,19 @@ class Protocol(NodeTest):
             token = self.one.api("POST", "/v1/tokens", {"role": "operator", "without": without})["token"]
             options = {"docker_socket": {"target": "/docker.sock", "access": access}}
             body = json.dumps({"services": [{"name": "tool", "image": "web:1", "options": options}]})
-            url = f"https://127.0.0.1:{self.one.api_port}/v1/apps/tool?dry_run=true"
-            reply = self.one.run("curl", "-sk", "--fail-with-body", "-XPUT", "--oauth2-bearer", token, "-d", body, url, code=0 if is_allowed else 22)
+            url = f"https://127.0.0.1:{self.one.api_port}/v1/apps/tool"
+            reply = self.one.run(
+                "curl",
+                "-sk",
+                "--fail-with-body",
+                "-XPUT",
+                "--oauth2-bearer",
+                token,
+                "-d",
+                body,
+                url,
+                code=0 if is_allowed else 22,
+            )
             self.assertEqual("write access" in reply.stdout, not is_allowed)
 
     def test_volumes_keep_their_names_and_labels(self):
@@ -189,6 +200,11 @@ class Containers(NodeTest):
         self.assertGreater(stats["memory_stats"]["usage"], 0)
         self.assertGreater(stats["cpu_stats"]["cpu_usage"]["total_usage"], 0)
         self.assertRegex(docker(self.one, "system", "df").stdout, r"Containers +4 +4")
+
+    def test_followed_logs_end_with_the_container_and_lose_no_line(self):
+        self.addCleanup(docker, self.one, "rm", "-f", "counter")
+        docker(self.one, "run", "-d", "--name", "counter", IMAGE, "sh", "-c", "seq 500; sleep 1; seq 501 5000")
+        self.assertEqual(docker(self.one, "logs", "-f", "counter").stdout.split(), [str(n) for n in range(1, 5001)])
 
     def test_images_are_tagged_saved_removed_and_loaded(self):
         docker(self.one, "tag", IMAGE, "copy:2")

@@ -21,9 +21,8 @@ enum UnsupportedEndpoints {
         case ("session", _), ("grpc", _): hint = "BuildKit sessions; set DOCKER_BUILDKIT=0, or use `hivemind build`"
         case ("commit", _): hint = "`docker commit`; build the image from a Dockerfile"
         case ("distribution", _), ("images", "search"): hint = "registry queries; use a client such as skopeo"
-        case ("containers", "changes"), ("containers", "export"), ("containers", "checkpoints"):
+        case ("containers", "export"), ("containers", "checkpoints"):
             hint = "container \(last); copy files with `docker cp`"
-        case ("containers", "update"): hint = "`docker update`; create the container again with the new settings"
         case ("containers", "ws"): hint = "attach by WebSocket; use POST /containers/ID/attach"
         default: return nil
         }

@@ -30,7 +30,9 @@ struct AppContainers: Sendable {
         var names: Set<ObjectKey> = []
         var found: [DockerContainer] = apps.sorted { $0.key < $1.key }.flatMap(\.value.containers)
         for index in found.indices where !found[index].isStandalone {
-            guard !names.insert(ObjectKey(namespace: found[index].namespace, name: found[index].name)).inserted else { continue }
+            guard !names.insert(ObjectKey(namespace: found[index].namespace, name: found[index].name)).inserted else {
+                continue
+            }
             found[index].name = "\(found[index].id.prefix(12))_\(found[index].name)"
         }
         return found

@@ -56,7 +56,8 @@ struct ContainerList {
 
     private func document(_ container: DockerContainer, _ images: [String: JSONValue]) -> ContainerDocument {
         ContainerDocument(
-            container: container, image: images[container.spec.imageDigest ?? ""], volumes: snapshot.volumes, isRedacted: request.isRedacted)
+            container: container, image: images[container.spec.imageDigest ?? ""], volumes: snapshot.volumes,
+            isRedacted: request.isRedacted)
     }
 
     private func matching(_ filters: DockerFilters, showsAll: Bool) throws -> [DockerContainer] {

@@ -106,7 +106,9 @@ package struct DockerEvent: Sendable {
         case "image":
             let name: String = attributes[type == "image" ? "name" : "image"] ?? ""
             return name == value || name.hasPrefix("\(value):") || type == "image" && id == value
-        default: return type == key && (id.hasPrefix(value) || [value, "\(id.prefix(12))_\(value)"].contains(attributes["name"]))
+        default:
+            return type == key
+                && (id.hasPrefix(value) || [value, "\(id.prefix(12))_\(value)"].contains(attributes["name"]))
         }
     }
 

@@ -39,7 +39,8 @@ package final class ImageConfigs: Sendable {
     package func document(_ digest: String, on node: NodeID? = nil) async -> JSONValue? {
         if let known = cache.withLock({ $0.configs[digest] }) { return known }
         var found: JSONValue? = try? await Self.read(digest, backend.effects.runtime)
-        if found == nil, let node, node != backend.identity.id, cache.withLock({ $0.silent[node].map { $0 < .now } ?? true }),
+        if found == nil, let node, node != backend.identity.id,
+            cache.withLock({ $0.silent[node].map { $0 < .now } ?? true }),
             let row = try? await backend.state.read({ try $0.node(node) }), row.liveness == .ready
         {
             let call: Call = .dockerImageConfig(digest: digest)

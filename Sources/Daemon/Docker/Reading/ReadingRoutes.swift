@@ -46,7 +46,9 @@ package enum ReadingRoutes {
         }
         let image: JSONValue? = await catalog.images.configs(of: [container]).values.first
         return .json(
-            ContainerDocument(container: container, image: image, volumes: snapshot.volumes, isRedacted: request.isRedacted).details(
+            ContainerDocument(
+                container: container, image: image, volumes: snapshot.volumes, isRedacted: request.isRedacted
+            ).details(
                 name: request.shownName(container.name, in: container.namespace)))
     }
 }

@@ -58,7 +58,8 @@ struct ImageBuild: Sendable {
             do {
                 for name in warnings { try await show("WARNING: Hivemind ignores the build option `\(name)`\n") }
                 if request.header("X-Registry-Config")?.utf8.count ?? 0 > 8 {
-                    try await show("WARNING: the builder does not get your registry logins; pull private base images first\n")
+                    try await show(
+                        "WARNING: the builder does not get your registry logins; pull private base images first\n")
                 }
                 let slot: CallerPool.Slot = try await slots.take(for: request.caller, within: .seconds(1800))
                 defer { slot.release() }
