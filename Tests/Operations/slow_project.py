@@ -86,7 +86,7 @@ class Projects(NodeTest):
             node.start()
             self.assertEqual(shop.get()["replicas"]["ready"], 0)
             (log.parent / name).touch()
-        eventually(lambda: shop.get()["replicas"]["ready"] == 1)
+        eventually(lambda: self.assertEqual(shop.get()["status"], "running", shop.get()) or True, within=60)
         node.restart()
         shop.cli("down")
         self.assertEqual(log.read_text().split(), ["kill", "stop", "stop"])

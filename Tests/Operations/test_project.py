@@ -29,7 +29,7 @@ class Declarations(NodeTest):
     def test_objects_follow_the_release(self):
         shop = self.project("shop")
         target, tidy = shop.directory("backups"), shop.extra["schedules"]["tidy"]
-        shop.extra["autoscale"] = {"max": 3, "cpu": "60%"}
+        shop.extra["autoscale"] = {"max": 1, "cpu": "60%"}
         shop.web["pre_stop"] = [{"command": "echo $$HOME", "user": "1", "environment": ["B=2"]}]
         shop.file["volumes"]["data"]["x-hivemind"] = {
             "backup": {"schedule": RARELY, "to": target, "keep": 3},

@@ -268,6 +268,8 @@ package final class Agent: Service {
     private func startInSlot(_ request: StartRequest) async {
         do {
             let started = try await slots(for: request).use { try await self.prepareAndStart(request) }
+            // The hooks may be unfinished. The next daemon resumes them only if the task is still starting.
+            if request.service.options?.postStartHooks != nil, Task.isShuttingDownGracefully { return }
             report(.started(request.task, attempt: request.attempt, started))
         } catch {
             let reason = reason(for: error)

@@ -99,7 +99,8 @@ package final class DeclarationController: Service {
         do { try await DeclaredObjects.perform(step, on: id, backend) } catch {
             let problem: Problem? = error as? Problem
             let isRemoval: Bool = step == .remove
-            if Task.isCancelled || problem?.code == .noLeader || isRemoval && problem?.code == .notFound { return }
+            let isTransient: Bool = problem?.code == .noLeader || problem?.code == .busy
+            if Task.isCancelled || isTransient || isRemoval && problem?.code == .notFound { return }
             let text: String =
                 "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
             await report(Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint), as: record)
