@@ -12,6 +12,7 @@ import time
 import urllib.request
 from pathlib import Path
 
+import databases
 from git_servers import GIT_ENV, Repository, SourceTest, compose
 from nodes import CHECKOUT, PROGRAMS, Cluster, eventually, free_port, image_archive, run
 from ssh_server import Machine
@@ -342,3 +343,25 @@ class Real(SourceTest):
         self.failed(self.repo.push(compose(image, command="false", **keys)))
         self.assertEqual((self.view()["commit"], self.view()["drift"]), (good, []))
         self.assertIn("hello 1.0", self.page())
+
+
+class Database(SourceTest):
+    def setUp(self):
+        self.nodes = self.keep(databases.DatabaseCluster(1))
+        self.one, self.address = self.nodes[0], self.nodes.network.gateway
+        super().setUp()
+
+    def test_a_preview_has_its_own_database(self):
+        self.repo.push(compose(databases.IMAGE, **{"x-hivemind": {"database": {"engine": "postgres", "replicas": 1}}}))
+        self.repo.push({}, branch="cart")
+        self.set("--preview-domain", "preview.test", interval="5s", timeout=320)
+        preview = self.until(lambda view: view["previews"][0]["state"] == "synced")["previews"][0]
+        # The second statement would fail in a shared database.
+        self.nodes.sql("create table orders as select 1", name=f"{self.app}-web")
+        self.nodes.sql("create table orders as select 2", "--namespace", preview["namespace"], name=f"{preview['app']}-web")
+        self.assertEqual(self.view()["drift"], [])
+        self.source("rm", "--yes")
+        for kind in ("apps", "volumes", "secrets", "databases"):
+            path = f"/v1/{kind}?namespace={preview['namespace']}"
+            eventually(lambda path=path: not self.one.api("GET", path)["items"], f"no {kind}")
+        self.assertEqual(self.nodes.sql("table orders", name=f"{self.app}-web"), "1")
