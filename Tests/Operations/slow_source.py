@@ -358,7 +358,9 @@ class Database(SourceTest):
         preview = self.until(lambda view: view["previews"][0]["state"] == "synced")["previews"][0]
         # The second statement would fail in a shared database.
         self.nodes.sql("create table orders as select 1", name=f"{self.app}-web")
-        self.nodes.sql("create table orders as select 2", "--namespace", preview["namespace"], name=f"{preview['app']}-web")
+        self.nodes.sql(
+            "create table orders as select 2", "--namespace", preview["namespace"], name=f"{preview['app']}-web"
+        )
         self.assertEqual(self.view()["drift"], [])
         self.source("rm", "--yes")
         for kind in ("apps", "volumes", "secrets", "databases"):

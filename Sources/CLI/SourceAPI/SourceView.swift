@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
 
-package enum SourceState: String, Hashable, Codable, Sendable {
+package enum SourceState: String, Hashable, Codable, Sendable, CaseIterable {
     case pending, deploying, synced, drifted, failed, paused, deleting, expired
 }
 
