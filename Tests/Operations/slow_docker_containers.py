@@ -21,7 +21,7 @@ services:
     healthcheck: {test: wget -qO- localhost, interval: 300ms, retries: 100}
   migrate:
     image: box
-    command: wget -qO- db
+    command: sh -c 'echo $$(wget -qO- db)'
     networks: [back]
     profiles: [tools]
   web:
@@ -63,6 +63,20 @@ class Clients(ContainerTest):
         self.assertIn("hello", self.docker("compose", "up", "--exit-code-from", "migrate", "migrate"))
         self.docker("compose", "--profile", "tools", "down", "-v")
         self.assertNotIn("shop", self.docker("ps", "-a") + self.docker("network", "ls") + self.docker("volume", "ls"))
+
+    def test_a_deployed_app_can_be_restarted_but_not_replaced(self):
+        service = {"image": "box", "pull_policy": "never", "command": SERVER, "container_name": "portal"}
+        (self.host.directory / "site.yaml").write_text(json.dumps({"name": "site", "services": {"web": service}}))
+        self.host.cli("up", "-f", "site.yaml")
+        self.addCleanup(self.host.cli, "app", "delete", "site", "--yes")
+        self.assertIn("hivemind up", self.failure("compose", "-f", "site.yaml", "up", "-d"))
+        first = self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web")
+        self.docker("restart", "-t", "0", "portal")
+        self.assertNotEqual(self.docker("exec", "portal", "hostname"), first)
+        self.docker("stop", "-t", "0", "portal")
+        self.docker("start", "portal")
+        self.assertIn("hivemind app delete", self.failure("rm", "-f", "portal"))
+        self.docker("stop", "-s", "KILL", "portal")
 
     def test_testcontainers_starts_postgres(self):
         self.docker("load", "-i", postgres_image(self.host.directory / "postgres.tar", "postgres:local"))
@@ -160,13 +174,17 @@ class TwoNodes(NodeTest):
         cluster.wait_healthy()
         first, second = cluster.nodes
         docker(second, "network", "create", "wide")
-        docker(second, "run", "-d", "--name", "far", "-h", "far", "--network", "wide", "box", *SERVER)
+        docker(second, "run", "-d", "--name", "far", "-h", "far", "-v", "data:/d", "--network", "wide", "box", *SERVER)
         self.assertEqual([(task["app"], task["node"]) for task in first.json("ps")["items"]], [("far", "node2")])
         fetch = ["run", "--rm", "--network", "wide", "box", "wget", "-qO-", "far"]
         self.assertEqual(eventually(lambda: docker(first, *fetch)).stdout, "far\n")
         docker(first, "cp", "daemon.yaml", "far:/tmp")
         docker(first, "restart", "-t", "0", "far")
         self.assertEqual(json.loads(docker(first, "exec", "far", "cat", "/tmp/daemon.yaml").stdout), {})
+        self.assertIn("cannot leave", first.cli("volume", "move", "data", "--to", "node1", "--yes", code=7).stderr)
+        first.cli("node", "cordon", "node2")
+        self.assertIn("cordoned", docker(first, "restart", "-t", "0", "far", code=1).stderr)
+        first.cli("node", "uncordon", "node2")
         docker(first, "kill", "far")
         first.cli("app", "start", "far")
         eventually(lambda: docker(first, "exec", "far", "true"))

@@ -48,14 +48,18 @@ class Containers(ContainerTest):
             status, body = self.engine.http("PUT", path, tar(members))
             self.assertEqual(status, 400)
             self.assertIn("outside the target directory", body["message"])
-        self.assertEqual(self.docker("diff", "target"), "")
         linked = tar({"link": (tarfile.SYMTYPE, str(outside)), "link/escaped": b"x"})
         self.assertEqual(self.engine.http("PUT", path, linked)[0], 400)
+        self.assertEqual(self.docker("diff", "target"), "")
+        # A link that is already in the container is resolved inside it.
+        self.assertEqual(self.engine.http("PUT", path, tar({"link": (tarfile.SYMTYPE, str(outside))}))[0], 200)
+        self.assertEqual(self.engine.http("PUT", path, tar({"link/escaped": b"x"}))[0], 400)
         self.assertFalse((outside / "escaped").exists())
 
     def test_an_option_is_honoured_rejected_or_named_in_a_warning(self):
         for fields, expected in [
             ({"Cmd": 7}, 400),
+            ({"HostConfig": {"Binds": [f"{self.host.docker_socket}:/{name}" for name in "ab"]}}, 400),
             ({"HostConfig": {"Memory": 1, "Binds": ["unused:/v"]}}, 400),
             ({"HostConfig": {"Runtime": "runsc"}}, 400),
             ({"HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": "70000"}]}}}, 400),
@@ -66,6 +70,13 @@ class Containers(ContainerTest):
         self.assertEqual((self.engine.names("all=1"), self.engine.http("GET", "/volumes/unused")[0]), ([], 404))
         _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "HostConfig": {"BlkioWeight": 50}})
         self.assertEqual([text.split()[0] for text in body["Warnings"]], ["HostConfig.BlkioWeight"])
+
+    def test_the_own_platform_and_a_long_alias_are_accepted(self):
+        body = {"Image": "box", "NetworkingConfig": {"EndpointsConfig": {"bridge": {"Aliases": ["a" * 70]}}}}
+        for architecture, status in [(self.engine.get("/version")["Arch"], 201), ("s390x", 400)]:
+            self.assertEqual(
+                self.engine.http("POST", f"/containers/create?platform=linux/{architecture}", body)[0], status
+            )
 
     def test_a_limited_socket_gives_no_access_to_the_node(self):
         mount = f"{self.host.docker_socket}:/var/run/docker.sock"

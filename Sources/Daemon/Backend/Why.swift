@@ -345,6 +345,10 @@ extension NodeBackend {
                     Reason(
                         .nodeDrained, "keeps running until its job finishes",
                         hint: "to cancel the job, run: hivemind job cancel \(task.app.name)")
+                } else if task.spec.standalone != nil {
+                    Reason(
+                        .nodeDrained, "is a standalone container, which stays on its node",
+                        hint: "to stop it, run: hivemind app stop \(task.app.name)")
                 } else if task.spec.isGlobal, !staying.contains(task.id) {
                     Reason(.nodeDrained, "is about to stop")
                 } else if task.spec.isBoundToNodes, !task.spec.isGlobal {

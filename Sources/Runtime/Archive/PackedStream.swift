@@ -26,10 +26,11 @@ extension TarReader {
     /// Reads a file from where it stands to its end and makes nothing; it may be packed, too.
     /// - Parameters:
     ///   - names: of files or directories, to be looked for.
+    ///   - followsLinks: false rejects a member below a symbolic link of the same stream.
     ///   - each: gets all bytes in their order, as they are when they are not packed.
     /// - Returns: those of the names that are there.
     public static func survey(
-        file: Int32, for names: Set<String>, each: @escaping (UnsafeRawBufferPointer) -> Void
+        file: Int32, for names: Set<String>, followsLinks: Bool = true, each: @escaping (UnsafeRawBufferPointer) -> Void
     ) throws(ArchiveError) -> Set<String> {
         var magic: [UInt8] = [0, 0]
         guard pread(file, &magic, magic.count, lseek(file, 0, SEEK_CUR)) >= 0 else {
@@ -41,7 +42,7 @@ extension TarReader {
                 each(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
                 return count
             }
-            return try find(names, from: heard)
+            return try find(names, followsLinks: followsLinks, from: heard)
         }
     }
 

@@ -53,6 +53,8 @@ public struct TarReader {
     /// Names that somebody looks for, and those of them that came; when nothing is made.
     private var wanted: Set<String> = []
     private var found: Set<String> = []
+    /// The symbolic links so far, if members below them are rejected; when nothing is made.
+    private var links: Set<FilePath>?
 
     /// Copies into `path` when that is a directory, else to that very name; the directory it is in must be there.
     public static func read(
@@ -74,9 +76,12 @@ public struct TarReader {
     /// Reads a stream to its end and makes nothing.
     /// - Returns: those of the names that are in it.
     /// - Throws: what is wrong with the stream.
-    static func find(_ names: Set<String>, from input: @escaping Input) throws(ArchiveError) -> Set<String> {
+    static func find(_ names: Set<String>, followsLinks: Bool = true, from input: @escaping Input) throws(ArchiveError)
+        -> Set<String>
+    {
         var reader = Self(input: input, root: -1, directory: FilePath(""), name: nil, options: Options(), isDry: true)
         reader.wanted = names
+        reader.links = followsLinks ? nil : []
         try reader.run()
         return reader.found
     }
@@ -267,7 +272,15 @@ public struct TarReader {
         let path = try target(header.path)
         if isDry {
             if !wanted.isEmpty, wanted.contains(path.text) { found.insert(path.text) }
-            if header.kind == .hardLink { _ = try target(header.target) }
+            if header.kind == .hardLink {
+                let linked: FilePath = try target(header.target)
+                try checkLinks(above: linked)
+            }
+            try checkLinks(above: path)
+            // The limits bound the memory. No link leads outside the root in any case.
+            if header.kind == .symbolicLink, path.bytes.count <= 1024, (links?.count ?? 0) < 20_000 {
+                links?.insert(path)
+            }
             return try skip(header.size)
         }
         if path.isEmpty {
@@ -300,6 +313,14 @@ public struct TarReader {
         }
         if options.isScratch, unlinkat(parent, name.c, 0) == 0 { return try create(parent, name, header, path) }
         try replace(parent, name, header, path)
+    }
+
+    private func checkLinks(above path: FilePath) throws(ArchiveError) {
+        guard let links, !links.isEmpty else { return }
+        for end in path.bytes.indices.prefix(1025) where path.bytes[end] == UInt8(ascii: "/") {
+            guard links.contains(FilePath(Array(path.bytes[..<end]))) else { continue }
+            throw ArchiveError("the tar stream contains a path below one of its symbolic links: `\(path.text)`")
+        }
     }
 
     /// Makes what is no directory, where there is nothing of that name.

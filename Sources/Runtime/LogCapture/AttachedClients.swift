@@ -3,10 +3,9 @@ import Glibc
 
 /// Copies a container's output to the clients that are attached to it. Each has two named pipes in one directory, `NAME.0` for
 /// standard output and `NAME.1` for standard error. They may be older than the container, so no byte is lost.
+///
+/// `NAME` starts with a number of seconds. A client that takes nothing for this long is dropped, so that it does not block the container.
 struct AttachedClients {
-    /// A client that takes nothing for this long is dropped, so that it does not block the container.
-    private static let patienceMilliseconds: Int32 = 5_000
-
     private let directory: String
     private var pipes: [String: [Int32]] = [:]
 
@@ -14,7 +13,7 @@ struct AttachedClients {
 
     mutating func send(_ bytes: ArraySlice<UInt8>, stream: Int) {
         accept()
-        for (name, files) in pipes where !Self.write(bytes, to: files[stream]) {
+        for (name, files) in pipes where !Self.write(bytes, to: files[stream], of: name) {
             // The missing name tells the client that its output is incomplete.
             for index in files.indices { unlink("\(directory)/\(name).\(index)") }
             for file in files { close(file) }
@@ -39,7 +38,8 @@ struct AttachedClients {
         }
     }
 
-    private static func write(_ bytes: ArraySlice<UInt8>, to file: Int32) -> Bool {
+    private static func write(_ bytes: ArraySlice<UInt8>, to file: Int32, of name: String) -> Bool {
+        let patienceMilliseconds: Int32 = Int32(UInt8(name.prefix { $0 != "-" }) ?? 0) * 1000
         var rest: ArraySlice<UInt8> = bytes
         while !rest.isEmpty {
             let count: Int = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }

@@ -106,7 +106,9 @@ struct ContainerDocument {
         config["WorkingDir"] = .text(spec.workingDirectory ?? image?["WorkingDir"]?.text ?? "")
         config["Tty"] = .bool(container.isTerminal)
         config["OpenStdin"] = .bool(spec.attach != nil)
-        config["Env"] = .texts(spec.environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited)
+        let sent: JSONValue? = spec.standalone?.annotation.flatMap { JSONValue(parsing: $0) }
+        let unset: [String] = sent?["Unset"]?.textList ?? []
+        config["Env"] = .texts(spec.environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited + unset)
         config["Cmd"] = command.isEmpty ? .null : .texts(command)
         config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
         config["Image"] = .text(container.image)

@@ -94,6 +94,8 @@ struct TaskContainers {
         container.overrides = own.annotation.flatMap { JSONValue(parsing: $0) }?.members ?? [:]
         container.mountOverrides = container.overrides.removeValue(forKey: "Mounts")
         let settings: JSONValue? = container.overrides.removeValue(forKey: "Networks")
+        // A deploy can write any annotation, which must not replace the ID or the state.
+        container.overrides = container.overrides.filter { $0.key == "Config" || $0.key == "HostConfig" }
         let endpoints: [StandaloneSpec.Endpoint] =
             row.spec.options?.network.map { [StandaloneSpec.Endpoint(network: $0.rawValue)] } ?? own.endpoints
         container.networks = endpoints.map { endpoint in

@@ -120,7 +120,7 @@ struct ContainerHandle: Sendable {
                     500, "the container's node has not completed the operation; run `hivemind why task \(row.id)`")
             }
             try Task.checkCancellation()
-            try await backend.waitForIndex(beyond: index, limit: .seconds(5))
+            try await backend.waitForIndex(beyond: index, limit: .seconds(limit == nil ? 30 : 1))
         }
     }
 

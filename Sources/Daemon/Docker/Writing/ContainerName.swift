@@ -36,6 +36,8 @@ enum ContainerName {
         let key: ObjectKey = ObjectKey(namespace: namespace, name: label(name))
         let isFree: Bool = try await backend.state.read { view in
             try view.app(key) == nil && !view.externalServices().contains { $0.key == key }
+                // The name of an app would hide this alias in DNS.
+                && !view.services(namespace: namespace).contains { $0.spec.aliases?.contains(key.name) == true }
         }
         return isFree && key.name.count <= 40 ? key.name : label("\(name.prefix(33))-\(task.raw.prefix(6))")
     }

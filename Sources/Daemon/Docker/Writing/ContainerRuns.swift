@@ -13,7 +13,7 @@ extension ContainerHandle {
     func start(_ locks: FileSystemLocks) async throws -> DockerReply {
         if row.isPaused { throw DockerError(409, "cannot start a paused container; unpause it instead") }
         if row.status.pid != nil { return DockerReply(304) }
-        guard let own = row.spec.standalone else { return try await changeReplica(.start) }
+        guard let own = row.spec.standalone else { return try await startReplica() }
         guard let current = try await wait(until: { !$0.isCleaningUp }) else { throw gone }
         guard current.isAtRest else { return DockerReply(304) }
         do {
@@ -51,7 +51,7 @@ extension ContainerHandle {
     func stop() async throws -> DockerReply {
         let stop: StandaloneSpec.Stop = try requestedStop()
         if row.isAtRest { return DockerReply(304) }
-        guard row.spec.standalone != nil else { return try await changeReplica(.stop) }
+        guard row.spec.standalone != nil else { return try await stopReplica(stop) }
         try await endRun("stop", stop, Change.stopApp)
         return DockerReply(204)
     }
@@ -61,10 +61,7 @@ extension ContainerHandle {
         if row.isAtRest {
             _ = try await start(locks)
         } else if row.spec.standalone == nil {
-            // The leader replaces this replica, and leaves the others alone.
-            try await write("restart") { task, _ in
-                .stopTasks(StopTasks(tasks: [task.id], reason: Reason(.replaced, "restarted through the Docker API")))
-            }
+            try await replaceReplica(stop)
         } else {
             guard let next = try await endRun("restart", stop, Change.restartApp) else { throw gone }
             guard let run = next.spec.standalone?.run, run != row.spec.standalone?.run else {
@@ -139,20 +136,6 @@ extension ContainerHandle {
             let exit: ContainerExit? = condition == "removed" ? known.last : known.first { $0.attempt >= attempt }
             try await stream.write(json: ["StatusCode": .number(exit?.code ?? code ?? 0), "Error": .null])
         }
-    }
-
-    /// A replica cannot stay stopped beside others, so this works only for a service with one replica.
-    private func changeReplica(_ action: ServiceAction) async throws -> DockerReply {
-        if row.spec.replicas > 1 || row.spec.isGlobal { try standalone(else: "app scale") }
-        // A task that has ended by its own exit needs a successor.
-        let needed: ServiceAction = action == .start && row.isAtRest && row.goal == .run ? .restart : action
-        try await write(action.rawValue) { task, _ in
-            .changeService(ChangeService(app: task.app, service: task.service, action: needed))
-        }
-        if action == .stop {
-            try await wait(limit: .milliseconds(2 * row.spec.stopTimeoutMilliseconds + 120_000)) { $0.isAtRest }
-        }
-        return DockerReply(204)
     }
 
     private func publish(signal: String) async throws {

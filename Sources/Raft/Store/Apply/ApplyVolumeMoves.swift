@@ -16,6 +16,14 @@ extension Applier {
         let keys = Set(change.volumes).sorted().map { ObjectKey(namespace: change.namespace, name: $0) }
         var homes: Set<NodeID> = []
         for key in keys {
+            for user in try volumeUsers(key)
+            where try standaloneTask(of: ObjectKey(namespace: key.namespace, name: user)) != nil {
+                return .refused(
+                    Problem(
+                        .conflict,
+                        "volume `\(key)` is used by the standalone container `\(user)`, which cannot leave its node",
+                        hint: "delete the container first: hivemind app delete \(user)"))
+            }
             switch try home(of: key, view) {
             case .success(let home): homes.insert(home)
             case .failure(let problem): return .refused(problem)

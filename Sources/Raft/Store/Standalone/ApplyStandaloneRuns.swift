@@ -15,6 +15,7 @@ extension Applier {
         }
         if task.status.state.isTerminal { return action == .stop ? .done(.unchanged) : try beginRun(task) }
         if action == .start, task.goal == .run, task.status.state < .stopping { return .done(.unchanged) }
+        if action != .stop, try activeNode(of: task) == nil { return .refused(Self.inactiveNode(task)) }
         var stop: StandaloneSpec.Stop = change.stop ?? StandaloneSpec.Stop()
         stop.restarts = action == .stop ? nil : true
         try endRun(task, stop)
@@ -37,13 +38,7 @@ extension Applier {
     }
 
     private func beginRun(_ task: TaskRow) throws -> Applied.Outcome {
-        guard let node = try StateView(db: db).node(task.node), node.availability == .active, node.liveness != .down
-        else {
-            return .refused(
-                Problem(
-                    .conflict, "the node of container `\(task.app)` is cordoned, drained, down or removed",
-                    hint: "run `hivemind node ls` to check the node"))
-        }
+        guard let node = try activeNode(of: task) else { return .refused(Self.inactiveNode(task)) }
         if let problem = try networkConflict(of: task) { return .refused(problem) }
         if let problem = try claimVolumes(of: task.spec, in: task.app.namespace, for: task.node) {
             return .refused(problem)
@@ -67,6 +62,16 @@ extension Applier {
         try rewriteSpec(of: task, spec)
         _ = try forgetStop(of: task.app)
         return .done(.changed)
+    }
+
+    private func activeNode(of task: TaskRow) throws -> NodeRow? {
+        try StateView(db: db).node(task.node).flatMap { $0.availability == .active && $0.liveness != .down ? $0 : nil }
+    }
+
+    private static func inactiveNode(_ task: TaskRow) -> Problem {
+        Problem(
+            .conflict, "the node of container `\(task.app)` is cordoned, drained, down or removed",
+            hint: "run `hivemind node ls` to check the node")
     }
 
     private func networkConflict(of task: TaskRow) throws -> Problem? {

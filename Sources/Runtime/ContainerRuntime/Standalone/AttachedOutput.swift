@@ -9,9 +9,9 @@ public final class AttachedOutput: Sendable {
     private let paths: [String]
     private let session: PipeSession
 
-    init(in directory: String) throws(RuntimeError) {
+    init(in directory: String, patienceSeconds: UInt8) throws(RuntimeError) {
         try TaskFiles.makeDirectories(directory)
-        let stem: String = "\(directory)/\(UInt64.random(in: 0 ... .max))"
+        let stem: String = "\(directory)/\(patienceSeconds)-\(UInt64.random(in: 0 ... .max))"
         let paths: [String] = ["\(stem).0", "\(stem).1"]
         var files: [Int32] = []
         for path in paths {

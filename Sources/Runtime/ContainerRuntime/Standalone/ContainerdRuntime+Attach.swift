@@ -12,9 +12,11 @@ extension ContainerdRuntime {
     func clientDirectory(_ task: TaskID) -> String { "\(clientRoot)/\(task.raw)" }
 
     /// Also works before the container starts.
-    public func attachOutput(of task: TaskID) throws -> AttachedOutput {
+    /// - Parameter patienceSeconds: how long the container waits for a client that reads nothing.
+    public func attachOutput(of task: TaskID, patienceSeconds: UInt8) throws -> AttachedOutput {
         // The last client to leave removes the directory, perhaps just now.
-        try (try? AttachedOutput(in: clientDirectory(task))) ?? AttachedOutput(in: clientDirectory(task))
+        try (try? AttachedOutput(in: clientDirectory(task), patienceSeconds: patienceSeconds))
+            ?? AttachedOutput(in: clientDirectory(task), patienceSeconds: patienceSeconds)
     }
 
     /// A session without output, for the input and the terminal size of a running container. Only `endInput` ends the input.

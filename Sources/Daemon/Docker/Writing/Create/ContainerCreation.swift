@@ -41,6 +41,7 @@ final class ContainerCreation: Sendable {
             config, image: image.config, reference: image.reference,
             own: StandaloneSpec(task: task, node: backend.identity.id, name: name))
         try Self.checkPlatform(request.query("platform"))
+        try Self.checkProject(draft.spec.labels, in: request.namespace, snapshot)
         draft.own.annotation = JSONValue.object(draft.annotation).jsonText
         try await join(&draft, request, snapshot)
         try completeMounts(&draft, request, snapshot)
@@ -54,10 +55,25 @@ final class ContainerCreation: Sendable {
         return .json(["Id": .text(DockerID.of(task.raw)), "Warnings": .texts(draft.warnings)], status: 201)
     }
 
+    /// Compose and Watchtower would stop a deployed replica to replace it, and then fail to remove it.
+    private static func checkProject(_ labels: [String: String], in namespace: String, _ snapshot: ContainerSnapshot)
+        throws
+    {
+        let keys: [String] = ["com.docker.compose.project", "com.docker.compose.service"]
+        guard labels[keys[0]] != nil, labels["com.docker.compose.oneoff"] == "False" else { return }
+        for other in snapshot.containers where !other.isStandalone && other.namespace == namespace {
+            guard keys.allSatisfy({ other.labels[$0] == labels[$0] }) else { continue }
+            throw DockerError(
+                409,
+                "this project is deployed as app `\(other.app)`; update it with `hivemind up`, or use another project name"
+            )
+        }
+    }
+
     private static func checkPlatform(_ text: String?) throws {
         guard let text else { return }
         let parts: [String] = text.split(separator: "/").filter { $0 != "linux" }.map(String.init)
-        guard let wanted = parts.first, NodePlatform.architecture(named: wanted) != NodePlatform.own else {
+        guard let wanted = parts.first, "linux/" + NodePlatform.architecture(named: wanted) != NodePlatform.own else {
             return
         }
         throw DockerError(400, "this node cannot run the platform \(Validation.shown(text))")
@@ -123,13 +139,16 @@ final class ContainerCreation: Sendable {
         further += declared.sorted().map { MountDraft.volume(nil, at: $0) }
         var targets: Set<String> = Set(draft.mounts.map(\.spec.target))
         draft.mounts += further.filter { targets.insert($0.spec.target).inserted }
-        let socket: Int? = draft.mounts.firstIndex { mount in
-            guard case .bind(let path) = mount.spec.source else { return false }
+        let sockets: [Int] = draft.mounts.indices.filter { index in
+            guard case .bind(let path) = draft.mounts[index].spec.source else { return false }
             return path == socketPath || path.hasSuffix("/docker.sock")
         }
-        guard let socket else { return }
+        guard let socket = sockets.first else { return }
+        guard sockets.count == 1 else { throw DockerError(400, "a container can mount the Docker socket only once") }
         let mount: MountSpec = draft.mounts.remove(at: socket).spec
         draft.options.dockerSocket = DockerSocket(target: mount.target, access: mount.readOnly ? .read : .write)
+        let access: String = mount.readOnly ? "read-only" : "writable"
+        draft.notes.append("the mounted Docker socket is \(access) and limited to namespace `\(request.namespace)`")
     }
 
     private func neighbour(_ name: String, _ request: DockerRequest, _ snapshot: ContainerSnapshot) throws

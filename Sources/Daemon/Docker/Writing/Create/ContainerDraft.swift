@@ -15,6 +15,7 @@ struct ContainerDraft {
     var mounts: [MountDraft] = []
     var ports: [PortDraft] = []
     var notes: [String] = []
+    private var unsetVariables: [String] = []
 
     init(_ config: RequestFields, image: JSONValue, reference: String, own: StandaloneSpec) throws {
         self.config = config
@@ -57,7 +58,7 @@ struct ContainerDraft {
             "Type": logging?["Type"]?.text == "none" ? "none" : "json-file",
             "Config": .object(logging?["Config"]?.members ?? [:]),
         ]
-        return ["Config": .object(shown), "HostConfig": .object(settings)]
+        return ["Config": .object(shown), "HostConfig": .object(settings), "Unset": .texts(unsetVariables)]
     }
 
     /// Removes `.`, `..` and repeated slashes from an absolute path. Validation rejects a relative one.
@@ -87,7 +88,16 @@ struct ContainerDraft {
         if entrypoint == [], spec.command == nil { spec.command = image["Cmd"]?.textList }
         let first: [String] = spec.entrypoint ?? (image["Entrypoint"]?.textList ?? []) + (image["Cmd"]?.textList ?? [])
         guard !(first + (spec.command ?? [])).isEmpty else { throw DockerError(400, "no command specified") }
-        spec.environment = Self.environment(try config.texts("Env") ?? [])
+        let variables: [String] = try config.texts("Env") ?? []
+        spec.environment = Self.environment(variables)
+        let inherited: [String: String] = Self.environment(image["Env"]?.textList ?? [])
+        for name in variables where !name.utf8.contains(UInt8(ascii: "=")) && spec.environment[name] == nil {
+            if inherited[name] == nil {
+                unsetVariables.append(name)
+            } else {
+                notes.append("Hivemind cannot unset the image's environment variable \(Validation.shown(name))")
+            }
+        }
         // An image must not set the labels that Hivemind acts on.
         spec.labels = (image["Labels"]?.textMap ?? [:]).filter { name, value in
             StandaloneSpec.isName(name) && !name.hasPrefix("hivemind.") && value.utf8.count <= 4096

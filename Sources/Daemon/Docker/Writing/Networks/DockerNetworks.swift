@@ -128,8 +128,12 @@ struct DockerNetworks: Sendable {
         guard !own.endpoints.contains(where: { $0.network == name }) else {
             throw DockerError(403, "endpoint with name \(own.name) already exists in network \(name)")
         }
+        // Compose repeats the container's name, which may be too long for any DNS query.
+        let aliases: [String] = try (settings.texts("Aliases") ?? []).filter { alias in
+            alias.split(separator: ".").allSatisfy { $0.utf8.count <= 63 }
+        }
         own.endpoints.append(
-            StandaloneSpec.Endpoint(network: name, aliases: try settings.texts("Aliases") ?? [], isOpen: network.isOpen)
+            StandaloneSpec.Endpoint(network: name, aliases: aliases, isOpen: network.isOpen)
         )
         link(&own, try settings.texts("Links") ?? [])
         // Clients that recreate a container send back these results of `inspect`.

@@ -66,7 +66,9 @@ struct ContainerArchive: Sendable {
             guard file >= 0 else { throw DockerError(500, "cannot read the uploaded archive") }
             defer { close(file) }
             let fault: String? = await Thread.value {
-                do throws(ArchiveError) { _ = try TarReader.survey(file: file, for: []) { _ in } } catch {
+                do throws(ArchiveError) {
+                    _ = try TarReader.survey(file: file, for: [], followsLinks: false) { _ in }
+                } catch {
                     return error.message
                 }
                 return nil

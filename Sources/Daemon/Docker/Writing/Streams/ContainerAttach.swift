@@ -23,7 +23,10 @@ extension ContainerHandle {
         try await publish("attach")
         // The log program of the last run must be gone, or it would end this client's output.
         if row.isCleaningUp { try await wait { !$0.isCleaningUp } }
-        let output: AttachedOutput? = request.flag("stream") ? try runtime.attachOutput(of: row.id) : nil
+        // The client of `run --rm` cannot read missed output from the log later.
+        let patience: UInt8 = own.removesAtExit == true && row.isAtRest ? 60 : 5
+        let output: AttachedOutput? =
+            request.flag("stream") ? try runtime.attachOutput(of: row.id, patienceSeconds: patience) : nil
         let attachedAt: Timestamp = Clock.now()
         let slot: CallerPool.Slot = try sessions.take(for: request.caller)
         return .hijack(isTerminal: container.isTerminal) { stream in
@@ -78,7 +81,8 @@ extension ContainerHandle {
                 Task { await output.close() }
             }
             if output.wasDropped {
-                let text: [UInt8] = Array("detached, because the client stopped reading; see `docker logs`\n".utf8)
+                let text: [UInt8] = Array(
+                    "detached, because the client stopped reading; the output is incomplete\n".utf8)
                 return try await stream.write(relay.isFramed ? DockerStream.frame(.engineError, text) : text)
             }
             // Clients inspect the exit code when the stream ends. A process may also close its output and continue.

@@ -15,7 +15,7 @@ final class ExecInstances: Sendable {
         var owner: Caller
         var program: ProgramSpec
         var relay: StreamRelay
-        var createdAt: ContinuousClock.Instant = .now
+        var usedAt: ContinuousClock.Instant = .now
         var isStarted: Bool = false
         var session: (any ContainerSession)?
         var exitCode: Int?
@@ -55,7 +55,7 @@ final class ExecInstances: Sendable {
         let id: String = DockerID.random()
         instances.withLock { all in
             let idle: [String: Instance] = all.filter { $1.owner.namespace == caller.namespace && $1.session == nil }
-            if idle.count >= Self.keptMax, let oldest = idle.min(by: { $0.value.createdAt < $1.value.createdAt }) {
+            if idle.count >= Self.keptMax, let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) {
                 all[oldest.key] = nil
             }
             all[id] = Instance(container: handle.container.id, owner: caller, program: program, relay: relay)
@@ -124,6 +124,7 @@ final class ExecInstances: Sendable {
             guard all[id]?.isStarted == false else { throw DockerError(409, "exec \(id) has already been started") }
             let slot: CallerPool.Slot = try sessions.take(for: handle.request.caller)
             all[id]?.isStarted = true
+            all[id]?.usedAt = .now
             return slot
         }
         do {
@@ -154,6 +155,7 @@ final class ExecInstances: Sendable {
         instances.withLock { all in
             all[id]?.session = nil
             all[id]?.exitCode = code
+            all[id]?.usedAt = .now
         }
         catalog.events.publish([DockerEvent("exec_die", handle.container, ["execID": id, "exitCode": String(code)])])
     }
