@@ -99,6 +99,15 @@ class Clients(ContainerTest):
             lambda: not [path for name in ("tasks", "logs", "attached") for path in self.host.data.glob(f"{name}/*")]
         )
 
+    def test_a_container_keeps_its_image_when_the_tag_moves(self):
+        for edition in ("old", "new"):
+            self.docker(
+                "load", "-i", busybox_image(self.host.directory / "i.tar", "moving:1", files={"v": edition.encode()})
+            )
+            self.docker("create", "--name", edition, "moving:1", "cat", "/v")
+        self.assertEqual([self.docker("start", "-a", name) for name in ("new", "old")], ["new", "old"])
+        self.assertEqual(self.docker("run", "--rm", "moving:1", "cat", "/v"), "new")
+
     def test_large_streams_arrive_whole(self):
         text = "0123456789abcde\n" * 200_000
         self.assertTrue(docker(self.host, "run", "--rm", "-i", "box", "cat", stdin=text).stdout == text)
@@ -181,7 +190,7 @@ class TwoNodes(NodeTest):
         docker(first, "cp", "daemon.yaml", "far:/tmp")
         docker(first, "restart", "-t", "0", "far")
         self.assertEqual(json.loads(docker(first, "exec", "far", "cat", "/tmp/daemon.yaml").stdout), {})
-        self.assertIn("cannot leave", first.cli("volume", "move", "data", "--to", "node1", "--yes", code=7).stderr)
+        self.assertIn("cannot leave", first.cli("volume", "move", "data", "--to", "node1", code=7).stderr)
         first.cli("node", "cordon", "node2")
         self.assertIn("cordoned", docker(first, "restart", "-t", "0", "far", code=1).stderr)
         first.cli("node", "uncordon", "node2")

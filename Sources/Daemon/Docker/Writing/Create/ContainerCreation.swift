@@ -47,6 +47,7 @@ final class ContainerCreation: Sendable {
         try completeMounts(&draft, request, snapshot)
         var spec: ServiceSpec = draft.spec
         (spec.options, spec.standalone, spec.mounts) = (draft.options, draft.own, draft.mounts.map(\.spec))
+        spec.imageDigest = image.id
         spec.ports = try await choose(draft.ports)
         spec.name = try await ContainerName.app(for: name, task: task, in: request.namespace, backend)
         try await request.audited("create", .app, ObjectKey(namespace: request.namespace, name: spec.name)) {
@@ -106,7 +107,13 @@ final class ContainerCreation: Sendable {
                 app.services[0].mounts[index].source = .volume(volume.key.name)
             }
             if !anonymous.isEmpty { app.services[0].standalone?.anonymousVolumes = anonymous }
-            _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .never])
+            if request.caller.namespace == nil {
+                // A second lookup of the image would ask every node, and might find another one than the client has seen.
+                try await backend.write(.putApp(PutApp(spec: app, condition: .absent)))
+            } else {
+                // This also decides whether the image is the namespace's own or the cluster's.
+                _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .never])
+            }
         } catch {
             // The client needs the first error. A volume that another container has mounted meanwhile stays.
             for volume in created { try? await volumes.remove(volume, request) }
