@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
 """The same docker CLI against our Docker socket and against dockerd. Run it with `Benchmarks/run docker`."""
 
 import json

@@ -96,12 +96,22 @@ class Traefik(NodeTest):
 
 
 class OtherNodes(NodeTest):
-    def test_the_image_of_a_task_on_another_node_is_described(self):
-        cluster = self.real_cluster(1, "--min-healthy", "0s")
-        cluster[0].cli("deploy", "web", "--image", cluster.import_image())
-        second = cluster.join(docker_node(cluster.new_node()).start())
-        eventually(lambda: "8080/tcp" in docker(second, "ps").stdout)
-        self.assertIn("hivemind/hello", docker(second, "images").stdout)
+    def test_a_remote_task_has_its_image_and_is_dead_while_its_node_is_down(self):
+        cluster = self.real_cluster(2, "--min-healthy", "0s")
+        first, second = docker_node(cluster[0]).restart(), cluster[1]
+        cluster.wait_healthy()
+        second.cli("image", "import", image_archive())
+        second.cli("volume", "create", "data")
+        second.cli("deploy", "web", "--image", "hivemind/hello:1.0", "--volume", "data:/data")
+        eventually(lambda: "8080/tcp" in docker(first, "ps").stdout)
+        self.assertIn("hivemind/hello", docker(first, "images").stdout)
+        engine = Engine(first.docker_socket)
+        with engine.events(filters(event=["die", "start"])) as events:
+            second.kill()
+            eventually(lambda: events and engine.names(filters(status=["dead"])) == ["web-web-1"])
+            self.assertEqual(engine.names(), [])
+            second.start()
+            eventually(lambda: events[-1]["Action"] == "start" and engine.names() == ["web-web-1"])
 
 
 class Images(NodeTest):

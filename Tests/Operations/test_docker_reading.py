@@ -126,7 +126,7 @@ class Protocol(NodeTest):
         self.assertGreater(events[-1]["timeNano"] / 1e9 - began, 4.9)
 
     def test_only_an_operator_with_all_permissions_grants_write_access(self):
-        for without, access, is_allowed in [([], "write", True), (["exec"], "read", True), (["exec"], "write", False)]:
+        for without, access, is_allowed in [(["exec"], "read", True), (["exec"], "write", False), ([], "write", True)]:
             token = self.one.api("POST", "/v1/tokens", {"role": "operator", "without": without})["token"]
             options = {"docker_socket": {"target": "/docker.sock", "access": access}}
             body = json.dumps({"services": [{"name": "tool", "image": "web:1", "options": options}]})
@@ -200,6 +200,18 @@ class Containers(NodeTest):
         self.assertGreater(stats["memory_stats"]["usage"], 0)
         self.assertGreater(stats["cpu_stats"]["cpu_usage"]["total_usage"], 0)
         self.assertRegex(docker(self.one, "system", "df").stdout, r"Containers +4 +4")
+
+    def test_a_created_container_gets_a_limited_socket_and_one_die_for_each_run(self):
+        mount = f"{self.one.docker_socket}:/var/run/docker.sock"
+        with self.engine.events(filters(container=["reaper"], event=["start", "die", "destroy"])) as events:
+            docker(self.one, "run", "-d", "--name", "reaper", "-v", mount, IMAGE)
+            try:
+                docker(self.one, "restart", "-t", "1", "reaper")
+                self.assertEqual(self.socket_of("reaper").names(), sorted([*OWN, "reaper"]))
+            finally:
+                docker(self.one, "rm", "-f", "reaper")
+            eventually(lambda: events and events[-1]["Action"] == "destroy")
+        self.assertEqual([event["Action"] for event in events], ["start", "die", "start", "die", "destroy"])
 
     def test_followed_logs_end_with_the_container_and_lose_no_line(self):
         self.addCleanup(docker, self.one, "rm", "-f", "counter")

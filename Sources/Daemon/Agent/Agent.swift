@@ -172,6 +172,7 @@ package final class Agent: Service {
             }
         case .release(let task, let containers):
             files.forget(task)
+            sockets.close(for: task)
             await attempt("release", task: task, failed: { .cleanFailed(task, $0) }) {
                 async let detached: Void = self.detach(task)
                 for container in containers { try await self.effects.runtime.remove(container) }

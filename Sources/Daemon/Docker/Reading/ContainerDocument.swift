@@ -29,7 +29,7 @@ struct ContainerDocument {
         entry["Labels"] = .texts(container.labels)
         entry["State"] = .text(container.listedState.rawValue)
         entry["HostConfig"] = ["NetworkMode": networkMode]
-        entry["NetworkSettings"] = ["Networks": networks]
+        entry["NetworkSettings"] = ["Networks": networks(withSettings: false)]
         entry["Mounts"] = mounts
         return .object(entry)
     }
@@ -181,13 +181,16 @@ struct ContainerDocument {
         case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
         case .tmpfs, .emptyDirectory: break
         }
-        return .object(entry.merging(container.mountOverrides?[mount.target]?.members ?? [:]) { $1 })
+        for key in ["Mode", "Propagation", "Source"] {
+            if let sent = container.mountOverrides?[mount.target]?[key]?.text { entry[key] = .text(sent) }
+        }
+        return .object(entry)
     }
 
     // MARK: Network
 
     private var networkMode: JSONValue {
-        container.overrides["HostConfig"]?["NetworkMode"] ?? .text(container.networks.first?.name ?? "none")
+        .text(container.overrides["HostConfig"]?["NetworkMode"]?.text ?? container.networks.first?.name ?? "none")
     }
 
     /// Such as `80/tcp`, sorted.
@@ -231,13 +234,17 @@ struct ContainerDocument {
         return members
     }
 
-    private var networks: JSONValue {
+    /// Lists omit the settings that a client sent, because one value of the wrong type would break the whole list for Go clients.
+    private func networks(withSettings: Bool) -> JSONValue {
         var all: Members = [:]
         for network in container.networks {
             var entry: Members = addressing
-            for key in ["IPAMConfig", "Links", "DriverOpts"] { entry[key] = network.settings?[key] ?? .null }
+            for key in ["IPAMConfig", "Links", "DriverOpts"] {
+                entry[key] = (withSettings ? network.settings?[key] : nil) ?? .null
+            }
             entry["NetworkID"] = .text(network.id)
-            entry["Aliases"] = network.settings.map { $0["Aliases"] ?? .null } ?? .texts(network.aliases)
+            entry["Aliases"] =
+                withSettings ? network.settings.map { $0["Aliases"] ?? .null } ?? .texts(network.aliases) : .null
             entry["DNSNames"] = .texts([container.name] + network.aliases.filter { $0 != container.name })
             all[network.name] = .object(entry)
         }
@@ -248,7 +255,7 @@ struct ContainerDocument {
         let exposed: Members = Members(uniqueKeysWithValues: exposedPorts.map { ($0, .null) })
         var settings: Members = addressing.merging(["Bridge": "", "SandboxID": "", "SandboxKey": ""]) { $1 }
         settings["Ports"] = .object(container.isUp ? exposed.merging(bindings) { $1 } : [:])
-        settings["Networks"] = networks
+        settings["Networks"] = networks(withSettings: true)
         return .object(settings)
     }
 }

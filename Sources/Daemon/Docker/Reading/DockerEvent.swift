@@ -63,16 +63,17 @@ package struct DockerEvent: Sendable {
         if let old, old.name != new.name { add("rename", ["oldName": "/\(old.name)"]) }
         let wasUp: Bool = old?.isUp == true
         let isNewRun: Bool = new.startedAt != nil && new.startedAt != old?.startedAt || new.isUp && !wasUp
-        if exits.isEmpty {
+        // The exit of a standalone container may be recorded before or after its state changes, so only the record counts.
+        if !new.isStandalone || new.state == .dead {
             if wasUp, isNewRun || !new.isUp { die() }
             if isNewRun { add("start") }
             if isNewRun, !new.isUp { die() }
         } else {
             for exit in exits {
                 if exit.attempt != old?.attempt { add("start") }
-                if exit.attempt != old?.attempt || wasUp { die(exit) }
+                if exit.attempt != old?.attempt || old?.state != .dead { die(exit) }
             }
-            if isNewRun, new.isUp { add("start") }
+            if isNewRun, new.attempt != nil, new.attempt != exits.last?.attempt { add("start") }
         }
         if wasUp, new.state == .exited, old?.isStopping == true || new.isStopping { add("stop") }
         guard new.isUp else { return events }

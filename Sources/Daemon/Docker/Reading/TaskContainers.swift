@@ -122,7 +122,7 @@ struct TaskContainers {
         apply(row, to: &container)
         let labels: [String: String] = [
             "com.docker.compose.project": project, "com.docker.compose.service": service,
-            "com.docker.compose.container-number": String(number),
+            "com.docker.compose.container-number": String(number), "com.docker.compose.project.config_files": "",
             "com.docker.compose.oneoff": isOneOff ? "True" : "False",
             "com.docker.compose.config-hash": "hivemind-\(row.generation)", "hivemind.namespace": row.app.namespace,
             "hivemind.app": row.app.name, "hivemind.task": row.id.raw,
