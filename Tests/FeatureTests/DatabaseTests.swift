@@ -161,6 +161,18 @@ import Testing
         #expect(group.state.standby == nil && group.state.needsStandby == nodes.contains("c"))
     }
 
+    @Test func `an asynchronous replica that was away is not promoted`() {
+        var group = Group(["a", "b"], seed: 1)
+        group.state.synchronous = false
+        group.run()
+        #expect(group.state.followers == [2])
+        group.replicas[1].task = nil
+        group.run()
+        (group.replicas[0].task, group.replicas[1].task) = (nil, TaskID("back"))
+        group.run()
+        #expect(group.state.holder == nil)
+    }
+
     @Test func `a restore takes times as PostgreSQL prints them, to the microsecond`() {
         func time(_ text: String) -> Int64? {
             try? DatabaseRestoreRequest(toTime: text, repository: nil, source: nil).microseconds()

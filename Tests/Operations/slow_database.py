@@ -297,6 +297,10 @@ class Backups(DatabaseTest):
         self.cli(*secure, "--ca-file", server.directory / "ca")
         self.assertEqual(Writer(self.nodes, PORT + 2).query("TABLE steps"), [1, 2, 3])
 
+        sql("DELETE FROM steps WHERE n = 3")
+        self.cli("database", "restore", "copy", "--yes", "--source", "db", "--to-time", sql("SELECT now()"))
+        self.assertEqual(sql("TABLE steps", name="copy"), "1\n2")
+
         server.kill()
         sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
         self.nodes.why("backups fail")

@@ -33,13 +33,17 @@ class Databases(NodeTest):
             ["--engine", "oracle"],
             ["--replicas", "0"],
             ["--replicas", "10"],
-            ["--set", "fsync"],
+            ["--set", "fsync"], ["--set", "synchronous_commit=off"],
             ["--user", ""],
         ):
             self.assertIn("hint:", self.create("nothing", *flags, code=2).stderr)
         self.assertIn("would create", self.create("nothing", "--dry-run").stdout)
         self.one.cli("database", "info", "nothing", code=6)
         self.assertNotIn("nothing", self.one.cli("secret", "ls").stdout)
+
+    def test_a_secret_of_the_user_is_not_overwritten(self):
+        self.one.cli("secret", "set", "mine.url", stdin="postgresql://example")
+        self.assertIn("would overwrite", self.create("mine", code=7).stderr)
 
     def test_other_commands_cannot_damage_a_database(self):
         self.create("db")

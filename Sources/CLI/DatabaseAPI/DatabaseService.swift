@@ -139,12 +139,22 @@ package enum DatabaseService {
         let shared: MountSpec? = spec.mounts.first { mount in
             if case .volume(let name) = mount.source { !ReplicaVolumes.isOwn(name) } else { false }
         }
+        let lossy: String? = spec.command?.first { word in
+            let parts: [Substring] = word.lowercased().split(separator: "=")
+            return parts.count == 2
+                && ["fsync", "synchronous_commit", "synchronous-commit"].contains(where: parts[0].hasSuffix)
+                && !["on", "true", "yes", "1", "remote_apply"].contains(parts[1])
+        }
         let faults: [(isFound: Bool, text: String, hint: String)] = [
             (
                 volume(of: spec) == nil || spec.entrypoint != program + ["run"] || spec.identity == nil
                     || spec.pod == nil,
                 "run without its data volume, entrypoint or identity",
                 "use `hivemind database create`, and keep these settings"
+            ),
+            (
+                lossy != nil && isSynchronous(spec), "keep every commit with \(Validation.shown(lossy ?? ""))",
+                "remove it, or use asynchronous replication"
             ),
             (spec.isGlobal, "be a global service", "set a number of replicas"),
             (

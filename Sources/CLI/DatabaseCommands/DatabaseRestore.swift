@@ -5,14 +5,16 @@ internal import CommandSupport
 internal import Console
 internal import DatabaseAPI
 internal import Model
+internal import Transfers
 
 struct DatabaseRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Restore a database to a point in time.",
         discussion: """
             The database keeps serving while the backup is restored beside its data. It
-            switches to the restored data only if the recovery succeeds. To leave a
-            database as it is, create a second one and restore into that with --source.
+            switches to the restored data only if the recovery succeeds. Writes then wait
+            until a standby has a copy. To leave a database as it is, create a second one
+            and restore into that with --source.
 
             Examples:
               hivemind database restore db --to-time 2026-03-01T14:30:00Z
@@ -47,13 +49,22 @@ struct DatabaseRestore: AsyncParsableCommand {
         }
         let name: String = try await watch.client.call(DatabaseAPI.get, try name.database()).value.name
         request.repository = try await bucket.repository(from, flag: "--from", of: name, watch.client)
+        var sourcePrimary: TaskID?
         if let other = request.source, from == nil {
             let view: DatabaseView = try await watch.client.call(DatabaseAPI.get, other).value
             (request.source, request.repository) = (view.name, view.backup?.repository)
+            sourcePrimary = view.members.first { $0.role == .primary }?.task
         }
         let moment: String = time.map { Timestamp(milliseconds: $0 / 1_000).description } ?? "the last archived change"
         try watch.output.terminal.confirm(
             "replace the data of database `\(name)` with the state at \(moment)", yes: yes)
+        if let sourcePrimary, !dry.dryRun {
+            // The source's latest commits are not in the bucket yet.
+            let run: ProgramRun = ProgramRun(
+                client: watch.client, terminal: watch.output.terminal, isInteractive: false, wantsTerminal: false)
+            try await run.run(.run(ProgramSpec(command: DatabaseService.program + ["archive"])), in: sourcePrimary)
+                .asExitCode()
+        }
         let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.restore, name, body: request)
         try await watch.follow(first, "restore") { view in
             try DatabaseWatch.hasFinished(

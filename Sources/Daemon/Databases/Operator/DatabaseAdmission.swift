@@ -104,6 +104,7 @@ struct DatabaseAdmission: ServiceOperator {
 
     private static func check(_ app: AppSpec, _ view: StateView) throws {
         let known: [Database] = try Database.all(view, namespace: app.key.namespace)
+        let states: [StoredState] = try StoredState.all(view, namespace: app.key.namespace)
         for spec in app.services {
             let name: String = DatabaseService.name(app: app.key.name, service: spec.name)
             let pattern: String? = DatabaseService.volume(of: spec)
@@ -129,13 +130,39 @@ struct DatabaseAdmission: ServiceOperator {
                     "service `\(spec.name)` would use the \(isWritten ? "volumes" : "name") of database `\(other.view.name)`",
                     hint: "choose another name, or delete app `\(other.view.app)` first")
             }
-            guard let pattern else { continue }
+            guard let pattern else {
+                try checkData(ofPlain: spec, in: app.key, states, view)
+                continue
+            }
+            if !states.contains(where: { $0.databaseName == name }),
+                try view.newestSecret(ObjectKey(namespace: app.key.namespace, name: "\(name).url")) != nil
+            {
+                throw Problem(
+                    .conflict, "database `\(name)` would overwrite the secret `\(name).url`",
+                    hint: "choose another name, or delete the secret")
+            }
             try Validation.secretName("\(name).password")
             guard app.services.count(where: { DatabaseService.volume(of: $0) == pattern }) == 1 else {
                 throw Problem(
                     .invalidSpec, "two databases use the volume `\(pattern)`", hint: "give each its own volume")
             }
             try checkData(of: spec, in: app.key, pattern, view)
+        }
+    }
+
+    /// A service that was a database must not start on the volume that it had before, or on an empty one.
+    private static func checkData(
+        ofPlain spec: ServiceSpec, in app: ObjectKey, _ states: [StoredState], _ view: StateView
+    ) throws {
+        for stored in states where stored.state.app == app.name && stored.state.service == spec.name {
+            let base: String = DatabaseService.baseName(ofVolume: stored.volume.name)
+            guard spec.mounts.contains(where: { $0.source == .volume(base) }), try !stored.isAbandoned(view) else {
+                continue
+            }
+            throw Problem(
+                .conflict,
+                "service `\(spec.name)` was a database, whose data is in `\(stored.volume.name)` and not in `\(base)`",
+                hint: "keep it a database, or export its data with pg_dump and delete those volumes")
         }
     }
 
@@ -183,6 +210,7 @@ struct DatabaseAdmission: ServiceOperator {
             }
             var state: DatabaseState = DatabaseState(
                 id: newID(), app: app.key.name, service: spec.name, synchronous: DatabaseService.isSynchronous(spec))
+            state.ownsPassword = password != nil && (!hasPassword || stored?.state.ownsPassword == true)
             var items: [ChangeRecords.Item] = []
             if let stored, !isNew {
                 state = stored.state

@@ -55,7 +55,7 @@ package struct DatabaseOperator: Service {
 
     /// Monotonic times, by `DatabaseState.id`.
     private struct Memory {
-        var abandonedAt: [String: Int64] = [:]
+        var removeAt: [String: Int64] = [:]
         var movedAt: [String: Int64] = [:]
     }
 
@@ -75,7 +75,7 @@ package struct DatabaseOperator: Service {
             await attempt(database.view.name) { try await DatabaseSecrets(backend: backend).publishURL(of: database) }
             await attempt(database.view.name) {
                 let outcome: Keepers.Outcome = try await keepers.step(database.service.app, database.service.name)
-                try await relocate(outcome, &memory.movedAt)
+                await attempt(database.view.name) { try await relocate(outcome, &memory.movedAt) }
                 try await DatabaseResources(backend: backend).reconcile(outcome.view)
             }
         }
@@ -85,14 +85,12 @@ package struct DatabaseOperator: Service {
                 try await DatabaseResources(backend: backend).reconcile(unmatched: resource)
             }
         }
-        memory.abandonedAt = Dictionary(
-            abandoned.map { ($0.state.id, memory.abandonedAt[$0.state.id] ?? now) }, uniquingKeysWith: min)
+        memory.removeAt = memory.removeAt.filter { entry in abandoned.contains { $0.state.id == entry.key } }
         for stored in abandoned {
             // A state that no keeper has seen may belong to a deploy in progress.
-            guard !stored.state.keeper.isEmpty || now - (memory.abandonedAt[stored.state.id] ?? now) > 60_000 else {
-                continue
-            }
-            await attempt(stored.databaseName) { try await remove(stored) }
+            let due: Int64 = memory.removeAt[stored.state.id] ?? now + (stored.state.keeper.isEmpty ? 60_000 : 0)
+            memory.removeAt[stored.state.id] = due > now ? due : now + 60_000
+            if due <= now { await attempt(stored.databaseName) { try await remove(stored) } }
         }
     }
 
@@ -102,11 +100,15 @@ package struct DatabaseOperator: Service {
         let hasPaths: Bool = database.service.spec.mounts.contains { if case .bind = $0.source { true } else { false } }
         guard !hasPaths, let relocation = Relocation(outcome.plan) else { return }
         let spare: NodeRow? = try await backend.state.read { view in
+            let free: [NodeRow] = try view.nodes().filter { node in
+                node.liveness == .ready && Scheduler.suits(database.service.spec, node)
+                    && !database.replicas.contains { $0.node == node.name && $0.nodeState != .removed }
+            }
+            guard !free.isEmpty else { return nil }
             var service: ServiceRow = database.service
             service.spec.mounts = []
             return Scheduler(try ClusterPicture(view), now: Clock.now()).verdicts(on: service).first { node, refusal in
-                refusal == nil && node.liveness == .ready
-                    && !database.replicas.contains { $0.node == node.name && $0.nodeState != .removed }
+                refusal == nil && free.contains { $0.id == node.id }
             }?.node
         }
         guard let spare else { return }
@@ -125,29 +127,31 @@ package struct DatabaseOperator: Service {
         }
     }
 
+    /// The state stays while an app uses one of its secrets, to show that they are the operator's.
     private func remove(_ stored: StoredState) async throws {
         let namespace: String = stored.volume.namespace
-        let isNameUsed: Bool = try await backend.state.read { view in
-            try StoredState.all(view, namespace: namespace).count { $0.databaseName == stored.databaseName } > 1
+        let names: [String] = (stored.state.ownsPassword ? ["url", "password"] : ["url"]).map {
+            "\(stored.databaseName).\($0)"
+        }
+        let (isNameUsed, secrets): (Bool, [SecretView]) = try await backend.state.read { view in
+            (
+                try StoredState.all(view, namespace: namespace).contains {
+                    $0.databaseName == stored.databaseName && $0.state.id != stored.state.id
+                },
+                try names.flatMap { try view.secrets(namespace: namespace, name: $0) }
+            )
         }
         var items: [ChangeRecords.Item] = [
             .delete(StoredState.kind, stored.record.name, if: .version(stored.record.version))
         ]
         if !isNameUsed {
+            guard secrets.allSatisfy(\.usedBy.isEmpty) else { return }
+            for secret in secrets {
+                _ = try await backend.deleteSecret(ObjectKey(namespace: namespace, name: secret.name))
+            }
             items.append(.delete(ServiceRoles.kind, "\(namespace)/\(stored.state.app)/\(stored.state.service)"))
         }
         try await backend.write(.changeRecords(ChangeRecords(items)))
-        for ending in isNameUsed ? [] : ["password", "url"] {
-            do {
-                _ = try await backend.deleteSecret(
-                    ObjectKey(namespace: namespace, name: "\(stored.databaseName).\(ending)"))
-            } catch let problem as Problem
-                where [.notFound, .conflict].contains(problem.code)
-            {
-                // It never existed, or an app still uses it.
-                continue
-            }
-        }
     }
 
     private func attempt(_ name: String, _ work: () async throws -> Void) async {

@@ -51,6 +51,7 @@ package struct DatabaseKeeper: Sendable {
             contacts[task]?.heardAt = now
             if beat.report.epoch == state.epoch {
                 if beat.report.isServing { contacts[task]?.servedAt = now }
+                if beat.report.isServing, state.deposed == number { state.deposed = nil }
                 if state.holder == number, beat.report.state == "primary" {
                     state.timeline = beat.report.timeline ?? state.timeline
                 }
@@ -69,6 +70,7 @@ package struct DatabaseKeeper: Sendable {
         endStuckWork(&state, replicas)
         let plan: RolePlan = plan(state, replicas)
         (state.needsStandby, state.switchoverTo) = (plan.needsStandby, state.switchoverTo ?? plan.successor)
+        if !state.synchronous { state.followers = plan.followers }
         return result
     }
 
@@ -118,13 +120,13 @@ extension DatabaseState {
         case .acquire:
             guard holder == nil else { return holder == replica }
             // Patroni checks this too, but not atomically, and not for a primary that wakes up from a pause.
-            let isCurrent: Bool = synchronous ? replica == standby : timeline > 0 && report.timeline ?? 0 >= timeline
+            let isCurrent: Bool =
+                synchronous ? replica == standby : followers.contains(replica) || replica == switchoverTo
             guard action.revision == revision, report.responsive, replica == lastPrimary || isCurrent else {
                 return false
             }
             (holder, switchoverTo) = (replica, nil)
-            if !synchronous { lastPrimary = replica }
-            if deposed == replica { deposed = nil }
+            if !synchronous { (lastPrimary, followers) = (replica, []) }
             revision += 1
         case .release:
             guard holder == replica, action.revision == revision else { return false }
@@ -150,7 +152,7 @@ extension DatabaseState {
             finishJob(error: action.error.map { String($0.prefix(1_000)) })
             guard job.kind == .restore, action.error == nil else { break }
             // The lease stays until its holder has stopped the old data and released it.
-            (epoch, systemId, timeline) = (job.id, nil, 0)
+            (epoch, systemId, timeline, followers) = (job.id, action.systemId, 0, [])
             (lastPrimary, standby, switchoverTo) = (replica, nil, nil)
             revision += 1
         }

@@ -33,6 +33,10 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     /// With synchronous replication, this replica and `standby` are known to have every acknowledged commit.
     package var lastPrimary: Int = 1
     package var standby: Int?
+    /// With asynchronous replication, the replicas that were keeping up with the last primary.
+    package var followers: [Int] = []
+    /// Whether the operator created the password secret, and may therefore delete it.
+    package var ownsPassword: Bool = false
     /// The newest timeline that a primary has reported.
     package var timeline: Int = 0
     /// Whether commits wait when no standby is connected.
@@ -122,7 +126,7 @@ extension DatabaseState {
         try start(
             .restore,
             Order(
-                repository: repository, source: request.source ?? view.name, microseconds: time, replica: member.replica
+                repository: repository, source: request.source, microseconds: time, replica: member.replica
             ), view)
     }
 

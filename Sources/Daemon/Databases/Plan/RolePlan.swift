@@ -34,6 +34,18 @@ package struct RolePlan: Sendable {
         return max(0, ahead - own)
     }
 
+    private func isCurrent(_ member: Member) -> Bool {
+        member.isServing && member.report?.state == "streaming" && lag(of: member) ?? 0 < Self.readerLagBytesMax
+    }
+
+    /// A replica stays a follower through the seconds in which the loss of the primary is not known yet.
+    var followers: [Int] {
+        guard primary != nil else { return state.followers }
+        return members.filter {
+            isCurrent($0) || state.followers.contains($0.number) && !$0.isServing && !$0.isSilent && !$0.isBroken
+        }.map(\.number)
+    }
+
     // MARK: - Synchronous replication
 
     /// The replicas on other nodes than the primary's. If all share one node, they are all partners.
@@ -54,7 +66,9 @@ package struct RolePlan: Sendable {
 
     var needsStandby: Bool {
         guard state.standby == nil else { return true }
-        guard state.needsStandby, mayRunAlone, state.holder != nil else { return state.needsStandby }
+        guard state.needsStandby, mayRunAlone, state.holder != nil, !members.allSatisfy(\.replica.isSurplus) else {
+            return state.needsStandby
+        }
         return partners.contains { !$0.isSilent && !$0.isBroken && !isLeaving($0) }
     }
 
@@ -109,8 +123,10 @@ package struct RolePlan: Sendable {
     }
 
     private func isReleased(_ member: Member) -> Bool {
-        // A new release may be the repair.
-        if members.allSatisfy(\.replica.isSurplus) || member.replica.isOutdated && member.isBroken { return true }
+        if members.allSatisfy(\.replica.isSurplus) { return true }
+        // A new release may be the repair, but it must not interrupt a failover.
+        let isFailingOver: Bool = primary == nil && state.timeline > 0 && member.idleMilliseconds < 60_000
+        if member.replica.isOutdated, member.isBroken, !isFailingOver { return true }
         guard isLeaving(member), let primary, state.switchoverTo == nil else { return false }
         if member.number == nextUpdate {
             // No replica can take over this one's duty, so writes pause during its restart.
@@ -136,9 +152,8 @@ package struct RolePlan: Sendable {
             // Standbys keep serving reads while there is no primary to stream from.
             let isWaiting: Bool = member.report?.state == "not streaming" && (primary == nil || !member.isBroken)
             let stays: Bool = previous.readers.contains(task) && (member.isUnheard || isWaiting)
-            let isCurrent: Bool =
-                member.isServing && member.report?.state == "streaming" && lag(of: member) ?? 0 < Self.readerLagBytesMax
-            if member.number != state.holder, stays || isCurrent { roles.readers.append(task) }
+
+            if member.number != state.holder, stays || isCurrent(member) { roles.readers.append(task) }
         }
         return roles
     }

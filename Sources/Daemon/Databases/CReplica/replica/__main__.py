@@ -32,6 +32,10 @@ def main(command: str, *words: str) -> None:
 
         # Threads that wait for PostgreSQL or a bucket must not delay the exit.
         os._exit(run(int(words[0]), words[1:]))
+    elif command == "archive":
+        from .backups import archive_all
+
+        archive_all()
     elif command == "psql":
         from .settings import RUN, prepare_environment
 

@@ -41,6 +41,9 @@ class Backups:
     def is_primary(self) -> bool:
         return self.link.report["state"] == "primary" and self.link.state["epoch"] == self.link.report["epoch"]
 
+    def is_own(self, backup: Json) -> bool:
+        return bool(backup["stanza"].startswith(self.link.state["id"] + "-"))
+
     def start(self) -> None:
         def repeat(step: Callable[[], None]) -> None:
             while True:
@@ -89,12 +92,16 @@ class Backups:
             return
         order = state.get("order")
         if order and (order["replica"] == self.link.reply["replica"] if "replica" in order else self.is_primary):
-            job, error = state["job"], None
+            job, error, system_id = state["job"], None, None
             try:
-                (self.restore if job["kind"] == "restore" else self.back_up_on_request)(job["id"], order)
+                if job["kind"] == "restore":
+                    self.restore(job["id"], order)
+                    system_id = data.system_id(VOLUME / f"restored-{job['id']}")
+                else:
+                    self.back_up_on_request(job["id"], order)
             except Exception as fault:
                 error = str(fault)
-            self.link.insist("finish", job=job["id"], error=error)
+            self.link.insist("finish", job=job["id"], error=error, system_id=system_id)
         elif self.is_primary and self.repository and now() > self.retry_at:
             try:
                 self.back_up_if_due(self.repository)
@@ -145,15 +152,14 @@ class Backups:
             kind == "full"
             and sum(old["stanza"] == repository.stanza and old["type"] == "full" for old in before) >= keep
         ):
-            for stanza in {old["stanza"] for old in before} - {repository.stanza}:
-                if stanza.startswith(self.link.state["id"] + "-"):
-                    repository.run("stop", stanza=stanza)
-                    repository.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
+            for stanza in {old["stanza"] for old in before if self.is_own(old)} - {repository.stanza}:
+                repository.run("stop", stanza=stanza)
+                repository.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
         FAILED.unlink(missing_ok=True)
         self.publish(repository)
 
     def publish(self, repository: Repository) -> list[Json]:
-        found = repository.backups()
+        found = list(filter(self.is_own, repository.backups()))
         files = [
             {
                 "name": backup["label"],
@@ -175,9 +181,13 @@ class Backups:
             return
         if target and target > time.time() * 10**6:
             raise Fault(f"{moment(target)} is in the future")
-        repository = Repository("job", self.link, order["repository"], order["source"])
+        source = order.get("source", self.link.reply["name"])
+        repository = Repository("job", self.link, order["repository"], source)
         repository.check()
-        backup = choose(repository.backups(), target, order["source"])
+        # Another cluster, or a deleted database, may have used the same name. Only --source prefers its backups.
+        found = repository.backups()
+        backup = choose([one for one in found if self.is_own(one) != ("source" in order)] or found, target, source)
+        log.info("restoring backup %s of stanza %s", backup["label"], backup["stanza"])
         for old in [draft, *VOLUME.glob("restored-*")]:
             shutil.rmtree(old, ignore_errors=True)
         if shutil.disk_usage(VOLUME).free < backup["info"]["size"] * 1.1 + (128 << 20):

@@ -56,9 +56,9 @@ def session(host: Path | str = RUN, password: str | None = None, user: str = ROL
         yield connection.cursor()
 
 
-def control(directory: Path) -> dict[str, str]:
-    lines = execute("pg_controldata", directory, env=os.environ | {"LC_ALL": "C"}).splitlines()
-    return {name: value.strip() for name, _, value in (line.partition(":") for line in lines)}
+def system_id(directory: Path) -> str:
+    control = execute("pg_controldata", directory, env=os.environ | {"LC_ALL": "C"})
+    return str(re.findall(r"Database system identifier: *(\d+)", control)[0])
 
 
 @contextlib.contextmanager
@@ -113,15 +113,18 @@ def apply_password(cursor: Any, link: Link, is_known: bool = False) -> None:
         cursor.execute(f"COMMENT ON ROLE {ROLE} IS %s", [mark])
 
 
-def rewriting(action: Callable[..., Any]) -> Callable[..., Any]:
-    """Wraps pg_basebackup or pg_rewind. If one is interrupted, its files may look valid, but they are not."""
+def rewriting(action: Callable[..., Any], success: object) -> Callable[..., Any]:
+    """Wraps pg_basebackup or pg_rewind. If one fails or is interrupted, its files may look valid, but they are not."""
 
     def marked(*arguments: Any) -> Any:
         REWRITING.touch()
         flush(VOLUME)
+        result = None
         try:
-            return action(*arguments)
+            return (result := action(*arguments))
         finally:
+            if result != success and DATA.exists():
+                shutil.rmtree(DATA)
             REWRITING.unlink()
             flush(VOLUME)
 
@@ -154,12 +157,11 @@ def prepare(link: Link, given: dict[str, str]) -> None:
             time.sleep(0.1)
             continue
         link.report["state"] = "initializing"
-        if not link.state["epoch"]:
-            (adopt if exists else create)(link, given)
-        link.insist("initialize", system_id=control(DATA)["Database system identifier"])
+        (adopt if exists else create)(link, given)
+        link.insist("initialize", system_id=system_id(DATA))
     if link.state["epoch"] != link.report["epoch"]:
         raise SystemExit
-    if exists and control(DATA)["Database system identifier"] != link.state["system_id"]:
+    if exists and system_id(DATA) != link.state["system_id"]:
         raise Fault("its volume holds the data of another database")
     if not exists and link.reply["replica"] not in (link.state["last_primary"], link.state.get("standby")):
         # The rest of a directory whose removal was interrupted.
@@ -211,6 +213,10 @@ def enter_epoch(link: Link) -> None:
                 (kept / ARCHIVED).touch()
         if restored.exists():
             restored.rename(DATA)
+        elif link.state["last_primary"] != link.reply["replica"]:
+            # Commits wait for this replica's copy, so it must fit. The replica that restored keeps the old data.
+            if shutil.disk_usage(VOLUME).free < 1.2 * sum(path.lstat().st_size for path in kept.rglob("*")):
+                shutil.rmtree(kept)
         flush(VOLUME)
     if previous != current:
         write_atomically(marker, current)

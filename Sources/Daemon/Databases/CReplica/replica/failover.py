@@ -62,6 +62,8 @@ def shared_configuration(link: Link, given: dict[str, str]) -> Json:
         "archive_timeout": "60s" if "backup" in link.state else "0",
         "max_slot_wal_keep_size": f"{wal_megabytes_max()}MB",
         "wal_keep_size": f"{min(256, wal_megabytes_max() // 2)}MB",
+        "fsync": "on",
+        "synchronous_commit": "on",
         "max_wal_senders": 24,
         "max_replication_slots": 24,
         "wal_receiver_timeout": "10s",
@@ -112,13 +114,15 @@ class Loop(patroni.ha.Ha):
         server.pg_isready = lambda: (
             patroni.postgresql.STATE_REJECT if server.is_running() and is_starting() else is_ready()
         )
-        server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica)
-        self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind)
+        server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica, success=0)
+        self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind, success=True)
         # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
         self._rewind._archive_ready_wals = self._rewind.cleanup_archive_status = lambda: None
 
     def any_partner(self) -> str | None:
         """Strict mode. Patroni's own `*` would also count pg_basebackup and a standby on the same node."""
+        # Any partner may acknowledge commits from now on, so the next standby must prove that it has caught up.
+        self.state_handler.sync_handler._ready_replicas.clear()
         if not (self.link.state["needs_standby"] or self.has_streaming_partner):
             return None
         names = [member_name(peer["replica"]) for peer in self.link.reply["peers"] if peer["partner"]]
