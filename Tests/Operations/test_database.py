@@ -33,7 +33,8 @@ class Databases(NodeTest):
             ["--engine", "oracle"],
             ["--replicas", "0"],
             ["--replicas", "10"],
-            ["--set", "fsync"], ["--set", "synchronous_commit=off"],
+            ["--set", "fsync"],
+            ["--set", "synchronous_commit=off"],
             ["--user", ""],
         ):
             self.assertIn("hint:", self.create("nothing", *flags, code=2).stderr)

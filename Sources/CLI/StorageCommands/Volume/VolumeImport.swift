@@ -104,7 +104,7 @@ struct VolumeImport: AsyncParsableCommand {
                 hint: "remove --node, or move the volume first: hivemind volume move \(home.name) --to "
                     + "\(node.printable)")
         }
-        let users = try await pause.look().running
+        let users = try await pause.look(toOverwrite: true).running
         if !stop, let app = users.first?.text {
             throw CLIError(
                 .conflict, "volume `\(home.name)` is in use by running app `\(app)`",

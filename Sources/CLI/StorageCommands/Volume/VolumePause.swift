@@ -15,7 +15,7 @@ struct VolumePause: Sendable {
     private static let timeout = Duration.seconds(120)
 
     /// What uses it and is not stopped, and how much is in it. Of an app of several services only those that mount it.
-    func look() async throws -> (running: [ServiceLife.Part], usedBytes: Int64?) {
+    func look(toOverwrite overwrites: Bool = false) async throws -> (running: [ServiceLife.Part], usedBytes: Int64?) {
         let view = try await client.call(VolumeAPI.get, volume)
         // Its tasks cannot be stopped, and a wait for that would only time out.
         if let lost = view.value.lost { throw CLIError(.conflict, lost.message, hint: lost.hint) }
@@ -28,6 +28,14 @@ struct VolumePause: Sendable {
                 // The app of a `run --rm` that has just ended can go at any moment.
                 continue
             }
+            // The daemon rejects this too, but only after the database has been stopped for nothing.
+            if overwrites,
+                answer.value.services.contains(where: { $0.spec.operatorName != nil && isMounted(by: $0.spec) })
+            {
+                throw CLIError(
+                    .conflict, "volume `\(volume)` belongs to a replica of a database",
+                    hint: "use `hivemind database restore`")
+            }
             let isGone = answer.value.status == .deleting && answer.value.replicas.running == 0
             if answer.value.status != .stopped, answer.value.status != .completed, !isGone {
                 running += parts(of: answer.value)
@@ -36,10 +44,12 @@ struct VolumePause: Sendable {
         return (running, view.value.usedBytes)
     }
 
+    private func isMounted(by spec: ServiceSpec) -> Bool {
+        spec.volumes(of: 1...max(1, spec.replicas)).contains(volume)
+    }
+
     private func parts(of app: AppView) -> [ServiceLife.Part] {
-        let users = app.services.filter { service in
-            service.spec.volumes(of: 1...max(1, service.spec.replicas)).contains(volume)
-        }
+        let users = app.services.filter { isMounted(by: $0.spec) }
         guard !users.isEmpty, users.count < app.services.count else { return [ServiceLife.Part(app: app.name)] }
         // What runs once and has ended would run again by a start.
         return users.filter { $0.stopped != true && ($0.spec.restart != .no || $0.replicas.running > 0) }

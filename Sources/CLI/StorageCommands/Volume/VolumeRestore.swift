@@ -162,7 +162,7 @@ struct VolumeRestore: AsyncParsableCommand {
         }
         if volume.usedBytes ?? 1 > 0 { try output.terminal.confirm("replace all files of volume `\(name)`", yes: yes) }
         let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
-        let users = try await pause.look().running
+        let users = try await pause.look(toOverwrite: true).running
         if !stop, let app = users.first?.text {
             throw CLIError(
                 .conflict, "volume `\(name)` is in use by running app `\(app)`",

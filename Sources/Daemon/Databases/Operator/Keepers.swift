@@ -133,6 +133,8 @@ actor Keepers {
                 index = try await backend.core.propose(.changeRecords(change), act: act, deadline: .seconds(3)).index
             } catch {
                 keepers[state.id]?.rename(newID())
+                // Another voter may still be able to write.
+                if (error as? Problem)?.code == .noSpace { _ = await backend.core.handOver() }
                 throw error
             }
         }

@@ -73,6 +73,12 @@ extension CoreOwner {
         guard let text = status.condition else { return nil }
         let isWritable = condition.withLock { $0 } == nil
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }
+        // A full disk is a reason for a failover, so it must not prevent one.
+        if isWritable, !comparer.isWrong, case .changeRecords(let records) = change,
+            records.items.contains(where: { $0.kind == ServiceRoles.kind })
+        {
+            return nil
+        }
         return Problem(
             .noSpace, text, hint: "free up disk space; writes resume automatically, and running apps are not affected")
     }

@@ -39,7 +39,7 @@ class Backups:
 
     @property
     def is_primary(self) -> bool:
-        return self.link.report["state"] == "primary" and self.link.state["epoch"] == self.link.report["epoch"]
+        return bool(self.link.report["state"] == "primary" and self.link.state["epoch"] == self.link.report["epoch"])
 
     def is_own(self, backup: Json) -> bool:
         return bool(backup["stanza"].startswith(self.link.state["id"] + "-"))
@@ -181,7 +181,7 @@ class Backups:
             return
         if target and target > time.time() * 10**6:
             raise Fault(f"{moment(target)} is in the future")
-        source = order.get("source", self.link.reply["name"])
+        source: str = order.get("source") or self.link.reply["name"]
         repository = Repository("job", self.link, order["repository"], source)
         repository.check()
         # Another cluster, or a deleted database, may have used the same name. Only --source prefers its backups.
