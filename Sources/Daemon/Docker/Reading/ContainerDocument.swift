@@ -181,9 +181,6 @@ struct ContainerDocument {
         case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
         case .tmpfs, .emptyDirectory: break
         }
-        for key in ["Mode", "Propagation", "Source"] {
-            if let sent = container.mountOverrides?[mount.target]?[key]?.text { entry[key] = .text(sent) }
-        }
         return .object(entry)
     }
 

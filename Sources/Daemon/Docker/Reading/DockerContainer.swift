@@ -53,8 +53,6 @@ package struct DockerContainer: Sendable {
     package var isDraining: Bool = false
     /// Members that replace those of `inspect`. The members of an object, such as `Config`, are replaced one by one.
     package var overrides: [String: JSONValue] = [:]
-    /// The same for the entries of `Mounts`, by target.
-    var mountOverrides: JSONValue?
     /// The number of its current or last run.
     var attempt: Int?
     /// Copies share it, so it lasts until the container is derived from the state again.

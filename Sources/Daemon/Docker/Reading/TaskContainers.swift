@@ -92,7 +92,6 @@ struct TaskContainers {
             container.error = row.status.reason?.message ?? ""
         }
         container.overrides = own.annotation.flatMap { JSONValue(parsing: $0) }?.members ?? [:]
-        container.mountOverrides = container.overrides.removeValue(forKey: "Mounts")
         let settings: JSONValue? = container.overrides.removeValue(forKey: "Networks")
         // A deploy can write any annotation, which must not replace the ID or the state.
         container.overrides = container.overrides.filter { $0.key == "Config" || $0.key == "HostConfig" }
