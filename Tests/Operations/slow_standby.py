@@ -6,10 +6,11 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import time
 from pathlib import Path
 
-from nodes import PROGRAMS, NodeTest, eventually, run
+from nodes import CHECKOUT, PROGRAMS, NodeTest, eventually, run
 from standbys import (
     beats,
     check_stores,
@@ -26,6 +27,9 @@ from standbys import (
     wait_lost,
     wait_writing,
 )
+
+sys.path.append(str(CHECKOUT / "Tests/Hops"))
+from browser import Browser  # noqa: E402
 
 MIB = 1 << 20
 LEASE = 15
@@ -241,3 +245,17 @@ class Watchdog(NodeTest):
             orders = {"daemon": os.getpid(), "roots": [str(root)], "leases": leases, "thaws": thaws}
             os.write(writer, json.dumps(orders).encode() + b"\0")
             eventually(lambda state=state: state in (group / "cgroup.events").read_text(), state, within=20)
+
+
+class WebUI(NodeTest):
+    def test_the_list_and_the_volume_show_the_age(self):
+        home, _ = self.cluster(2).nodes
+        home.cli("volume", "create", "sql")
+        home.cli("volume", "standby", "sql", "--every", "1m")
+        self.assertIn("volume-move", home.cli("volume", "failover", "sql", "--dry-run", "--yes").stdout)
+        with Browser(home.directory) as page:
+            page.open(home.json("ui", "--no-open")["url"])
+            eventually(lambda: page.texts("nav a"), "the login", within=30)
+            for place, text in (("volumes", r"node2, .* old"), ("volumes/default/sql", "manual failover")):
+                page.run(f"location.hash = '#/{place}'")
+                eventually(lambda text=text: self.assertRegex(page.texts("body")[0], text) is None, text, within=30)
