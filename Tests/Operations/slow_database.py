@@ -124,6 +124,8 @@ class Faults(DatabaseTest):
             self.nodes.sql("DROP TABLE ballast; CHECKPOINT")
             writer.progress()
             filler.unlink()
+            last = f"SELECT count(*) FROM {writer.table} WHERE n = {max(list(writer.acknowledged))}"
+            eventually(lambda: self.nodes.sql(last, "--replica", self.roles["sync"].name) == "1", "it to catch up")
             self.nodes.wait()
 
     def test_daemon_restarts_and_a_lost_quorum_cause_no_failover(self):
@@ -173,7 +175,7 @@ class Operations(DatabaseTest):
 
     def test_updates_and_scaling_keep_the_rows_and_a_bad_update_is_rolled_back(self):
         with Writer(self.nodes):
-            self.nodes[0].cli("image", "tag", IMAGE, f"{IMAGE}.1")
+            self.cli("image", "tag", IMAGE, f"{IMAGE}.1")
             self.cli("app", "update", "db", "--image", f"{IMAGE}.1", "--", "postgres", "-c", "max_connections=120")
             self.assertEqual(self.nodes.sql("SHOW max_connections"), "120")
             primary = self.nodes.wait()["primary"]

@@ -203,7 +203,9 @@ class Loop(patroni.ha.Ha):
             return "waiting for a primary"
         if server.state != "running":
             return "failing to start" if "failed" in server.state else "starting"
-        query = "SELECT pg_is_in_recovery(), (SELECT sender_host FROM pg_stat_wal_receiver WHERE status = 'streaming')"
+        # A receiver whose WAL is gone also has this status for a moment. Its two times are equal until a message arrives.
+        is_receiving = "status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time"
+        query = f"SELECT pg_is_in_recovery(), (SELECT sender_host FROM pg_stat_wal_receiver WHERE {is_receiving})"
         with server.connection().cursor() as cursor:
             cursor.execute(query)
             is_standby, source = cursor.fetchone()
