@@ -21,6 +21,7 @@ from nodes import run  # noqa: E402
 TURNS = int(os.environ.get("TURNS", "3"))
 SECONDS = os.environ.get("SECONDS_EACH", "7")
 AS_POSTGRES = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"]
+LOGIN = {"PGUSER": "postgres", "PGDATABASE": "postgres", "PGPASSWORD": PASSWORD}
 
 
 def by_hand(nodes: list[Any], port: int, in_containers: bool) -> None:
@@ -61,11 +62,7 @@ def by_hand(nodes: list[Any], port: int, in_containers: bool) -> None:
 
 
 def pgbench(node: Any, port: int, *flags: str) -> str:
-    return str(
-        run(
-            BIN / "pgbench", "-h", node.address, "-p", port, "-U", "postgres", *flags, env={"PGPASSWORD": PASSWORD}
-        ).stdout
-    )
+    return str(run(BIN / "pgbench", "-h", node.address, "-p", port, *flags, env=LOGIN).stdout)
 
 
 def throughput(cluster: Any) -> None:
