@@ -36,7 +36,8 @@ def by_hand(nodes: list[Any], port: int, in_containers: bool) -> None:
             run(*AS_POSTGRES, BIN / "initdb", "--no-locale", "-E", "UTF8", data, cwd="/")
             (data / "pg_hba.conf").write_text("host all,replication all all trust\n")
             settings = f"listen_addresses='*'\nport={port}\nunix_socket_directories=''\nsynchronous_standby_names=s1\n"
-            (data / "postgresql.conf").write_text(settings)
+            # The second copy would otherwise recycle WAL that the first standby still needs.
+            (data / "postgresql.conf").write_text(settings + "wal_keep_size=256MB\n")
         else:
             run(
                 *AS_POSTGRES,
