@@ -74,6 +74,15 @@ import Testing
         try apply(.changeRecords(try #require(try takeover(after: 18_000))))
         #expect(try all().allSatisfy { $0.home == "n2" && $0.record.target == "n1" && $0.record.copy == nil })
         #expect(try state.read { try $0.pendingOldCopies(on: "n1").count } == 2)
+        try plan { group, _ in group.edit { $0.isArriving = false } }
+        #expect(try all().map(\.record.target) == ["n3", "n3"])
+    }
+
+    @Test func `a lost volume with manual failover raises an alert with the age of its copy`() throws {
+        try plan { try $0.setRule(StandbyRule(failover: .manual), of: key, $1) }
+        try set("n1", .down)
+        let views = try state.read { try StandbyGroup(of: key, $0).views($0, clocks: [:], now: clock.wall + 5_000) }
+        #expect(views[0].alert?.message.contains("is 5s old") == true)
     }
 
     @Test func `a delayed takeover fails if the node has had a lease since`() throws {

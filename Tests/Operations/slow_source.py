@@ -147,7 +147,7 @@ class Simulated(SourceTest):
         self.repo.push(compose(secrets=["db"], ports=["80"], top={"secrets": {"db": {"external": True}}}))
         self.repo.push({}, branch="cart")
         self.set("--preview-domain", "preview.test")
-        self.until(lambda view: view["previews"][0]["state"] == "failed")
+        self.until(lambda view: "--preview-secret" in str(view["previews"]))
         self.source("set", "--preview-secret", "db=test-db")
         namespace = self.until(lambda view: view["previews"][0]["state"] == "synced")["previews"][0]["namespace"]
         self.one.api("GET", f"/v1/routes/cart.preview.test?namespace={namespace}")

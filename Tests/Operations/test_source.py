@@ -47,7 +47,7 @@ class Sources(SourceTest):
         first = self.repo.push(compose())
         self.one.cli("secret", "set", "hook", stdin="s3cret\n")
         self.set("--webhook-secret", "hook", interval="1h")
-        path, body = self.view()["webhook_path"], json.dumps({"after": first})
+        path, body = self.view()["webhook_path"], json.dumps({"after": first, "commits": "x" * 300_000})
         signature = hmac.new(b"s3cret", body.encode(), "sha256").hexdigest()
         second = self.repo.push(compose("web:2"))
         for headers in ({}, {"X-Gitlab-Token": "wrong"}, {"X-Hub-Signature-256": f"sha256={signature}"}):
@@ -80,6 +80,15 @@ class Sources(SourceTest):
         commit = self.repo.push(compose(environment={"A": "$NODE_ONLY$PATH", "B": "$GIVEN $HIVEMIND_GIT_COMMIT"}))
         self.deployed(commit)
         self.assertEqual(self.spec()["environment"], {"A": "", "B": f"yes {commit}"})
+
+    def test_an_app_from_up_keeps_the_variables_that_are_not_in_git(self):
+        self.repo.push(compose(environment=["URL=db://ana:${PASSWORD}@db", "EXTRA=$" + "LONG" * 80 + "_NEVER_SET"]))
+        (env := self.repo.work / ".env").write_text("PASSWORD=abc\n")
+        self.one.cli("up", self.repo.work, "-p", self.app)
+        self.assertIn("would lose its value of `URL`", self.set(code=9).stderr)
+        self.set("--env-file", env)
+        self.assertEqual(self.spec()["environment"]["URL"], "db://ana:abc@db")
+        self.assertRegex("\n".join(self.view()["warnings"]), r"(?m)^compose.yaml:.*NEVER_SET")
 
     def test_a_preview_shares_nothing_with_production_and_goes_with_its_branch(self):
         backup = {"backup": {"schedule": "@daily", "to": str(self.repo.directory)}}

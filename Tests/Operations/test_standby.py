@@ -46,6 +46,7 @@ class Standby(NodeTest):
         self.assertIn("hivemind volume failover sql", why)
         spare.cli("volume", "failover", "sql", "--yes")
         check_stores(spare, written)
+        self.assertIn(f"because node `{home.name}` was lost", str(spare.json("why", "app", "shop", code=None)))
 
     def test_only_changes_are_sent_and_a_returning_node_keeps_its_newer_data(self):
         spare, home = self.cluster(2).nodes

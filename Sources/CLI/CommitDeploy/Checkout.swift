@@ -48,6 +48,21 @@ struct Checkout: Sendable {
         do { return try request.load(files.access) } catch { throw .faults(error) }
     }
 
+    /// An app that was deployed with `up` often has passwords from a `.env` file that is not in git.
+    func checkVariables(of project: Project, running: [ServiceSpec]) throws(CLIError) {
+        let unset: Remark? = project.remarks.first { $0.code == .unsetVariable }
+        for service in project.services {
+            let old: [String: String] = running.first { $0.name == ObjectName.make(service.name) }?.environment ?? [:]
+            for variable in service.environment where unset != nil || variable.value == nil {
+                guard (variable.value ?? "").utf8.count < old[variable.name, default: ""].utf8.count else { continue }
+                throw .usage(
+                    "service `\(service.name)` would lose its value of `\(variable.name)`"
+                        + (unset.map { ": \($0.message)" } ?? ""),
+                    hint: "set all variables, also empty ones: hivemind app source set \(job.app.name) --env-file .env")
+            }
+        }
+    }
+
     func checkMounts(of project: Project, running: [ServiceSpec]) throws {
         for volume in project.volumes where ["none", "bind"].contains(volume.driverOptions["type"] ?? "none") {
             if let device = volume.driverOptions["device"] {

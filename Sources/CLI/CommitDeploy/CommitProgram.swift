@@ -34,6 +34,7 @@ package enum CommitProgram {
         let up: UpCommand = try UpCommand.parse(["--yes", "--no-build", "--timeout", "2d"])
         let running: [ServiceSpec] = try await CurrentApp.find(job.app.name, up.global.client())?.services ?? []
         try checkout.checkMounts(of: project, running: running)
+        if job.isFirst == true { try checkout.checkVariables(of: project, running: running) }
         if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
         let builder = CommitBuilder(job: job)
         let builds: [ImageBuild] = try checkout.nameImages(in: &project)
@@ -58,6 +59,11 @@ package enum CommitProgram {
         // An error with a code is a rejection by the API, which changed nothing and may end, as when an image is pushed later.
         let isPermanent: Bool =
             error.code == nil && [.usage, .permission, .conflict, .rolledBack, .deployFailed].contains(error.exit)
-        return SourceFailure(relative(error.message), hint: error.hint.map(relative), permanent: isPermanent)
+        var hint: String? = error.hint.map(relative)
+        // The usual advice, `secret set`, would overwrite the secret of production.
+        if job.previewDomain != nil, error.message.hasPrefix("no secret ") {
+            hint = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
+        }
+        return SourceFailure(relative(error.message), hint: hint, permanent: isPermanent)
     }
 }

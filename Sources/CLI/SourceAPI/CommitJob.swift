@@ -19,6 +19,8 @@ package struct CommitJob: Codable, Sendable {
     package var branch: String = ""
     package var path: String?
     package var env: Secret?
+    /// The source has not deployed the app yet.
+    package var isFirst: Bool?
     /// Nil for production.
     package var previewDomain: String?
     /// Nil if the owner may not build.

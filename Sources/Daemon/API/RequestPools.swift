@@ -27,7 +27,7 @@ struct RequestPools: Sendable {
     /// Bounds the memory and the disk space that request bodies take. Administrators need no slot.
     /// - Throws: `busy`.
     func slot(for body: BodyReader, isArchive: Bool, _ caller: Caller) async throws -> CallerPool.Slot? {
-        guard caller.poolClient != .administrator, caller.kind != .anybody, body.hasBody else { return nil }
+        guard caller.poolClient != .administrator, body.hasBody else { return nil }
         if isArchive { return try await uploads.take(for: caller, within: Self.patience) }
         guard body.declared ?? .max > Self.smallBodyBytes else { return nil }
         return try await bodies.take(for: caller, within: Self.patience)

@@ -131,9 +131,15 @@ struct Responder: Sendable {
         } else if route.body != .none {
             var reader = BodyReader(request, deadline: deadline)
             defer { body = reader }
-            let jsonBytesMax = route.isPublic ? Int(Self.strangerBytesMax) : limits.jsonBytesMax
+            // A webhook's signature covers its whole body, which lists every file of a push.
+            let isWebhook: Bool = route.isPublic && route.parts.last == .text("webhook")
+            let publicBytesMax: Int = isWebhook ? 1 << 20 : Int(Self.strangerBytesMax)
+            let jsonBytesMax = route.isPublic ? publicBytesMax : limits.jsonBytesMax
             try reader.refuse(above: route.body == .archive ? limits.archiveBytesMax : Int64(jsonBytesMax))
-            upload = try await pools.slot(for: reader, isArchive: route.body == .archive, caller)
+            // All webhooks together get the share of one caller.
+            if caller.kind != .anybody || isWebhook {
+                upload = try await pools.slot(for: reader, isArchive: route.body == .archive, caller)
+            }
             if request.headers[.expect]?.lowercased() == "100-continue" {
                 try await writer.writeInformationalHead(HTTPResponse(status: .continue))
             }

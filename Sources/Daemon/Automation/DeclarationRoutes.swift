@@ -108,6 +108,8 @@ package enum DeclarationRoutes {
         let pause: String = kind == .schedule ? "; to suspend it, run `hivemind cron pause \(key.name)`" : ""
         throw Problem(
             .conflict, "\(found.id) is declared by app `\(found.app.name)`",
-            hint: "change `x-hivemind` in the app's Compose file and run `hivemind up`\(pause)")
+            hint:
+                "change `x-hivemind` in the app's Compose file and run `hivemind up`, or push it to its git source\(pause)"
+        )
     }
 }

@@ -21,7 +21,12 @@ struct ChildProcess: Sendable {
         func lastLines(_ count: Int) -> [String] {
             Secret.hide(secrets, in: String(decoding: output.suffix(32_768), as: UTF8.self)).split(
                 whereSeparator: \.isNewline
-            ).suffix(count).map { oneLine($0, 300) }
+            ).suffix(count).map { (line: Substring) -> String in
+                // Buildah names the cause at the end of a long line.
+                let scalars: Substring.UnicodeScalarView = line.unicodeScalars
+                guard scalars.count > 300 else { return oneLine(line, 300) }
+                return oneLine(line, 120) + " ... " + oneLine(Substring(scalars.suffix(175)), 175)
+            }
         }
     }
 

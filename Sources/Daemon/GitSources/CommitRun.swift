@@ -93,6 +93,7 @@ struct CommitRun: Sendable {
         var job = CommitJob(app: app, directory: directory, cacheDirectory: workspace.cache(of: app))
         (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
         job.env = try await store.env(isPreview ? SourceStore.previewEnvKind : SourceStore.envKind, of: source.key)
+        job.isFirst = deployment.success == nil
         // A build uses the node's network, which a restricted owner may not give to a container either.
         if !source.owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }
         let git: GitClient = try await GitClient(source, store, in: directory)
@@ -117,7 +118,7 @@ struct CommitRun: Sendable {
         var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
         success.notes = notes
         success.warnings = try outcome.get().filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
-            .map { String($0.drop { $0 != " " }.dropFirst()) }
+            .map { String($0.drop { $0 != " " }.dropFirst()).replacing("\(job.checkout)/", with: "") }
         success.release = try await backend.state.read {
             try $0.releases(of: app).first { $0.rollout?.state != .rolledBack }?.number
         }

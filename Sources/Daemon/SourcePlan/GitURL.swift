@@ -14,6 +14,12 @@ package struct GitURL: Hashable, Sendable {
 
     /// - Throws: `badRequest`, without repeating the text, which may contain a password.
     package init(_ text: String) throws(Problem) {
+        guard !["/", ".", "~", "file://"].contains(where: { text.hasPrefix($0) }) else {
+            throw Problem(
+                .badRequest,
+                "invalid git URL: a local path is not supported, because any node may fetch the repository",
+                hint: "use USER@HOST:PATH with --credentials, or serve it with `git daemon` and use git://HOST/NAME")
+        }
         let invalid = Problem(
             .badRequest, "invalid git URL: it must name a repository on an https, http, ssh or git server",
             hint: "use a URL such as https://git.example.com/team/shop.git or git@git.example.com:team/shop.git")

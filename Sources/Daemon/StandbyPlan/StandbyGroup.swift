@@ -123,7 +123,10 @@ package struct StandbyGroup: Sendable {
         var open: [NodeRow] = others.filter { $0.liveness == .ready && $0.availability == .active }
         let present: NodeRow? = others.first { node in records.contains { $0.target == node.id } }
         if let present, !absent.contains(present.id), present.availability != .drained {
-            if suits(present) { return present.id }
+            // Without a copy, as after a failover, waiting for a node saves nothing. A rule that names a node keeps its pair.
+            let isUseless: Bool =
+                name == nil && present.liveness == .down && records.allSatisfy { $0.copy == nil && !$0.isArriving }
+            if suits(present), !isUseless { return present.id }
             open = open.filter(suits)
         }
         guard !open.isEmpty else { return present?.id }

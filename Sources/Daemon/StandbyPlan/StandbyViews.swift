@@ -95,7 +95,8 @@ extension StandbyView {
     /// A single failed copy raises no alert while the last good one is recent.
     package var alert: Alert? {
         guard source != nil, let reason = status.reason else { return nil }
-        if status.state == .current, failure != nil, reason.code != .mountSourceMissing { return nil }
+        let needsUser: Bool = reason.code == .mountSourceMissing || reason.code == .volumeElsewhere
+        if status.state == .current, failure != nil, !needsUser { return nil }
         if status.state == .failingOver, reason.code != .startFailed { return nil }
         return Alert(
             rule: AlertRule.standbyStale.rawValue, kind: "volume", namespace: namespace, name: volume,

@@ -54,7 +54,8 @@ extension RouteTable {
             ExternalServiceRoutes.routes(backend),
             PageRoutes.routes(backend),
             MetricsRoutes.routes(backend),
-            SourceReports.extending(NodeRoutes.routes(backend).explainingDatabases(backend), backend),
+            SourceReports.extending(
+                NodeRoutes.routes(backend).explainingDatabases(backend).explainingFailovers(backend), backend),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             MembershipRoutes.routes(backend),
