@@ -4,7 +4,7 @@
 import json
 
 from assembled_images import busybox_image, postgres_image
-from docker_clients import CACHE, docker, docker_node, filters
+from docker_clients import CACHE, Engine, docker, docker_node, filters
 from docker_containers import SERVER, ContainerTest
 from nodes import NodeTest, eventually
 
@@ -63,6 +63,51 @@ class Clients(ContainerTest):
         self.assertIn("hello", self.docker("compose", "up", "--exit-code-from", "migrate", "migrate"))
         self.docker("compose", "--profile", "tools", "down", "-v")
         self.assertNotIn("shop", self.docker("ps", "-a") + self.docker("network", "ls") + self.docker("volume", "ls"))
+
+    def test_a_compose_service_must_ask_for_a_writable_socket(self):
+        mount, asks = f"{self.host.docker_socket}:/var/run/docker.sock", {"hivemind.docker-socket": "write"}
+        plain = {"image": "box", "command": "sleep 600", "network_mode": "none", "volumes": [mount]}
+        services = {"plain": plain, "asks": plain | {"labels": asks}}
+        services["ro"] = services["asks"] | {"volumes": [f"{mount}:ro"]}
+        (self.host.directory / "tools.yaml").write_text(json.dumps({"name": "tools", "services": services}))
+        self.docker("compose", "-f", "tools.yaml", "up", "-d")
+        for name, expected in [("plain", 403), ("asks", 201), ("ro", 403)]:
+            limited = Engine.inside(self.inspect(f"tools-{name}-1")["State"]["Pid"])
+            self.assertEqual(limited.http("POST", "/containers/create", {"Image": "box"})[0], expected, name)
+        self.assertIn("read or write", self.failure("create", "-v", mount, "-l", "hivemind.docker-socket=yes", "box"))
+
+    def test_inspect_can_be_sent_back_to_create(self):
+        flags = f"""-v kept:/a/ -v {self.host.directory}:/b:ro,z --mount src=kept,dst=/c,ro -v /d --tmpfs /e:size=1m
+            --mount type=tmpfs,dst=/f,tmpfs-mode=700 --cap-add NET_ADMIN --device /dev/zero:/dev/z --group-add 5 --init
+            --security-opt seccomp=unconfined --ulimit nofile=99 --sysctl net.core.somaxconn=99 --rm"""
+        self.addCleanup(self.docker, "volume", "rm", "kept")
+        first = self.inspect(self.docker("create", *flags.split(), "box"))
+        host = first["HostConfig"]
+        self.assertCountEqual(host["Binds"], ["kept:/a/", f"{self.host.directory}:/b:ro,z"])
+        self.assertEqual([mount["Target"] for mount in host["Mounts"]], ["/c", "/f"])
+        self.assertEqual((first["Config"]["Image"], host["SecurityOpt"]), ("box", ["seccomp=unconfined"]))
+        status, reply = self.engine.http("POST", "/containers/create", first["Config"] | {"HostConfig": host})
+        self.assertEqual((status, reply.get("Warnings")), (201, []), reply)
+        self.assertEqual(self.inspect(reply["Id"])["HostConfig"], host)
+
+    def test_an_annotation_neither_adds_nor_hides_privileges(self):
+        def shown(name, annotation, **fields):
+            own = {"task": name[-1] * 12, "node": self.engine.get("/info")["ID"], "name": name, "endpoints": []}
+            own["annotation"] = json.dumps(annotation)
+            service = {"name": name, "image": "box", "hostname": "h", "endpoint_mode": "dnsrr", "standalone": own}
+            self.host.api("PUT", f"/v1/apps/{name}", {"services": [service | fields], "pull": {name: "never"}})
+            return {key: self.inspect(name)[key] for key in ("Config", "HostConfig", "Mounts")}
+
+        path = str(self.host.directory)
+        self.docker("create", "--name", "trusted", "-v", f"{path}:/h", "box")
+        host = {"Privileged": True, "privileged": True, "PidMode": "host", "NetworkMode": "host", "CapAdd": ["ALL"]}
+        host |= {"Binds": [f"{path}:/h"], "Mounts": [{"Type": "bind", "Source": path, "Target": "/m"}]}
+        host |= {"VolumesFrom": ["trusted"], "Devices": [{"PathOnHost": "/dev/zero"}], "SecurityOpt": ["seccomp=x"]}
+        forged = {"HostConfig": host, "Config": {"Image": "other", "User": "7", "Cmd": ["x"]}, "Unset": ["A=b"]}
+        self.assertEqual(shown("forged", forged), shown("honest", {}))
+        real = {"options": {"privileged": True}, "mounts": [{"type": "bind", "source": path, "target": "/h"}]}
+        host = shown("hidden", {"HostConfig": {"Privileged": False, "Binds": ["data:/h:ro"]}}, **real)["HostConfig"]
+        self.assertEqual((host["Privileged"], host["Binds"]), (True, [f"{path}:/h:rw"]))
 
     def test_a_deployed_app_can_be_restarted_but_not_replaced(self):
         service = {"image": "box", "pull_policy": "never", "command": SERVER, "container_name": "portal"}
@@ -197,5 +242,9 @@ class TwoNodes(NodeTest):
         docker(first, "kill", "far")
         first.cli("app", "start", "far")
         eventually(lambda: docker(first, "exec", "far", "true"))
+        second.kill()
+        self.assertIn("is down", docker(first, "stop", "-t", "0", "far", code=1).stderr)
+        second.start()
+        eventually(lambda: "Exited (137)" in docker(first, "ps", "-a").stdout)
         docker(first, "rm", "-f", "far")
         self.assertEqual(first.json("app", "ls")["items"], [])

@@ -106,12 +106,18 @@ class OtherNodes(NodeTest):
         eventually(lambda: "8080/tcp" in docker(first, "ps").stdout)
         self.assertIn("hivemind/hello", docker(first, "images").stdout)
         engine = Engine(first.docker_socket)
-        with engine.events(filters(event=["die", "start"])) as events:
+        with engine.events(filters(event=["die", "start", "pause"])) as events:
             second.kill()
             eventually(lambda: events and engine.names(filters(status=["dead"])) == ["web-web-1"])
             self.assertEqual(engine.names(), [])
             second.start()
             eventually(lambda: events[-1]["Action"] == "start" and engine.names() == ["web-web-1"])
+            eventually(lambda: docker(first, "exec", "web-web-1", "true"))
+            docker(first, "pause", "web-web-1")
+            eventually(lambda: events[-1]["Action"] == "pause")
+            docker(first, "unpause", "web-web-1")
+        self.assertEqual([event["Action"] for event in events], ["die", "start", "pause"])
+        self.assertEqual(events[0]["Actor"]["Attributes"]["exitCode"], "255")
 
 
 class Images(NodeTest):

@@ -91,7 +91,8 @@ package final class DockerServer: Sendable {
 
     private static let readOnly: DockerError = DockerError(
         403,
-        "this Docker socket is read-only; to allow changes, add `x-hivemind: {docker_socket: write}` to the service")
+        "this Docker socket is read-only; to allow changes, add `x-hivemind: {docker_socket: write}` to the service, "
+            + "or with `docker compose` the label `hivemind.docker-socket: write` and a mount without `:ro`")
 
     /// A client that is pinned to a later version gets the newest one.
     private static func minorVersion(_ text: String?) throws -> Int {

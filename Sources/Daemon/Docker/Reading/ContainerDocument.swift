@@ -106,8 +106,7 @@ struct ContainerDocument {
         config["WorkingDir"] = .text(spec.workingDirectory ?? image?["WorkingDir"]?.text ?? "")
         config["Tty"] = .bool(container.isTerminal)
         config["OpenStdin"] = .bool(spec.attach != nil)
-        let sent: JSONValue? = spec.standalone?.annotation.flatMap { JSONValue(parsing: $0) }
-        let unset: [String] = sent?["Unset"]?.textList ?? []
+        let unset: [String] = SentSettings(spec).unsetVariables
         config["Env"] = .texts(spec.environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited + unset)
         config["Cmd"] = command.isEmpty ? .null : .texts(command)
         config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
@@ -133,40 +132,69 @@ struct ContainerDocument {
 
     private var hostConfig: JSONValue {
         let options: ContainerOptions = spec.options ?? ContainerOptions()
-        var host: Members = ["AutoRemove": false, "PublishAllPorts": false, "Runtime": "runc", "IpcMode": "private"]
+        var host: Members = ["PublishAllPorts": false, "Runtime": "runc", "IpcMode": "private"]
         let binds: [String] = (mounts.array ?? []).filter { $0["Type"] != "tmpfs" }.map { mount in
             let source: String = (mount["Name"] ?? mount["Source"])?.text ?? ""
             return "\(source):\(mount["Destination"]?.text ?? ""):\(mount["RW"] == true ? "rw" : "ro")"
         }
-        // The overrides of a standalone container have its mounts as the client sent them.
-        host["Binds"] = container.isStandalone ? .null : .texts(binds)
+        host["Binds"] = .texts(binds)
+        if container.isStandalone { host.merge(hostMounts) { $1 } }
+        host["AutoRemove"] = .bool(spec.standalone?.removesAtExit == true)
+        host["Init"] = options.initProcess == true ? .bool(true) : nil
         host["LogConfig"] = Self.logs
         host["NetworkMode"] = networkMode
         host["PortBindings"] = .object(bindings)
         host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": 0]
-        host["CapAdd"] = .texts(spec.capabilitiesAdd)
-        host["CapDrop"] = .texts(spec.capabilitiesDrop)
+        host["DnsSearch"] = .texts(options.dnsSearch ?? [])
         host["Dns"] = .texts(options.dns ?? [])
         host["ExtraHosts"] = .texts((options.extraHosts ?? []).map { "\($0.name):\($0.address)" })
-        host["PidMode"] = options.hostProcesses == true ? "host" : ""
-        host["Privileged"] = .bool(options.privileged == true)
-        host["ReadonlyRootfs"] = .bool(spec.readOnlyRoot)
         host["ShmSize"] = .integer(options.shmSize ?? 64 << 20)
         host["Memory"] = .integer(spec.resources.memoryBytes ?? 0)
         host["MemoryReservation"] = .integer(spec.resources.reservedMemoryBytes ?? 0)
         host["NanoCpus"] = .number((spec.resources.cpuMillis ?? 0) * 1_000_000)
         host["PidsLimit"] = .integer(spec.resources.pidsMax)
-        return .object(host)
+        return .object(host.merging(privileges(options)) { $1 })
     }
 
-    var mounts: JSONValue {
+    private func privileges(_ options: ContainerOptions) -> Members {
+        var host: Members = ["CapAdd": .texts(spec.capabilitiesAdd), "CapDrop": .texts(spec.capabilitiesDrop)]
+        host["PidMode"] = options.hostProcesses == true ? "host" : ""
+        host["Privileged"] = .bool(options.privileged == true)
+        host["ReadonlyRootfs"] = .bool(spec.readOnlyRoot)
+        host["GroupAdd"] = .texts(options.groupAdd ?? [])
+        host["Sysctls"] = .texts(options.sysctls ?? [:])
+        let lifted: [String] = (options.unconfined ?? []).map(\.option)
+        host["SecurityOpt"] = .texts(lifted + (spec.noNewPrivileges == true ? ["no-new-privileges"] : []))
+        let limits: [JSONValue] = (options.ulimits ?? [:]).sorted { $0.key < $1.key }.map { name, limit in
+            ["Name": .text(name), "Soft": .integer(limit.soft), "Hard": .integer(limit.hard)]
+        }
+        host["Ulimits"] = .array(limits)
+        let devices: [JSONValue] = (options.devices ?? []).filter { !$0.isNamed }.map {
+            [
+                "PathOnHost": .text($0.source), "PathInContainer": .text($0.target),
+                "CgroupPermissions": .text($0.permissions),
+            ]
+        }
+        host["Devices"] = .array(devices)
+        let named: [String] = (options.devices ?? []).filter(\.isNamed).map(\.source)
+        if !named.isEmpty { host["DeviceRequests"] = [["Driver": "cdi", "DeviceIDs": .texts(named)]] }
+        return host
+    }
+
+    var mounts: JSONValue { .array(allMounts.map(mount)) }
+
+    var allMounts: [MountSpec] {
         var all: [MountSpec] = spec.mounts
         if let socket = spec.options?.dockerSocket {
             all.append(
                 MountSpec(
                     source: .bind(DockerSocket.standardPath), target: socket.target, readOnly: socket.access == .read))
         }
-        return .array(all.map(mount))
+        return all
+    }
+
+    func volumeName(_ stored: String) -> String {
+        volumes[ObjectKey(namespace: container.namespace, name: stored)]?.name ?? stored
     }
 
     private func mount(_ mount: MountSpec) -> JSONValue {
@@ -176,7 +204,7 @@ struct ContainerDocument {
         switch mount.source {
         case .volume(let name):
             (entry["Type"], entry["Driver"]) = ("volume", "local")
-            entry["Name"] = .text(volumes[ObjectKey(namespace: container.namespace, name: name)]?.name ?? name)
+            entry["Name"] = .text(volumeName(name))
         case .bind(let path): (entry["Type"], entry["Source"], entry["Propagation"]) = ("bind", .text(path), "rprivate")
         case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
         case .tmpfs, .emptyDirectory: break
@@ -187,7 +215,15 @@ struct ContainerDocument {
     // MARK: Network
 
     private var networkMode: JSONValue {
-        .text(container.overrides["HostConfig"]?["NetworkMode"]?.text ?? container.networks.first?.name ?? "none")
+        if let mode = spec.options?.network { return .text(mode.rawValue) }
+        if container.isStandalone, let task = spec.options?.networkOf { return .text("container:\(DockerID.of(task))") }
+        // A spec may call an ordinary network `host`.
+        let joined: [DockerContainer.Network] = container.networks.filter {
+            $0.name != "host" && !$0.name.utf8.contains(UInt8(ascii: ":"))
+        }
+        let names: [String] = joined.flatMap { [$0.name, $0.id] } + ["default"]
+        let sent: String? = SentSettings(spec).unchecked("NetworkMode")?.text
+        return .text(names.first { $0 == sent } ?? joined.first?.name ?? "none")
     }
 
     /// Such as `80/tcp`, sorted.

@@ -93,7 +93,7 @@ final class ContainerLogs: Sendable {
     /// Docker's stream ends with the process, whereas a task's log continues after a restart.
     private func waitForEnd(_ catalog: ContainerCatalog, pause: Int) async throws {
         try await catalog.wait(for: container.id) { current in
-            current?.isUp != true || current?.startedAt != container.startedAt || until.map { $0 < Clock.now() } == true
+            !container.hasProcess(of: current) || until.map { $0 < Clock.now() } == true
         }
         // The last lines may still be on their way. A restarted container may never pause.
         for _ in 0..<(5000 / pause) {

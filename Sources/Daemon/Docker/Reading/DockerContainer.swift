@@ -81,6 +81,9 @@ package struct DockerContainer: Sendable {
     var hostname: String { spec.hostname ?? "\(spec.name)-\((task?.raw ?? id).prefix(6))" }
     var listedState: State { isDraining ? .removing : state }
 
+    /// The start time does not decide this, because it changes slightly when a restarted daemon adopts the container.
+    func hasProcess(of other: DockerContainer?) -> Bool { pid != nil && pid == other?.pid && attempt == other?.attempt }
+
     /// The `STATUS` of `docker ps`. Dashboards read the health from this text.
     func status(now: Timestamp) -> String {
         let ago: String = Self.age(now - (finishedAt ?? startedAt ?? createdAt)) + " ago"

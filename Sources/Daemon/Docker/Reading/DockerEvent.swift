@@ -62,7 +62,8 @@ package struct DockerEvent: Sendable {
         }
         if let old, old.name != new.name { add("rename", ["oldName": "/\(old.name)"]) }
         let wasUp: Bool = old?.isUp == true
-        let isNewRun: Bool = new.startedAt != nil && new.startedAt != old?.startedAt || new.isUp && !wasUp
+        let hasStarted: Bool = new.startedAt != nil && new.startedAt != old?.startedAt && !new.hasProcess(of: old)
+        let isNewRun: Bool = hasStarted || new.isUp && !wasUp
         // The exit of a standalone container may be recorded before or after its state changes, so only the record counts.
         if !new.isStandalone || new.state == .dead {
             if wasUp, isNewRun || !new.isUp { die() }

@@ -44,6 +44,12 @@ package enum ReadingRoutes {
         if request.flag("size"), let task = container.task {
             container.overrides["SizeRw"] = try await catalog.sizes()[task].map(JSONValue.integer)
         }
+        let lenders: [String] = container.volumesFrom(in: snapshot, for: request)
+        if !lenders.isEmpty {
+            var host: [String: JSONValue] = container.overrides["HostConfig"]?.members ?? [:]
+            host["VolumesFrom"] = .texts(lenders)
+            container.overrides["HostConfig"] = .object(host)
+        }
         let image: JSONValue? = await catalog.images.configs(of: [container]).values.first
         return .json(
             ContainerDocument(

@@ -57,7 +57,10 @@ struct TaskContainers {
         container.startedAt = status.startedAt
         container.finishedAt = row.endedAt ?? lastExit?.at
         container.pid = container.isUp ? status.pid : nil
-        container.exitCode = status.exitCode ?? lastExit?.exitCode ?? (status.state == .failed ? 128 : 0)
+        // As in Docker, a process whose end was not seen has the exit code 255.
+        let isLost: Bool = container.state == .dead || status.state.isTerminal && status.startedAt != nil
+        let fallback: Int = isLost ? 255 : status.state == .failed ? 128 : 0
+        container.exitCode = status.exitCode ?? lastExit?.exitCode ?? fallback
         container.restarts = status.restarts
         container.isOutOfMemory = status.reason?.code == .outOfMemory
         container.address = container.isUp && row.spec.isInCluster ? row.address : nil
@@ -91,16 +94,15 @@ struct TaskContainers {
         if row.status.state == .failed, container.state == .created {
             container.error = row.status.reason?.message ?? ""
         }
-        container.overrides = own.annotation.flatMap { JSONValue(parsing: $0) }?.members ?? [:]
-        let settings: JSONValue? = container.overrides.removeValue(forKey: "Networks")
-        // A deploy can write any annotation, which must not replace the ID or the state.
-        container.overrides = container.overrides.filter { $0.key == "Config" || $0.key == "HostConfig" }
+        let sent: SentSettings = SentSettings(row.spec)
+        let config: [String: JSONValue] = sent.config.merging(["Image": .text(sent.image(of: row.spec))]) { $1 }
+        container.overrides = ["Config": .object(config), "HostConfig": .object(sent.hostConfig)]
         let endpoints: [StandaloneSpec.Endpoint] =
             row.spec.options?.network.map { [StandaloneSpec.Endpoint(network: $0.rawValue)] } ?? own.endpoints
         container.networks = endpoints.map { endpoint in
             DockerContainer.Network(
                 name: endpoint.network, id: DockerID.network(endpoint.network, in: row.app.namespace),
-                aliases: endpoint.aliases, settings: settings?[endpoint.network] ?? [:])
+                aliases: endpoint.aliases, settings: sent.endpoint(endpoint.network))
         }
         return container
     }

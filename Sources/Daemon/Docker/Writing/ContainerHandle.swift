@@ -115,7 +115,11 @@ struct ContainerHandle: Sendable {
             }
             guard let task else { return nil }
             if holds(task) { return task }
-            if let limit, isDown || ContinuousClock.now - start > limit {
+            if limit != nil, isDown {
+                throw DockerError(
+                    500, "the node of container \(container.name) is down; run `hivemind node ls` to check the node")
+            }
+            if let limit, ContinuousClock.now - start > limit {
                 throw DockerError(
                     500, "the container's node has not completed the operation; run `hivemind why task \(row.id)`")
             }

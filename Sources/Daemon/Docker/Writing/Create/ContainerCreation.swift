@@ -153,9 +153,7 @@ final class ContainerCreation: Sendable {
         guard let socket = sockets.first else { return }
         guard sockets.count == 1 else { throw DockerError(400, "a container can mount the Docker socket only once") }
         let mount: MountSpec = draft.mounts.remove(at: socket).spec
-        draft.options.dockerSocket = DockerSocket(target: mount.target, access: mount.readOnly ? .read : .write)
-        let access: String = mount.readOnly ? "read-only" : "writable"
-        draft.notes.append("the mounted Docker socket is \(access) and limited to namespace `\(request.namespace)`")
+        try draft.grantSocket(at: mount, in: request.namespace)
     }
 
     private func neighbour(_ name: String, _ request: DockerRequest, _ snapshot: ContainerSnapshot) throws

@@ -37,7 +37,7 @@ struct ContainerDraft {
 
     var warnings: [String] { notes + config.warnings }
 
-    /// The settings that `inspect` returns as they were sent. The others are derived from the spec.
+    /// The settings as they were sent. `SentSettings` decides which of them `inspect` shows.
     var annotation: [String: JSONValue] {
         let kept: Set<String> = [
             "Image", "AttachStdin", "AttachStdout", "AttachStderr", "OpenStdin", "StdinOnce", "Healthcheck",

@@ -38,6 +38,22 @@ extension ContainerDraft {
         options.ulimits = limits
     }
 
+    /// A Compose service must ask for write access. Other containers get it by default, because Testcontainers' reaper cannot ask.
+    mutating func grantSocket(at mount: MountSpec, in namespace: String) throws {
+        let key: String = "hivemind.docker-socket"
+        // The image's labels do not count: Compose also labels the images that it builds.
+        let labels: [String: String] = try config.textMap("Labels")
+        let standard: String = labels["com.docker.compose.project"] == nil ? "write" : "read"
+        guard let asked = DockerSocket.Access(rawValue: labels[key] ?? standard) else {
+            throw config.invalid("Labels.\(key)", "read or write")
+        }
+        let access: DockerSocket.Access = mount.readOnly ? .read : asked
+        options.dockerSocket = DockerSocket(target: mount.target, access: access)
+        let hint: String = asked == .read && !mount.readOnly ? "; to allow changes, set the label `\(key): write`" : ""
+        let word: String = access == .read ? "read-only" : "writable"
+        notes.append("the mounted Docker socket is \(word) and limited to namespace `\(namespace)`\(hint)")
+    }
+
     private mutating func readSecurityOptions() throws {
         var words: [String] = try host.texts("SecurityOpt") ?? []
         // The docker CLI turns `systempaths=unconfined` into an empty list.
