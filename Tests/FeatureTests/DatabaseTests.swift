@@ -161,6 +161,23 @@ import Testing
         #expect(group.state.standby == nil && group.state.needsStandby == nodes.contains("c"))
     }
 
+    @Test func `a forced switchover is suggested only if no replica can take over`() throws {
+        var group = Group(["a", "b", "c"], seed: 1)
+        let standby = try #require(group.state.standby)
+        func hint() -> String {
+            var view = DatabaseView(
+                ServiceSpec(name: "db", image: "postgres"), of: ObjectKey(namespace: "default", name: "db"))
+            group.plan.describe(in: &view)
+            return view.problems.first?.hint ?? ""
+        }
+        group.replicas[0].task = nil
+        #expect(hint().contains("`db.\(standby)` takes over"))
+        group.state.holder = nil
+        #expect(hint().hasPrefix("wait for `db.\(standby)`"))
+        group.replicas[standby - 1].task = nil
+        #expect(hint().contains("--force"))
+    }
+
     @Test func `an asynchronous replica that was away is not promoted`() {
         var group = Group(["a", "b"], seed: 1)
         group.state.synchronous = false

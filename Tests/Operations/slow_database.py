@@ -159,6 +159,12 @@ class Faults(DatabaseTest):
 
 
 class Operations(DatabaseTest):
+    def test_a_closed_port_is_reported_without_the_elapsed_time(self):
+        check = ["--health-http", ":8008/serving", "--health-interval", "1s", "--health-start-period", "5m"]
+        self.cli("deploy", "closed", "--image", IMAGE, *check, "--no-wait", "--", "sleep", "600")
+        self.addCleanup(self.cli, "app", "rm", "closed", "--yes")
+        self.nodes.why("GET /serving: cannot connect to port 8008", "closed")
+
     def test_switchover_and_drain_hand_over_first(self):
         target = self.roles["replica"]
         with Writer(self.nodes) as writer:

@@ -90,6 +90,9 @@ class Databases(NodeTest):
         self.project("shop", environment={"POSTGRES_PASSWORD": "x"}, deploy={"replicas": 2})
         self.one.cli("up", "--no-wait")
         self.assertEqual(self.one.json("database", "info", "shop/pg")["host"], "pg.shop.default.hive.internal")
+        self.assertIn("database `shop-pg`", " ".join(self.one.cli("why", "shop-pg").stdout.split()))
+        self.one.cli("why", "shop-other", code=6)
+        self.assertIn("app export", self.one.cli("export", "shop", code=2).stderr)
         export = self.one.cli("app", "export", "shop")
         self.assertNotIn("not exported", export.stderr)
         self.assertNotIn(".hivemind", export.stdout)
@@ -100,6 +103,15 @@ class Databases(NodeTest):
         self.one.cli("volume", "create", "old-data")
         self.project("old")
         self.assertIn("volume clone old-data old-data-1", self.one.cli("up", code=7).stderr)
+
+    def test_a_failed_backup_reports_the_cause_from_the_warning(self):
+        output = (
+            "WARN: unable to check pg1: [VersionNotSupportedError] unexpected control version = 1800\n"
+            "ERROR: [056]: unable to find primary cluster - cannot proceed\n"
+        )
+        script = f"from replica.data import error_in; print(error_in({output!r}))"
+        done = run("/usr/bin/python3", "-Bc", script, cwd=CHECKOUT / "Sources/Daemon/Databases/CReplica")
+        self.assertIn("unexpected control version", done.stdout)
 
     def test_the_tools_run_without_any_other_file(self):
         package = CHECKOUT / "Sources/Daemon/Databases/CReplica/replica"

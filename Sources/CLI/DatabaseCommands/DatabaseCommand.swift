@@ -52,6 +52,8 @@ struct DatabaseWatch {
         }
         var answer: Answer<DatabaseView> = first
         var pause: Duration = .milliseconds(100)
+        var shown: Set<String> = []
+        let quietUntil: Duration = output.terminal.elapsed() + .seconds(10)
         while true {
             if answer.value.status != .unknown, try await isDone(answer.value) { break }
             guard output.terminal.elapsed() < end else {
@@ -59,6 +61,11 @@ struct DatabaseWatch {
                 throw CLIError(
                     .timeout, "timed out waiting for the \(action) of database `\(name)`\(causes)",
                     hint: "it continues; run `hivemind database info \(name)\(output.context)` to see its progress")
+            }
+            if output.terminal.elapsed() > quietUntil {
+                let lines: [String] =
+                    ["waiting for the \(action) of database `\(name)`"] + answer.value.problems.map { "  \($0.message)" }
+                for line in lines where shown.insert(line).inserted { output.note(line) }
             }
             try await output.terminal.sleep(pause)
             pause = min(pause * 1.1, .milliseconds(500))
@@ -75,6 +82,9 @@ struct DatabaseWatch {
                 hint: "hivemind database info \(view.name)")
         }
         if let error = job.error {
+            let hint: String =
+                error.hasPrefix("pgBackRest is too old")
+                ? "build an image with `RUN apt-get update && apt-get install -y pgbackrest`, and deploy it" : hint
             throw CLIError(.general, "the \(job.kind.rawValue) of database `\(view.name)` failed: \(error)", hint: hint)
         }
         return !job.running

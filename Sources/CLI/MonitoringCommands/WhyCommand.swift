@@ -56,6 +56,13 @@ package struct WhyCommand: AsyncParsableCommand {
             let list = kind == "app" ? AppAPI.list.description : NodeAPI.list.description
             let known: Answer<Names>? = try? client.decode(try await client.send(client.request(list)))
             let names: [String] = known?.value.items.map(\.name) ?? []
+            // A database in a Compose project is named APP-SERVICE.
+            if kind == "app", names.contains(where: { name.hasPrefix("\($0)-") }),
+                let database = try? await client.call(DatabaseAPI.get, name).value
+            {
+                let found: Answer<WhyView> = try await client.call(SystemAPI.why, kind, database.app)
+                return try output.show(json: found.body, names: [database.app]) { WhyText.rendered(found.value, $0) }
+            }
             if !names.contains(name), let nearest = Suggestion.nearest(to: name, among: names) {
                 told.hint = "did you mean `\(nearest)`? \(error.hint ?? "")"
             }

@@ -8,6 +8,7 @@ enum DockerWords {
         case "create": "use `hivemind app deploy NAME --image IMAGE`"
         case "undo": "use `hivemind app rollback NAME`"
         case "history": "use `hivemind app history NAME` or `hivemind image history IMAGE`"
+        case "export": "use `hivemind app export NAME` to print an app as a Compose file"
         case "diff": "use `hivemind app diff NAME`"
         case "set", "edit", "patch": "use `hivemind app update NAME`"
         case "describe", "get": "use `hivemind app info NAME`"

@@ -48,12 +48,20 @@ extension RolePlan {
                     ? "there is no synchronous standby: commits wait until a second replica has them"
                     : "there is no synchronous standby: new commits are stored only on the primary")
         }
+        let successor: String? = [state.standby, state.lastPrimary].first { $0 != state.holder && canTakeOver($0) }?
+            .map { view.memberName($0) }
         if let holder = state.holder {
             return Reason(
-                .waiting, "there is no primary: `\(view.memberName(holder))` holds the lease but is not serving")
+                .waiting, "there is no primary: `\(view.memberName(holder))` holds the lease but is not serving",
+                hint: successor.map { "wait; if the lease expires, `\($0)` takes over" })
         }
         guard state.timeline > 0 else {
             return Reason(.waiting, "there is no primary yet: `\(view.memberName(state.lastPrimary))` must start first")
+        }
+        if let successor {
+            return Reason(
+                .waiting, "there is no primary: a failover is in progress",
+                hint: "wait for `\(successor)` to take over; if it does not, run `hivemind logs \(successor)`")
         }
         let names: [String] = [state.lastPrimary, state.standby].compactMap { $0 }.map { "`\(view.memberName($0))`" }
         return Reason(
@@ -61,6 +69,13 @@ extension RolePlan {
             "there is no primary: only \(names.joined(separator: " or ")) is known to have every acknowledged commit",
             hint: "bring that replica back; if its data is gone, accept the loss of commits with "
                 + "`hivemind database switchover \(view.name) --to REPLICA --force`")
+    }
+
+    private func canTakeOver(_ number: Int?) -> Bool {
+        guard let member = member(number), let report = member.report, !member.isSilent, !member.replica.isStopping
+        else { return false }
+        return report.responsive && report.fault == nil && report.diskFull != true
+            && ["starting", "streaming", "not streaming"].contains(report.state)
     }
 
     private func problem(of member: Member, _ view: DatabaseView) -> Reason? {

@@ -92,7 +92,9 @@ extension ContainerdRuntime {
             return (200..<400).contains(answer.status)
                 ? ProbeResult(.passed) : ProbeResult(.failed, "GET \(path) returned status \(answer.status)")
         } catch {
-            return ProbeResult(.failed, "GET \(path): \(error.message)")
+            // libcurl's text has the elapsed time, so each attempt would be reported as a new reason.
+            let cause: String = error.code == .couldNotConnect ? "cannot connect to port \(port)" : error.message
+            return ProbeResult(.failed, "GET \(path): \(cause)")
         }
     }
 

@@ -41,7 +41,8 @@ def execute(*words: str | Path, **options: Any) -> str:
 def error_in(output: str) -> str:
     print(output[-8000:], file=sys.stderr)
     output = re.sub(r".*FATAL: +the database system is .*", "", output)
-    found = re.search(r"(?:ERROR|FATAL|PANIC|error): +(.*(?:\n +(?!HINT|\*| ).*)?)", output)
+    # pgBackRest gives the cause in a warning. Its error says only that it found no primary.
+    found = re.search(r"(?:ERROR|FATAL|PANIC|error|unable to check pg-?1): +(.*(?:\n +(?!HINT|\*| ).*)?)", output)
     return " ".join((found[1] if found else output[-300:]).split())[:500]
 
 
