@@ -2,10 +2,10 @@
 package import Model
 
 package struct DatabaseView: Hashable, Codable, Sendable {
-    package enum Status: String, Codable, Sendable { case starting, healthy, degraded, unavailable, stopped, unknown }
+    package enum Status: String, Codable, Sendable, CaseIterable { case starting, healthy, degraded, unavailable, stopped, unknown }
 
     package struct Member: Hashable, Codable, Sendable {
-        package enum Role: String, Codable, Sendable { case primary, sync, replica }
+        package enum Role: String, Codable, Sendable, CaseIterable { case primary, sync, replica }
 
         /// A target for `logs` and `exec`, such as `db.2`.
         package var name: String
@@ -26,7 +26,7 @@ package struct DatabaseView: Hashable, Codable, Sendable {
 
     /// A requested backup or restore.
     package struct Job: Hashable, Codable, Sendable {
-        package enum Kind: String, Codable, Sendable { case backup, restore }
+        package enum Kind: String, Codable, Sendable, CaseIterable { case backup, restore }
 
         package var id: Int
         package var kind: Kind
