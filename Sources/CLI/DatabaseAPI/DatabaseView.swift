@@ -2,7 +2,9 @@
 package import Model
 
 package struct DatabaseView: Hashable, Codable, Sendable {
-    package enum Status: String, Codable, Sendable, CaseIterable { case starting, healthy, degraded, unavailable, stopped, unknown }
+    package enum Status: String, Codable, Sendable, CaseIterable {
+        case starting, healthy, degraded, unavailable, stopped, unknown
+    }
 
     package struct Member: Hashable, Codable, Sendable {
         package enum Role: String, Codable, Sendable, CaseIterable { case primary, sync, replica }

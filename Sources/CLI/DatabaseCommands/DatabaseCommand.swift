@@ -64,7 +64,8 @@ struct DatabaseWatch {
             }
             if output.terminal.elapsed() > quietUntil {
                 let lines: [String] =
-                    ["waiting for the \(action) of database `\(name)`"] + answer.value.problems.map { "  \($0.message)" }
+                    ["waiting for the \(action) of database `\(name)`"]
+                    + answer.value.problems.map { "  \($0.message)" }
                 for line in lines where shown.insert(line).inserted { output.note(line) }
             }
             try await output.terminal.sleep(pause)
