@@ -9,7 +9,7 @@ import Testing
 struct DryRunTests {
     /// They only read, or do what cannot be tried on the state.
     private static let without = """
-        HelmGet HelmHistory
+        DatabaseShell HelmGet HelmHistory
         AdminAnswerNames AdminBackup AdminBundle AdminLogInspect AdminLogVerify AdminStopContainers AppBuild
         AdminProfile
         AuditExport ClusterDiscoverySet ComplianceReportCommand

@@ -20,11 +20,14 @@ struct SourceList: AsyncParsableCommand {
         commandName: "ls", abstract: "List the apps that are deployed from git.",
         discussion: "Example:\n  hivemind app source ls", aliases: ["list"])
 
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let answer: Answer<ItemList<SourceView>> = try await global.client(namespace: scope.namespace).call(
             SourceAPI.list, query: read.query)

@@ -12,8 +12,8 @@ struct VolumeFailover: AsyncParsableCommand {
         commandName: "failover", abstract: "Switch a volume and its apps to the standby node.",
         discussion: """
             If the volume's node is down, the apps start from the standby copy, without the
-            writes since that copy. The lost node keeps its data as an old copy. With manual
-            failover, first check that the apps no longer run there.
+            writes since that copy. The lost node keeps its data as an old copy. With
+            manual failover, first check that the apps no longer run there.
 
             If the node is up, the volume is moved without loss, as by `volume move`.
 
