@@ -70,6 +70,9 @@ class Containers(ContainerTest):
         self.assertEqual((self.engine.names("all=1"), self.engine.http("GET", "/volumes/unused")[0]), ([], 404))
         _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "HostConfig": {"BlkioWeight": 50}})
         self.assertEqual([text.split()[0] for text in body["Warnings"]], ["HostConfig.BlkioWeight"])
+        for name, expected in [("shop.example", ["Domainname"]), ("", [])]:
+            _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "Domainname": name})
+            self.assertEqual([text.split()[0] for text in body["Warnings"]], expected)
 
     def test_the_own_platform_and_a_long_alias_are_accepted(self):
         body = {"Image": "box", "NetworkingConfig": {"EndpointsConfig": {"bridge": {"Aliases": ["a" * 70]}}}}

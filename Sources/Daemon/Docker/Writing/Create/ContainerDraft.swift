@@ -107,6 +107,7 @@ struct ContainerDraft {
         spec.workingDirectory = try config.text("WorkingDir").map(Self.cleaned)
         spec.hostname = try config.text("Hostname") ?? String(DockerID.of(own.task.raw).prefix(12))
         options.domainName = try config.text("Domainname")
+        if options.domainName != nil { notes.append("Domainname sets the name in /etc/hosts, but not the NIS domain") }
         spec.attach = try config.flag("Tty") ? .console : nil
         own.hasInput = try config.flag("OpenStdin") ? true : nil
         spec.stopSignal = try config.text("StopSignal")
