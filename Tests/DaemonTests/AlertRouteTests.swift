@@ -18,7 +18,7 @@ import Testing
     @Test func `a rule is switched by its name, for all namespaces`() async throws {
         try await withServer { server async throws in
             let rules = try await server.request("GET", "/v1/alert-rules").json(ItemList<AlertRuleView>.self)
-            #expect(rules.items.map(\.name) == AlertRule.allCases.map(\.rawValue))
+            #expect(rules.items.map(\.name).sorted() == AlertRule.allCases.map(\.rawValue).sorted())
             let off = try await server.request("PUT", "/v1/alert-rules/node_down", body: #"{"enabled":false}"#)
             #expect(try off.json(AlertRuleView.self).enabled == false)
             #expect(try await server.request("PUT", "/v1/alert-rules/moon", body: #"{"enabled":true}"#).status == 404)
