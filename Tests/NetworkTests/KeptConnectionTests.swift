@@ -129,6 +129,8 @@ extension RealNetwork {
                 for (container, name) in [(a, "a"), (b, "b")] {
                     try await eventually("\(name) listens") { try await ask(1, at: container.address) == ["\(name) 1"] }
                 }
+                // While the routes are unknown, the first replica counts as a change, which pauses reuse for 15 s.
+                #expect(try await networking.serve(.empty).isEmpty)
                 try await program(a, 1)
                 await networking.webProxy.count(asBusy: 5)
                 let target = WebTarget(
