@@ -40,8 +40,19 @@ struct ClusterInit: AsyncParsableCommand {
             body: ClusterInitRequest(
                 advertise: address.advertise, peerPort: address.peerPort, apiPort: address.apiPort,
                 encrypt: encrypt))
-        try await Membership.wait(client) { $0.id == made.value.id && $0.isOpen }
-        let token = try await client.call(JoinTokenAPI.create, body: JoinTokenRequest())
+        // A node with --listen already has a certificate authority, so it can seem open before it has restarted.
+        func firstToken() async throws -> Answer<JoinTokenView> {
+            let deadline: ContinuousClock.Instant = .now + .seconds(Membership.limitSeconds)
+            while true {
+                try await Membership.wait(client) { $0.id == made.value.id && $0.isOpen }
+                do {
+                    return try await client.call(JoinTokenAPI.create, body: JoinTokenRequest())
+                } catch let error as CLIError where [.conflict, .connection].contains(error.exit) && .now < deadline {
+                    try await Task.sleep(for: .milliseconds(100))
+                }
+            }
+        }
+        let token: Answer<JoinTokenView> = try await firstToken()
         try output.show(
             json: Array(try JSON.encode(Shown(cluster: made.value, token: token.value))), names: [made.value.id]
         ) { _ in

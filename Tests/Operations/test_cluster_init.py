@@ -1,0 +1,24 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`cluster init` on a node that already serves its API on TCP."""
+
+import http.client
+import ssl
+import threading
+
+from nodes import Cluster, NodeTest, eventually, free_port
+
+
+class ClusterInit(NodeTest):
+    def test_it_prints_the_recovery_code_although_an_open_request_delays_the_restart(self):
+        port = free_port()
+        node = self.node("--listen", f"127.0.0.1:{port}")
+        node.api_port = port
+        token = node.json("auth", "token", "create", "--role", "admin")["token"]
+        client = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=ssl._create_unverified_context())
+        self.addCleanup(client.close)
+        eventually(lambda: client.connect() is None, "the TCP port")
+        headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json", "Content-Length": "9"}
+        client.request("PUT", "/v1/configs/unfinished", "{", headers)
+        threading.Timer(2, client.close).start()
+        made = node.json("cluster", "init", *Cluster.address_flags(node))
+        self.assertTrue(made["recovery_code"] and made["token"])
