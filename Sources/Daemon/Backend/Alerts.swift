@@ -25,9 +25,7 @@ extension NodeBackend {
     package func alertRules() async throws -> ItemList<AlertRuleView> {
         try await list { state -> [AlertRuleView] in
             let off = try state.alertRulesOff()
-            // The rules of release 0.2.0 keep their positions in the list.
-            let rules: [AlertRule] = AlertRule.allCases.filter { $0 != .declarationFailed } + [.declarationFailed]
-            return rules.map { AlertRuleView($0, enabled: !off.contains($0.rawValue)) }
+            return AlertRule.allCases.map { AlertRuleView($0, enabled: !off.contains($0.rawValue)) }
         }
     }
 

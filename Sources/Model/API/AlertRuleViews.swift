@@ -12,7 +12,6 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case certificateOld = "certificate_old"
     case scheduleFailed = "schedule_failed"
     case scheduleHeld = "schedule_held"
-    case declarationFailed = "declaration_failed"
     case backupFailed = "backup_failed"
     case backupOverdue = "backup_overdue"
     case routeErrors = "route_errors"
@@ -27,6 +26,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case imageVulnerable = "image_vulnerable"
     case scanFailed = "scan_failed"
     case scanOutdated = "scan_outdated"
+    case declarationFailed = "declaration_failed"
 
     /// When there is an alert.
     public var meaning: String {
