@@ -48,6 +48,9 @@ extension RealNetwork {
                         }
                     }
                 }
+                // With this many clients, random source ports would almost certainly repeat and break the order.
+                let turns = try (0..<900).map { _ in try ask(.udp, from: client.namespace, node.vip(2), 80).server }
+                #expect(zip(turns, turns.dropFirst(3)).count { $0 != $1 } == 0)
                 #expect(try ask(from: client.namespace, node.vip(2), 80).client == "\(client.address)")
                 withExtendedLifetime(servers) {}
             }
@@ -131,10 +134,7 @@ extension RealNetwork {
                 ]
                 for (namespace, address) in namespaces {
                     let found = try answers(6, kind, from: namespace, address, 8080)
-                    // A datagram from a port that was used shortly before stays with the server of the one before.
-                    let least = transport == .tcp ? 3 : 2
-                    #expect(
-                        found["a"] ?? 0 >= least && found["b"] ?? 0 >= least, "\(found): \(address) from \(namespace)")
+                    #expect(found == ["a": 3, "b": 3], "\(address) from \(namespace)")
                 }
                 let client = try ask(kind, from: node.outside, TestNode.nodeAddress, 8080).client
                 #expect(client == "\(TestNode.outsideAddress)")

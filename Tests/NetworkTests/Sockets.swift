@@ -11,10 +11,14 @@ final class Socket: Sendable {
     enum Kind { case tcp, udp, ping }
 
     let raw: Int32
+    private let isUDP: Bool
 
-    init(raw: Int32) { self.raw = raw }
+    private static let usedSourcePorts = Atomic(0)
+
+    init(raw: Int32) { (self.raw, isUDP) = (raw, false) }
 
     init(_ kind: Kind, in namespace: String, isIPv6: Bool = false) throws {
+        isUDP = kind == .udp
         raw = try NetworkNamespace.run(in: namespace) { () throws(NetworkError) -> Int32 in
             let type = kind == .tcp ? SOCK_STREAM : SOCK_DGRAM
             let raw = socket(
@@ -59,7 +63,14 @@ final class Socket: Sendable {
         try check("bind \(port)", Int(Self.withAddress(address, port) { Glibc.bind(raw, $0, $1) }))
     }
 
+    /// The kernel picks UDP source ports at random. When one repeats, conntrack treats the new client as the earlier one
+    /// and skips balancing and policies. So clients take their ports in order, from below the kernel's range.
+    private static func nextSourcePort() -> UInt16 {
+        UInt16(12_000 + usedSourcePorts.add(1, ordering: .relaxed).oldValue % 18_000)
+    }
+
     func connect(_ address: IPv4Address, _ port: UInt16) throws {
+        if isUDP { try bind(IPv4Address(value: 0), Self.nextSourcePort()) }
         try check("connect \(address):\(port)", Int(Self.withAddress(address, port) { Glibc.connect(raw, $0, $1) }))
     }
 
@@ -85,6 +96,7 @@ final class Socket: Sendable {
     }
 
     func connect(_ address: IPv6Address, _ port: UInt16) throws {
+        if isUDP { try bind(IPv6Address(low: 0), Self.nextSourcePort()) }
         try check("connect [\(address)]:\(port)", Int(Self.withAddress(address, port) { Glibc.connect(raw, $0, $1) }))
     }
 

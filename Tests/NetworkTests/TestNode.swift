@@ -69,6 +69,7 @@ final class TestNode: Sendable {
         try await networking.tearDown()
         #expect(try handles().isEmpty)
         rmdir(folder + "/netns")
+        _ = try await Shell.run(["rm", "-rf", folder + "/web"])
         rmdir(folder)
     }
 
