@@ -147,10 +147,7 @@ let targets: [Target] = [
     module("FleetProtocol", "Sources/Fleet/Protocol", uses: ["JSONTree", "Model"]),
     module("FleetLinkAPI", "Sources/Fleet/LinkAPI", uses: ["APIModel", "Model"]),
     module("FleetLinkPlan", "Sources/Fleet/LinkPlan", uses: ["FleetProtocol", "JSONTree", "Model"]),
-    module(
-        "AutomationPlan", "Sources/Daemon/AutomationPlan", uses: ["APIModel", "AutomationAPI", "Model", "StandbyAPI"]),
     module("SizingPlan", "Sources/Daemon/SizingPlan", uses: ["Model", "SizingAPI"]),
-    module("SourcePlan", "Sources/Daemon/SourcePlan", uses: ["ByteText", "Model", "SourceAPI"]),
     module("Raft", "Sources/Raft/Consensus", optimized: true),
     module("Store", "Sources/Raft/Store", optimized: true, uses: ["Model", "Raft", "Threads", "Crypto", "GRDB"]),
     module("Orchestrator", "Sources/Daemon/Orchestrator", optimized: true, uses: ["Model", "Raft", "Store"]),
@@ -160,6 +157,10 @@ let targets: [Target] = [
         "ResourcePlan", "Sources/Daemon/ResourcePlan",
         uses: ["JSONSchema", "JSONTree", "Model", "ResourceAPI", "Store"]),
     module("DatabasePlan", "Sources/Daemon/Databases/Plan", uses: ["DatabaseAPI", "Model", "Store"]),
+    module(
+        "AutomationPlan", "Sources/Daemon/AutomationPlan",
+        uses: ["APIModel", "AutomationAPI", "Model", "StandbyAPI", "StandbyPlan", "Store"]),
+    module("SourcePlan", "Sources/Daemon/SourcePlan", uses: ["ByteText", "Model", "SourceAPI", "Store"]),
     module("OIDCPlan", "Sources/Daemon/OIDC/Plan", uses: ["JSONTree", "Model", "OIDCAPI", "Store"]),
 
     // Effects.

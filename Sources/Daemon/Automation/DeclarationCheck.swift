@@ -36,7 +36,7 @@ package enum DeclarationCheck {
     {
         let app: ObjectKey = given.key
         let written: [DeclarationID] = given.services.flatMap { Declaration.all(of: $0, in: app) }.map(\.id)
-        let existing: [DeclarationID: ExistingObject] = try DeclaredObjects.existing(
+        let existing: [DeclarationID: ExistingObject] = try AutomationPlan.objects(
             view, namespace: app.namespace, including: written)
         let spec: AppSpec = AppSpec(key: app, services: given.services.map { $0.withoutRepeats(of: existing, in: app) })
         let wanted: [Declaration] = spec.services.flatMap { Declaration.all(of: $0, in: app) }

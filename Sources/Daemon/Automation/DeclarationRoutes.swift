@@ -95,7 +95,7 @@ package enum DeclarationRoutes {
         let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
         let key: ObjectKey = ObjectKey(namespace: namespace, name: request.name)
         let declared: [Declaration] = try await backend.state.read { (view: StateView) -> [Declaration] in
-            let plan: AutomationPlan = try DeclaredObjects.plan(view, namespace: namespace)
+            let plan: AutomationPlan = try AutomationPlan.read(view, namespace: namespace)
             return plan.declarations.filter {
                 $0.id.kind == kind && $0.id.key == key && plan.existing[$0.id]?.settings.isDeclared != false
             }

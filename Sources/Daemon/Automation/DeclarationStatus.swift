@@ -21,7 +21,7 @@ struct DeclarationStatus: Sendable {
         for record in try view.records(Self.failureKind, prefix: namespace.map { "\($0)/" } ?? "") {
             failures[record.name] = record
         }
-        for var item in try DeclaredObjects.plan(view, namespace: namespace).items(now: now) {
+        for var item in try AutomationPlan.read(view, namespace: namespace).items(now: now) {
             if item.step != nil, let record = failures.removeValue(forKey: try Self.recordName(of: item)) {
                 item.view.state = .failed
                 item.view.reason = try JSON.decode(Reason.self, from: Data(record.value.utf8))

@@ -14,14 +14,6 @@ extension StateView {
         source.view(current: try fingerprint(of: source.key), pause: try pause(of: source.production), now: Clock.now())
     }
 
-    /// A push must not bring back an app that a user has stopped or deleted.
-    func pause(of deployment: Deployment) throws -> String? {
-        guard deployment.success != nil else { return nil }
-        guard try app(deployment.app)?.deleting == false else { return "the app was deleted or renamed" }
-        guard try stopTime(of: deployment.app) == nil else { return "the app is stopped" }
-        return try stoppedServices(of: deployment.app).min().map { "service \($0) is stopped" }
-    }
-
     func fingerprint(of key: ObjectKey) throws -> AppFingerprint {
         let specs: [ServiceSpec] = try services(of: key).filter { !$0.removed }.map { row in
             var spec: ServiceSpec = row.spec

@@ -5,14 +5,10 @@ package import Model
 internal import Replication
 package import StandbyAPI
 internal import StandbyPlan
-package import Store
+internal import Store
 
-/// Reads and sets the standby rules of volumes.
+/// Sets the standby rules of volumes.
 package enum StandbyRules {
-    package static func all(_ view: StateView) throws -> [ObjectKey: StandbyRule] {
-        try StoredStandby.all(view).reduce(into: [:]) { $0[$1.volume] = $1.record.ownRule }
-    }
-
     package static func put(_ key: ObjectKey, _ rule: StandbyRule, _ backend: NodeBackend) async throws {
         try await backend.permit(toOverwrite: key)
         try await backend.changeStandbyGroup(of: key) { try $0.setRule(rule, of: key, $1) }

@@ -15,6 +15,7 @@ PURE = (
     "Sources/Daemon/AutomationPlan/",
     "Sources/Daemon/Databases/Plan/",
     "Sources/Daemon/SizingPlan/",
+    "Sources/Daemon/SourcePlan/",
     "Sources/Daemon/StandbyPlan/",
     "Sources/Fleet/LinkPlan/",
     "Sources/Raft/Consensus/",
