@@ -23,6 +23,14 @@ import Testing
         return lines + [AppLogLine(notice: "node `b` is away", at: Timestamp(milliseconds: 0))]
     }()
 
+    @Test func `a line without a newline keeps that mark between nodes`() throws {
+        var line = Self.lines[1]
+        line.partial = true
+        let text = AppLogLine.text(of: [line])
+        #expect(Data(text.utf8.dropLast()) == (try JSON.encode(line)))
+        #expect(try AppLogLine.lines(of: text) == [line])
+    }
+
     @Test(arguments: lines)
     func `its JSON is that of the general coder, both ways`(line: AppLogLine) throws {
         var json: [UInt8] = []

@@ -65,7 +65,7 @@ struct TaskLogWriterTests {
         let lines = String(decoding: try #require(readFile(path)), as: UTF8.self).split(separator: "\n")
         #expect(lines.count == 4)
         #expect(lines.allSatisfy { TaskLogRecord(Array($0.utf8)[...]) != nil })
-        #expect(lines.filter { $0.contains(" stdout F ") }.map { $0.dropFirst(40) } == ["one", "", "last"])
+        #expect(lines.filter { $0.contains(" stdout F") }.map { $0.dropFirst(39) } == [" one", " ", "-last"])
         #expect(lines.filter { $0.hasSuffix(" stderr F two") }.count == 1)
         var status = stat()
         #expect(stat(path, &status) == 0)

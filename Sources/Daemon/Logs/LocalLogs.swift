@@ -112,6 +112,7 @@ package struct LocalLogs: Sendable {
                     (named.at, named.stream, named.text, named.bytes) = (
                         line.at, line.stream, line.text, line.bytes
                     )
+                    named.partial = line.partial
                     lines.append(named)
                 }
                 if !lines.isEmpty || batch.keptSince == nil { return lines }

@@ -13,6 +13,8 @@ public struct AppLogLine: Hashable, Codable, Sendable {
     public var text: String
     /// The exact line in Base64, where `text` is not.
     public var bytes: String?
+    /// True if no newline followed it: the output ended, or a very long line was split.
+    public var partial: Bool?
     /// These three are not in the lines of one app, nor in those from a node of 0.1.0.
     public var app: String?
     public var namespace: String?
@@ -73,6 +75,7 @@ extension AppLogLine {
         string("\"bytes\":", bytes)
         string("\"namespace\":", namespace)
         string("\"notice\":", notice)
+        if let partial { name(partial ? "\"partial\":true" : "\"partial\":false") }
         if let replica {
             name("\"replica\":")
             json.append(contentsOf: String(replica).utf8)

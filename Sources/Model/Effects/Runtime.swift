@@ -393,6 +393,8 @@ public struct TaskLogLine: Hashable, Codable, Sendable {
     public var text: String
     /// The exact line in Base64, where `text` is not.
     public var bytes: String?
+    /// True if no newline followed it: the output ended, or a very long line was split.
+    public var partial: Bool?
 
     public init(at: Timestamp, stream: Stream, text: String, bytes: String? = nil) {
         self.at = at

@@ -33,21 +33,24 @@ struct LineSplitter {
         }
     }
 
-    /// The last line of a stream may lack its line end.
+    /// The last line of a stream may lack its newline. A `-` in place of the space after `F` marks that; older readers skip
+    /// this byte.
     mutating func finish(at time: [UInt8], record: ([UInt8]) -> Void) {
-        if !pending.isEmpty { record(make(time, "F", [])) }
+        if !pending.isEmpty { record(make(time, "F", [], separator: "-")) }
     }
 
-    private mutating func make(_ time: [UInt8], _ tag: Unicode.Scalar, _ text: ArraySlice<UInt8>) -> [UInt8] {
+    private mutating func make(
+        _ time: [UInt8], _ tag: Unicode.Scalar, _ text: ArraySlice<UInt8>, separator: Unicode.Scalar = " "
+    ) -> [UInt8] {
         var record: [UInt8] = []
         record.reserveCapacity(time.count + name.count + pending.count + text.count + 5)
         record += time
         record.append(UInt8(ascii: " "))
         record += name
-        record += [UInt8(ascii: " "), UInt8(ascii: tag), UInt8(ascii: " ")]
+        record += [UInt8(ascii: " "), UInt8(ascii: tag), UInt8(ascii: separator)]
         record += pending
         record += text
-        if isTerminal, tag == "F", record.last == UInt8(ascii: "\r") { record.removeLast() }
+        if isTerminal, tag == "F", separator == " ", record.last == UInt8(ascii: "\r") { record.removeLast() }
         record.append(UInt8(ascii: "\n"))
         pending.removeAll(keepingCapacity: true)
         return record

@@ -85,8 +85,7 @@ final class ContainerLogs: Sendable {
             text += "000000Z ".utf8
         }
         text += line.notice.map { Array("hivemind: \($0)".utf8) } ?? line.exact
-        if container.isTerminal, text.last != 13 { text.append(13) }
-        text.append(10)
+        if line.partial != true { text += container.isTerminal ? [13, 10] : [10] }
         return container.isTerminal ? text : DockerStream.frame(line.stream == .stdout ? .stdout : .stderr, text)
     }
 

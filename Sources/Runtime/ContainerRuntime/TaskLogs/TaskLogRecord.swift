@@ -11,6 +11,8 @@ struct TaskLogRecord {
     var stream: TaskLogLine.Stream
     /// The stream's next record goes on with this line.
     var isPartial: Bool
+    /// False for `P`, and for `F-`, which ends a stream in the middle of a line.
+    var hasNewline: Bool
     var text: ArraySlice<UInt8>
 
     /// - Parameter bytes: without the line end. Nil for what no writer of ours has written.
@@ -20,6 +22,7 @@ struct TaskLogRecord {
         guard let at = bytes[start..<start + 30].withUnsafeBytes({ Timestamp(utf8: $0) }) else { return nil }
         self.at = at
         (stream, isPartial) = tag
+        hasNewline = !tag.isPartial && bytes[start + Self.tagOffset + 1] != UInt8(ascii: "-")
         text = bytes[(start + Self.tagOffset + 2)...]
     }
 
@@ -47,6 +50,7 @@ struct TaskLogJoiner {
         var at: Timestamp
         var stream: TaskLogLine.Stream
         var text: ArraySlice<UInt8>
+        var hasNewline: Bool = false
     }
 
     private var pending: [TaskLogLine.Stream: (at: Timestamp, text: [UInt8])] = [:]
@@ -56,14 +60,16 @@ struct TaskLogJoiner {
 
     mutating func take(_ record: TaskLogRecord) -> Line? {
         // Nearly all lines are of one record.
-        if !record.isPartial, pending.isEmpty { return Line(at: record.at, stream: record.stream, text: record.text) }
+        if !record.isPartial, pending.isEmpty {
+            return Line(at: record.at, stream: record.stream, text: record.text, hasNewline: record.hasNewline)
+        }
         var line = pending.removeValue(forKey: record.stream) ?? (record.at, [])
         line.text += record.text
         if record.isPartial, line.text.count < Self.lineBytesMax {
             pending[record.stream] = line
             return nil
         }
-        return Line(at: line.at, stream: record.stream, text: line.text[...])
+        return Line(at: line.at, stream: record.stream, text: line.text[...], hasNewline: record.hasNewline)
     }
 
     /// What lacks its end: the writer is still at it, or was killed.
@@ -82,5 +88,6 @@ extension TaskLogLine {
                 at: line.at, stream: line.stream, text: String(decoding: line.text, as: UTF8.self),
                 bytes: Data(line.text).base64EncodedString())
         }
+        if !line.hasNewline { partial = true }
     }
 }

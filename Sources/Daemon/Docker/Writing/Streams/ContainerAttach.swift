@@ -54,7 +54,7 @@ extension ContainerHandle {
         for try await batch in runtime.logs(query) {
             for line in batch.lines {
                 var bytes: [UInt8] = Array(line.bytes.flatMap { Data(base64Encoded: $0) } ?? Data(line.text.utf8))
-                bytes += container.isTerminal ? [13, 10] : [10]
+                if line.partial != true { bytes += container.isTerminal ? [13, 10] : [10] }
                 try await relay.send(line.stream == .stdout ? .output(bytes) : .errorOutput(bytes), to: stream)
             }
         }
