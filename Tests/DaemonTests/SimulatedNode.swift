@@ -116,8 +116,10 @@ extension SimulatedNode {
     /// Waits until the node has registered itself and accepts every command.
     func waitUntilReady() async throws {
         try await eventually("the node is ready", every: .milliseconds(5)) { () -> Bool in
+            guard await backend.isReady() else { return false }
             let (level, nodes) = try await backend.state.read { (try $0.meta().level, try $0.nodes()) }
-            return await backend.isReady() && level == .newest && !nodes.isEmpty
+            guard !nodes.isEmpty else { throw GiveUp("the node is ready before it has registered itself") }
+            return level == .newest
         }
     }
 }

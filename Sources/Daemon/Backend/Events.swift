@@ -119,7 +119,11 @@ extension NodeBackend {
         try await core.proposals.watch(for: index + 1, deadline: end)
     }
 
-    package func isReady() async -> Bool { core.status.isCaughtUp && core.status.isAdopted }
+    package func isReady() async -> Bool {
+        guard core.status.isCaughtUp, core.status.isAdopted else { return false }
+        // Until a new node has registered itself, it rejects `cluster init` and whatever needs a feature level.
+        return (try? await state.read { try $0.nodes().isEmpty }) == false
+    }
 
     /// For the `Hivemind-Index` header.
     package func appliedIndex() async -> UInt64 { core.status.appliedIndex }
