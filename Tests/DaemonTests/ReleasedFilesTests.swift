@@ -20,7 +20,10 @@ import Testing
             #expect(try KnownIncarnations(dataDirectory: data).isKnown(1, incarnation: 1) == nil)
             let cluster = try #require(
                 PeerConfiguration(try NodeIdentity(dataDirectory: data, name: nil), dataDirectory: data))
-            let certificates = try await PeerCertificates.load(cluster.files, name: "alpha")
+            // The stored certificate expires, so it is checked at the time of the state's last change.
+            let meta = try await StateMachine(path: directory.file("alpha/state.sqlite")).read { try $0.meta() }
+            let then = Date(timeIntervalSince1970: Double(meta.logTime.milliseconds) / 1_000)
+            let certificates = try await PeerCertificates.load(cluster.files, name: "alpha", now: then)
             #expect(
                 certificates.current.names.contains(PeerConfiguration.uri(clusterID: node.clusterId, node: node.id)))
             #expect(ClusterFiles(dataDirectory: data).clusterKey() != nil)

@@ -6,7 +6,7 @@ internal import Model
 package import NIOSSL
 package import Store
 internal import Synchronization
-internal import X509
+@_spi(FixedExpiryValidationTime) internal import X509
 
 /// PEM files: the cluster's authority, this member's certificate (intermediates after it) and its private key.
 package struct CertificateFiles: Hashable, Sendable {
@@ -42,7 +42,11 @@ package final class PeerCertificates: Sendable {
     /// - Parameter name: this member's; its certificate must carry it as DNS subject alternative name.
     /// - Throws: `DaemonError` naming the file and what is wrong with it.
     package static func load(_ files: CertificateFiles, name: String) async throws(DaemonError) -> PeerCertificates {
-        PeerCertificates(files, name: name, contexts: try await read(files, name: name, now: Date()))
+        try await load(files, name: name, now: Date())
+    }
+
+    static func load(_ files: CertificateFiles, name: String, now: Date) async throws(DaemonError) -> PeerCertificates {
+        PeerCertificates(files, name: name, contexts: try await read(files, name: name, now: now))
     }
 
     private init(_ files: CertificateFiles, name: String, contexts: Contexts) {
@@ -89,7 +93,7 @@ package final class PeerCertificates: Sendable {
         guard key.parsed.publicKey == leaf.publicKey else {
             throw DaemonError("the key `\(files.key)` does not match the certificate `\(files.certificate)`")
         }
-        try await checkChain(chain.map(\.parsed), authorities.map(\.parsed), files)
+        try await checkChain(chain.map(\.parsed), authorities.map(\.parsed), files, now: now)
         let names = names(of: leaf)
         guard names.contains(where: { $0.lowercased() == name.lowercased() }) else {
             let said = names.isEmpty ? "no DNS name" : names.map { "`\($0)`" }.joined(separator: ", ")
@@ -219,9 +223,9 @@ package final class PeerCertificates: Sendable {
     }
 
     private static func checkChain(
-        _ chain: [Certificate], _ authorities: [Certificate], _ files: CertificateFiles
+        _ chain: [Certificate], _ authorities: [Certificate], _ files: CertificateFiles, now: Date
     ) async throws(DaemonError) {
-        var verifier = Verifier(rootCertificates: CertificateStore(authorities)) { RFC5280Policy() }
+        var verifier = Verifier(rootCertificates: CertificateStore(authorities)) { RFC5280Policy(fixedExpiryValidationTime: now) }
         let result = await verifier.validate(
             leaf: chain[0], intermediates: CertificateStore(chain.dropFirst()))
         guard case .validCertificate = result else {
