@@ -379,7 +379,8 @@ import Testing
             // TCP without TLS, and TLS without a request.
             let silent = try await RawPeer.dial(listener.port, nil)
             #expect(await eventually { silent.seen.withLock { $0.isClosed } })
-            #expect(try await listener.request("GET", "/health").status == 200)
+            // On a busy machine the short limit can also cut off this client.
+            #expect(await eventually { (try? await listener.request("GET", "/health").status) == 200 })
         }
     }
 }

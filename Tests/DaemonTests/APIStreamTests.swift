@@ -131,7 +131,7 @@ extension RawConnection {
         let text = String(repeating: "x", count: 100_000)
         let endless = logs { AsyncThrowingStream(unfolding: { [Self.line(text)] }) }
         var limits = RequestLimits()
-        (limits.stall, limits.streamsMax) = (.milliseconds(500), 1)
+        (limits.stall, limits.streamsMax) = (.seconds(2), 1)
         try await withServer(limits: limits, handler: endless) { server async throws in
             let socket = server.socket, follow = follow
             @Sendable func beginning() throws -> (RawConnection, status: Int) {

@@ -143,24 +143,25 @@ import Testing
     @Test func `a silent upstream is asked twice and then given up`() async throws {
         var limits = Upstream.Limits()
         limits.patience = .milliseconds(100)
-        limits.deadline = .milliseconds(300)
+        limits.deadline = .seconds(2)
         try await withUpstream(limits, answer: { _, _ in nil }) { port, upstream, _ in
             let start = ContinuousClock.now
             let answer = try await exchange(question("a.example"), port: port, on: group)
             #expect(answer.rcode == DNSRcode.serverFailure)
-            #expect(ContinuousClock.now - start >= .milliseconds(300))
+            #expect(ContinuousClock.now - start >= .seconds(2))
             #expect(ContinuousClock.now - start < .seconds(10))
             #expect(upstream.questions.count == 2)
         }
     }
 
     @Test func `a silent server is waited for once, and asked again beside the others`() async throws {
-        let silent = try await FakeUpstream.start(group, host: "127.0.0.98") { _, _ in nil }
-        let living: FakeUpstream
+        // Other tests use ports of 127.0.0.1, so the kernel must choose the port there.
+        let living = try await FakeUpstream.start(group) { query, _ in query.reply(ttl: 0, [7]) }
+        let silent: FakeUpstream
         do {
-            living = try await FakeUpstream.start(group, port: silent.port) { query, _ in query.reply(ttl: 0, [7]) }
+            silent = try await FakeUpstream.start(group, host: "127.0.0.98", port: living.port) { _, _ in nil }
         } catch {
-            await silent.stop()
+            await living.stop()
             throw error
         }
         var limits = Upstream.Limits()

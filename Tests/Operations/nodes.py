@@ -34,6 +34,8 @@ DEADLINE = 120
 # A dead proxy keeps a daemon in this machine's network from reaching a default registry or model hub.
 NO_INTERNET = {"HTTPS_PROXY": "http://127.0.0.1:1", "NO_PROXY": "localhost,127.0.0.0/8,::1,198.19.0.0/16"}
 RANDOM = random.SystemRandom()
+# A cluster chooses all its ports before it binds any, so a port must not be drawn twice.
+PORTS = iter(RANDOM.sample(range(10_100, 30_000), 19_900))
 # A run that is terminated still removes its nodes.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
@@ -64,7 +66,7 @@ def free_port():
     """A port below the range that the kernel gives to outgoing connections, and above those that Chromium blocks."""
     while True:
         with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("", port := RANDOM.randrange(10_100, 30_000)))
+            probe.bind(("", port := next(PORTS)))
             return port
 
 
@@ -145,7 +147,7 @@ class Node:
 
     def wait_ready(self):
         def is_ready():
-            # A new node is ready a moment before it has registered itself, which `cluster init` and `join` need.
+            # Releases up to 0.2.0 are ready a moment before they have registered, which `cluster init` and `join` need.
             return self.http("GET", "/ready")[0] == 200 and self.api("GET", "/v1/nodes?consistency=local")["items"]
 
         eventually(lambda: self.process.poll() is not None or is_ready(), f"{self.name} ready")

@@ -96,6 +96,8 @@ class Proposals(SharedNodeTest):
             return self.host.api("GET", "/v1/weights")["items"][-1]["last_used_at"]
 
         started = last_use()
+        query = "SELECT kind FROM feature_records"
+        eventually(lambda: "weights_use" in self.host.cli("query", query).stdout, "the record of the use")
         self.host.cli("model", "deactivate", "tiny-embed")
         eventually(lambda: last_use() == last_use(), "the end of the use")
         self.assertGreater(last_use(), started)

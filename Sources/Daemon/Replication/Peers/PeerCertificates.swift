@@ -225,7 +225,9 @@ package final class PeerCertificates: Sendable {
     private static func checkChain(
         _ chain: [Certificate], _ authorities: [Certificate], _ files: CertificateFiles, now: Date
     ) async throws(DaemonError) {
-        var verifier = Verifier(rootCertificates: CertificateStore(authorities)) { RFC5280Policy(fixedExpiryValidationTime: now) }
+        var verifier = Verifier(rootCertificates: CertificateStore(authorities)) {
+            RFC5280Policy(fixedExpiryValidationTime: now)
+        }
         let result = await verifier.validate(
             leaf: chain[0], intermediates: CertificateStore(chain.dropFirst()))
         guard case .validCertificate = result else {
