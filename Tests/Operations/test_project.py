@@ -61,6 +61,26 @@ class Declarations(NodeTest):
         shop.cli("down")
         self.assertEqual((shop.crons(), shop.backups(), shop.standby()), ({}, {}, None))
 
+    def test_down_finds_an_app_without_its_compose_file(self):
+        wiki = self.project("wiki")
+        wiki.web["volumes"].append("shared:/shared")
+        wiki.file["volumes"]["shared"] = {"name": "shared"}
+        wiki.up()
+        wiki.path.unlink()
+        outer = self.one.directory / "compose.yaml"
+        self.addCleanup(outer.unlink, missing_ok=True)
+        outer.write_text(json.dumps(wiki.file | {"name": "outer"}))
+        self.assertIn("describes `outer`", self.one.cli("down", "wiki", code=2).stderr)
+        outer.unlink()
+        for words in (["wiki"], ["-p", "wiki"]):
+            self.assertIn("would delete app `wiki`", self.one.cli("down", *words, "--dry-run").stdout)
+        wiki.path.parent.rmdir()
+        self.one.cli("down", "wikki", code=2)
+        self.assertIn("all data in `wiki-data`,", self.one.cli("down", "wiki", "--volumes", code=2).stderr)
+        self.assertIn("their data: wiki-data\n", self.one.cli("down", "wiki", "--volumes", "--yes").stderr)
+        self.assertEqual((self.one.http("GET", "/v1/apps/wiki")[0], wiki.crons()), (404, {}))
+        self.one.cli("volume", "rm", "shared", "--yes")
+
     def test_manual_objects_are_exported_and_never_removed(self):
         blog = self.project("blog")
         blog.up()

@@ -12,8 +12,12 @@ package struct DownCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "down", abstract: "Stop and delete a Compose app, but keep its volumes.",
         discussion: """
+            Without a Compose file, name the app. Its secrets and configs then stay, and
+            --volumes asks before it deletes the mounted volumes that are named APP-*.
+
             Examples:
               hivemind down
+              hivemind down shop
               hivemind down --volumes
               hivemind down --volumes --dry-run
             """)
@@ -24,8 +28,7 @@ package struct DownCommand: AsyncParsableCommand {
         help: "Also delete the volumes that the Compose file declares, with all their data.")
     package var volumes = false
     @Flag(help: .hidden) var removeOrphans = false
-    /// It never asks.
-    @Flag(name: [.customShort("y"), .long], help: .hidden) var yes = false
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -42,24 +45,33 @@ package struct DownCommand: AsyncParsableCommand {
         var chosen = self.project
         // Volumes of every profile go with it.
         if chosen.profile.isEmpty { chosen.profile = ["*"] }
-        let project = try chosen.loadNames(terminal)
-        let current = try await CurrentApp.find(ObjectName.make(project.name), client)
-        let ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: false, present: current)
-        let plan = ProjectPlan(project, on: ground)
+        let target: DownTarget = try await DownTarget.find(chosen, client, terminal)
+        let (app, current): (String, CurrentApp?) = (target.name, target.current)
+        var plan: ProjectPlan?
+        if let project: Project = target.project {
+            plan = ProjectPlan(project, on: try await .find(for: project, client, isSocket: false, present: current))
+        }
         // Also those that its images ask for.
         let made = current?.imageVolumes ?? []
-        let runs = try await Self.runs(beside: plan.app, client)
+        // Names that are made of paths may meet those of volumes that are somebody else's.
+        let others: [String] = plan.map { $0.externalVolumes + Self.paths($0, of: current) } ?? []
+        let names = Set((plan?.volumes ?? target.prefixedVolumes) + made).subtracting(others)
+        // Only the Compose file knows which volumes are external.
+        if plan == nil, volumes, !names.isEmpty {
+            try terminal.confirm("delete app `\(app)` and all data in \(EachOf.list(names.sorted()))", yes: yes)
+        }
+        let runs = try await Self.runs(beside: app, client)
         // A token may be limited to a namespace that no flag names.
         let namespace: String = current?.namespace ?? client.namespace ?? ObjectKey.defaultNamespace
-        let key: ObjectKey = ObjectKey(namespace: namespace, name: plan.app)
+        let key: ObjectKey = ObjectKey(namespace: namespace, name: app)
         let hasDeclarations: Bool = current?.services.contains { $0.automation != nil } ?? false
         // The runs of declared schedules are deleted with the app, and hold its volumes until they are gone.
         let jobs: [String] = hasDeclarations ? try await Self.scheduledRuns(of: key, client) : []
         var reply: APIReply?
-        do { reply = try await client.send(AppAPI.delete, plan.app) } catch let error
+        do { reply = try await client.send(AppAPI.delete, app) } catch let error
             as CLIError where error.exit == .notFound
         {
-            output.note("app `\(plan.app)` is already deleted")
+            output.note("app `\(app)` is already deleted")
         }
         for name in runs {
             do { _ = try await client.send(AppAPI.delete, name) } catch let error as CLIError
@@ -69,9 +81,9 @@ package struct DownCommand: AsyncParsableCommand {
                 continue
             }
         }
-        if !wait.isNotWaiting || volumes || !plan.files.isEmpty {
+        if !wait.isNotWaiting || volumes || plan?.files.isEmpty == false {
             let isGone: Bool? = try await terminal.untilInterrupted {
-                for name in [plan.app] + runs + jobs {
+                for name in [app] + runs + jobs {
                     let watch = RolloutWatch(
                         client: client, app: name, terminal: terminal, timeout: timeout, started: started)
                     try await watch.gone()
@@ -83,34 +95,23 @@ package struct DownCommand: AsyncParsableCommand {
             }
             guard isGone == true else {
                 throw CLIError(
-                    .interrupted, "stopped waiting; the deletion of `\(plan.app)` continues",
+                    .interrupted, "stopped waiting; the deletion of `\(app)` continues",
                     hint: "run `hivemind app ls\(output.context)` to see its progress")
             }
         }
         let there = try await client.call(VolumeAPI.list)
-        // Names that are made of paths may meet those of volumes that are somebody else's.
-        let others = plan.externalVolumes + Self.paths(plan, of: current)
-        let names = Set(plan.volumes + made).subtracting(others)
         let declared = there.value.items.filter { volume in
             let isNamed = names.contains { ReplicaVolumes.stands($0, for: volume.name) }
-            let isAnonymous = plan.isAnonymous(volume.name) && !others.contains(volume.name)
+            let isAnonymous = plan?.isAnonymous(volume.name) == true && !others.contains(volume.name)
             return volume.namespace == namespace && (isNamed || isAnonymous)
         }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
             for name in own { _ = try await client.send(VolumeAPI.delete, name) }
         }
-        // Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
-        let named = Set(plan.services.flatMap(\.fileKeys))
-        // The Compose file may have lost some since they were deployed.
-        let dropped = Set((current?.services ?? []).flatMap(\.fileKeys)).subtracting(named).sorted().map {
-            ProjectPlan.GivenFile(kind: $0.kind, name: $0.name, content: SecretBytes([]))
-        }
-        for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
-            _ = try await file.remove(client)
-        }
-        if let reply { try output.show(json: reply.body, names: [plan.app]) { _ in "app `\(plan.app)` deleted\n" } }
-        let unchosen = Set(project.leftOut.map { ObjectName.make($0) })
+        if let plan { try await Self.removeFiles(of: plan, current, client) }
+        if let reply { try output.show(json: reply.body, names: [app]) { _ in "app `\(app)` deleted\n" } }
+        let unchosen = Set((target.project?.leftOut ?? []).map { ObjectName.make($0) })
         let along = (current?.services ?? []).map(\.name).filter { unchosen.contains($0) }
         if !along.isEmpty {
             output.note(
@@ -118,7 +119,7 @@ package struct DownCommand: AsyncParsableCommand {
                     + "\(along.joined(separator: ", "))")
         }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
-        let anonymous = volumes ? [] : own.filter(plan.isAnonymous), kept = own.filter { !anonymous.contains($0) }
+        let anonymous = volumes ? [] : own.filter { plan?.isAnonymous($0) == true }, kept = own.filter { !anonymous.contains($0) }
         if !anonymous.isEmpty {
             output.note(
                 "the next `up` creates new anonymous volumes; to delete the old ones: "
@@ -137,7 +138,19 @@ package struct DownCommand: AsyncParsableCommand {
                 .conflict, "cannot delete volume `\(kept.name)`: it is also used by \(users.joined(separator: ", "))",
                 hint: "run `hivemind rm \(users[0])`, then `hivemind down --volumes`")
         }
-        output.next("up")
+        output.next(plan == nil ? "app ls" : "up")
+    }
+
+    /// Secrets and configs that were made of the file's; one that another app has stays, as does one with a name of its own.
+    private static func removeFiles(of plan: ProjectPlan, _ current: CurrentApp?, _ client: Client) async throws {
+        let named = Set(plan.services.flatMap(\.fileKeys))
+        // The Compose file may have lost some since they were deployed.
+        let dropped = Set((current?.services ?? []).flatMap(\.fileKeys)).subtracting(named).sorted().map {
+            ProjectPlan.GivenFile(kind: $0.kind, name: $0.name, content: SecretBytes([]))
+        }
+        for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
+            _ = try await file.remove(client)
+        }
     }
 
     /// Names that volumes would have in place of paths which the app has as they are.
