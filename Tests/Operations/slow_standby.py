@@ -89,6 +89,33 @@ class Failover(NodeTest):
         eventually(lambda: not Path(f"/proc/{pid}/cwd").exists(), "the end of the old container")
         self.assertGreaterEqual(beats(home, old_copy(home)), last)
 
+    def test_a_manual_failover_keeps_the_writes_of_a_disconnected_node(self):
+        cluster = self.real_cluster(3)
+        home, spare = cluster.leader(), cluster.followers()[0]
+        deploy(cluster, home)
+        written = beats(home)
+        spare.cli("volume", "standby", "sql", "--every", "1h", "--node", spare.name)
+        connect(cluster, home, False)
+        self.assertIn("only disconnected", spare.cli("volume", "failover", "sql", "--yes").stderr)
+        check_stores(spare, written)
+        self.assertIn(f"shut `{home.name}` down", str(spare.json("why", "shop")))
+        wait_writing(home)
+        last = beats(home)
+        connect(cluster, home, True)
+        old = old_copy(home)
+        rows = run("sqlite3", files(home, old) / "db", "SELECT count(*) FROM t").stdout
+        self.assertGreaterEqual(int(rows), max(last, beats(home, old)))
+        eventually(lambda: f"old copy, volume `{old}`" in str(spare.json("why", "shop")), "the name of the old copy")
+
+    def test_a_manual_failover_works_before_the_node_is_marked_as_down(self):
+        spare, home = self.cluster(2).nodes
+        home.cli("volume", "create", "sql")
+        (files(home) / "file").write_text("one")
+        spare.cli("volume", "standby", "sql", "--every", "1h")
+        home.kill()
+        spare.cli("volume", "failover", "sql", "--yes")
+        self.assertEqual((files(spare) / "file").read_text(), "one")
+
     def test_a_restart_or_two_failures_do_not_kill_the_app(self):
         cluster = self.real_cluster(3)
         home, spare, third = cluster.nodes

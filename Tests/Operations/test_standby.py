@@ -75,6 +75,8 @@ class Standby(NodeTest):
         (root / "newer").write_text("after the copy")
         home.kill()
         wait_lost(spare)
+        self.assertIn("failover is manual", str(spare.json("why", "volume", "sql")))
+        self.assertIn("only disconnected", spare.cli("volume", "failover", "sql", "--dry-run").stderr)
         self.assertIn("only copy", spare.cli("volume", "standby", "sql", "--off", code=7).stderr)
         spare.cli("volume", "failover", "sql", "--yes")
         self.assertEqual(describe(files(spare)), copied)

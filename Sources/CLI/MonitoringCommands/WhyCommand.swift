@@ -5,6 +5,7 @@ package import ArgumentParser
 internal import CommandSupport
 package import Console
 internal import DatabaseAPI
+internal import FoundationEssentials
 internal import Model
 internal import Spelling
 
@@ -18,6 +19,7 @@ package struct WhyCommand: AsyncParsableCommand {
               hivemind why app web
               hivemind why node alpha
               hivemind why job import
+              hivemind why volume data
             """)
 
     static let kinds = ["app", "task", "node", "job"]
@@ -39,13 +41,17 @@ package struct WhyCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let kinds = Self.kinds
-        guard self.name == nil ? !kinds.contains(self.kind) : (kinds + ["database"]).contains(self.kind) else {
+        guard self.name == nil ? !kinds.contains(self.kind) : (kinds + ["database", "volume"]).contains(self.kind) else {
             throw CLIError.usage(
                 self.name == nil ? "missing \(self.kind) name" : "unknown kind `\(self.kind)`",
                 hint: "specify app, task, node or job and a name, as in `hivemind why app web`")
         }
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
+        if self.kind == "volume", let name: String = self.name {
+            let view: WhyView = Self.explain(try await client.call(VolumeAPI.get, name).value)
+            return try output.show(json: Array(try JSON.encode(view)), names: [name]) { WhyText.rendered(view, $0) }
+        }
         let (kind, name) = try await Self.subject(self.name == nil ? "app" : self.kind, self.name ?? self.kind, client)
         let answer: Answer<WhyView>
         do {
@@ -70,6 +76,19 @@ package struct WhyCommand: AsyncParsableCommand {
         }
         let view = answer.value
         try output.show(json: answer.body, names: [view.name]) { WhyText.rendered(view, $0) }
+    }
+
+    private static func explain(_ volume: VolumeView) -> WhyView {
+        var answer: String =
+            "volume `\(volume.name)` is " + (volume.node.isEmpty ? "not on a node yet" : "on node `\(volume.node)`")
+        if let node: String = volume.standby?.node, let age: Int64 = volume.standby?.ageSeconds {
+            answer += "; its standby copy on `\(node)` is \(DurationText.text(milliseconds: age * 1_000)) old"
+        }
+        let items: [WhyView.Item] = [
+            WhyView.Item(about: "volume \(volume.name)", reason: volume.lost),
+            WhyView.Item(about: "standby of volume \(volume.name)", reason: volume.standby?.reason),
+        ].filter { $0.reason != nil }
+        return WhyView(kind: "volume", name: volume.name, answer: answer, items: items, causes: WhyView.Cause.grouped(items))
     }
 
     /// `APP/SERVICE` is answered with its app, `APP.N` with its task.

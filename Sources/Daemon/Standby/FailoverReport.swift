@@ -34,7 +34,15 @@ extension StateView {
             let message: String =
                 "failed over at \(last.at) because node `\(last.from)` was lost; "
                 + "it lacks that node's writes after \(last.copiedAt)"
-            return WhyView.Item(about: "volume \(standby.volume.name)", reason: Reason(.replaced, message))
+            let old: OldCopyRow? = try oldCopies().last {
+                try $0.directory == standby.volume && volume($0.volume)?.node.flatMap(node)?.name == last.from
+            }
+            let hint: String? = old.map { (copy: OldCopyRow) -> String in
+                copy.isPending
+                    ? "shut `\(last.from)` down or reconnect it; it then keeps its data as volume `\(copy.volume.name)`"
+                    : "to recover writes, mount or back up that node's old copy, volume `\(copy.volume.name)`"
+            }
+            return WhyView.Item(about: "volume \(standby.volume.name)", reason: Reason(.replaced, message, hint: hint))
         }
     }
 }

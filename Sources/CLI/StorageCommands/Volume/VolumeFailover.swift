@@ -33,30 +33,25 @@ struct VolumeFailover: AsyncParsableCommand {
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
         let name: String = try await VolumeName.resolve(given, client, output.terminal)
-        let before: StandbyView = try await client.call(StandbyAPI.get, name).value
+        var before: StandbyView = try await client.call(StandbyAPI.get, name).value
         let names: String = EachOf.list(before.group)
         guard let node = before.status.node else {
             throw CLIError(.conflict, "volume `\(name)` has no standby node", hint: "hivemind volume standby \(name)")
         }
         if try await client.call(VolumeAPI.get, name).value.lost == nil {
             try output.terminal.confirm("move \(names) to `\(node)` and restart the apps there", yes: yes)
-            if !dry.dryRun {
-                // If the node has lost the files, a move would replace the good copy with an empty volume.
-                let started: Answer<StandbyView> = try await client.call(StandbyAPI.sync, name)
-                let failure: Reason? = try await VolumeStandby.wait(started, client, output) { $0.syncing }.value
-                    .failure
-                if let failure, failure.code == .mountSourceMissing {
-                    throw CLIError(.conflict, failure.message, hint: failure.hint ?? "hivemind volume info \(name)")
-                }
+            if dry.dryRun ? true : try await Self.canMove(name, client, output) {
+                var move: VolumeMove = try await VolumeMove.asyncParse([
+                    name, "--to", node, "--namespace", before.namespace,
+                ])
+                move.global = global
+                move.noWait = noWait
+                return try await move.run()
             }
-            var move: VolumeMove = try await VolumeMove.asyncParse([
-                name, "--to", node, "--namespace", before.namespace,
-            ])
-            move.global = global
-            move.noWait = noWait
-            return try await move.run()
+            before = try await client.call(StandbyAPI.get, name).value
         }
         if before.status.ageSeconds != nil {
+            Self.warn(before, output.terminal)
             try output.terminal.confirm(
                 "replace \(names) with the copy on `\(node)`, which is \(before.status.ageText)", yes: yes)
         }
@@ -80,5 +75,34 @@ struct VolumeFailover: AsyncParsableCommand {
         }
         try output.show(json: answer.body, names: before.group) { _ in "\(text)\n" }
         output.next("volume ls")
+    }
+
+    /// Tests the volume's node with a copy. False if that node turns out to be down.
+    private static func canMove(_ name: String, _ client: Client, _ output: Output) async throws -> Bool {
+        let started: Answer<StandbyView> = try await client.call(StandbyAPI.sync, name)
+        let failure: Reason? = try await VolumeStandby.wait(started, client, output) { $0.syncing }.value.failure
+        // If the node has lost the files, a move would replace the good copy with an empty volume.
+        if let failure, failure.code == .mountSourceMissing {
+            throw CLIError(.conflict, failure.message, hint: failure.hint ?? "hivemind volume info \(name)")
+        }
+        // A copy from a dead node fails some seconds before the leader marks that node as down.
+        let end: Duration = output.terminal.elapsed() + .seconds(failure?.code == .volumeFailed ? 30 : 0)
+        while try await client.call(VolumeAPI.get, name).value.lost == nil {
+            guard output.terminal.elapsed() < end else { return true }
+            try await output.terminal.sleep(.milliseconds(500))
+        }
+        return false
+    }
+
+    /// Also printed with --yes and --dry-run, which skip the question.
+    private static func warn(_ standby: StandbyView, _ terminal: Terminal) {
+        let node: String = standby.source ?? ""
+        terminal.note(
+            "warning: node `\(node)` is down, and the copy is \(standby.status.ageText); the apps start without later writes")
+        // An automatic failover waits for the lease of the lost node, which stops its apps.
+        if standby.status.failover == "auto", standby.status.state == .failingOver { return }
+        terminal.note(
+            "warning: if `\(node)` is only disconnected, the apps accept writes there until it rejoins; "
+                + "shut it down, because those writes are not merged")
     }
 }
