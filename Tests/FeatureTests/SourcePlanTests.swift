@@ -23,15 +23,29 @@ import Testing
         return Source(shop, id: "id", settings: settings, owner: Source.Owner(name: "ana"))
     }
 
-    @Test func `only addresses of servers are git URLs`() throws {
+    @Test func `only addresses of servers and absolute paths are git URLs`() throws {
         for text in ["https://a.test/b%20c.git", "git://[::1]:9418/b", "git@a.test:b/c.git", "ssh://git@a.test:22/~b"] {
             _ = try GitURL(text)
         }
+        for text in ["/srv/a b.git", "/a:b", "file:///a"] { #expect(try GitURL(text).scheme == .file) }
         let bad = [
-            "", "--help", "/srv/a", "a", "file:///a", "ext::a", "ssh://-v/a", "ssh://-v@a/b", "a:-v", "https://u:p@a/b",
+            "", "--help", "./a", "~/a", "/a\n", "a", "file://a/b", "FILE:///a", "a/b:c", "file::/a", "ext::a",
+            "ssh://-v/a", "ssh://-v@a/b", "a:-v", "https://u:p@a/b",
             "git://a/b%0a", "https://a/b\n",
         ]
         for text in bad { #expect(throws: Problem.self, "\(text)") { try GitURL(text) } }
+    }
+
+    @Test func `an open attempt is not shown as deploying while the repository is away`() {
+        var source = Self.source()
+        let now = Timestamp(milliseconds: 0)
+        source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: now)
+        source[Self.shop]?.begin("run", revision: 1)
+        #expect(source.view(current: nil, pause: nil, now: now).deployingCommit == Self.commit(1))
+        source.observe(.failure(SourceFailure("away")), revision: 1, now: now)
+        let view = source.view(current: nil, pause: nil, now: now)
+        #expect(view.deployingCommit == nil && view.error?.message == "away")
+        #expect(view.notes == ["the deploy of commit 000000000000 has not finished"])
     }
 
     @Test func `patterns match branch names`() {

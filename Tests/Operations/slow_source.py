@@ -42,6 +42,7 @@ class Simulated(SourceTest):
         self.assertIn("Authentication failed", self.source("set", "--credentials", "login", code=1).stderr)
         self.one.cli("secret", "set", "login", stdin="ana:t0ken $x\n")
         self.assertNotIn("t0ken", json.dumps(self.deployed(commit)) + self.one.log)
+        self.assertIn("update-server-info", self.set(url=self.repo.serve_http(static=True), code=1).stderr)
         self.repo.git("-C", self.repo.bare, "update-server-info")
         self.set(url=self.repo.serve_http(static=True))
         self.assertNotIn("credentials", self.view()["settings"])
@@ -74,6 +75,34 @@ class Simulated(SourceTest):
         self.source("set")
         self.assertEqual(self.spec()["image"], "web:2")
         self.set(env=self.token("--role", "operator", "--namespace", "default")[1], code=5)
+
+    def test_only_an_admin_chooses_a_repository_on_the_node(self):
+        self.repo.push(compose())
+        roles = ["viewer", "operator", "operator --namespace default"]
+        lesser = [self.token("--role", *role.split())[1] for role in roles]
+        for env in lesser:
+            for url in (self.repo.bare, self.repo.bare.as_uri(), "/absent"):
+                self.set(url=url, env=env, code=5)
+            self.set("--dry-run", url=self.repo.bare, env=env, code=5)
+        self.source("info", code=6)
+        token, admin = self.token("--role", "admin")
+        self.set(url=self.repo.work, env=admin)
+        self.deployed(self.repo.push(compose("web:2"), "--amend"))
+        self.assertIn("a force-push", self.why())
+        for env in lesser:
+            for flags in ("", "--branch other", "--path other", "--preview-domain preview.test"):
+                self.source("set", *flags.split(), env=env, code=5)
+        self.one.api("DELETE", f"/v1/tokens/{token}")
+        self.assertIn("was revoked", self.source("sync", env=lesser[1], code=1).stderr)
+
+    def test_a_cluster_reads_a_local_repository_on_its_leader(self):
+        leader, follower = self.cluster(2).nodes
+        self.one = follower
+        self.addCleanup(delattr, self, "one")
+        self.set(url="/absent", env=self.token("--role", "operator")[1], code=5)
+        error = self.set(url="/absent", code=1).stderr
+        self.assertIn("any node can become the leader", error)
+        self.assertIn(f"on node `{leader.name}`, the leader", error)
 
     def test_no_key_reads_files_outside_the_repository(self):
         outside = self.repo.directory / "outside"

@@ -5,7 +5,7 @@ import hmac
 import json
 
 from git_servers import SourceTest, compose
-from nodes import Node
+from nodes import Node, run
 
 
 class Sources(SourceTest):
@@ -25,13 +25,26 @@ class Sources(SourceTest):
         self.deployed(forced)
         self.assertIn("a force-push", self.why())
         self.repo.git("-C", self.repo.bare, "branch", "-m", "main", "master")
-        self.failed("branch `main` does not exist")
+        self.failed("branch `main` does not exist in the repository; its default branch is `master`")
         self.repo.stop()
-        self.failed("cannot read git repository")
+        self.failed(f"cannot read git repository {self.repo.url}: Connection refused")
         self.assertIn(self.repo.url, self.why())
         self.source("rm")
         self.assertEqual([release["commit"] for release in self.history()], [forced, first])
         self.assertEqual(self.spec()["image"], "web:2")
+
+    def test_a_repository_on_the_node_is_deployed(self):
+        commit = self.repo.push({"ops/live/compose.yml": compose()["compose.yaml"]})
+        path = self.one.directory / "my shop.git"
+        error = self.set(url="./my shop.git", interval="1h", code=1).stderr
+        self.assertIn(f"{path} on node `node1`, the leader: there is no repository", error)
+        self.repo.bare.rename(path)
+        run("chown", "-R", "1234", path)
+        self.assertIn("has `ops/live/compose.yml`", self.source("sync", code=9).stderr)
+        self.set("--path", "ops/live", "--branch", "refs/heads/main", url=path.as_uri(), interval="1h")
+        self.deployed(commit)
+        self.assertEqual(self.one.http("POST", f"/v1/apps/{self.app}/source/webhook", "{}")[0], 401)
+        self.assertIn("the source has no --webhook-secret", self.why())
 
     def test_drift_is_reported_and_sync_undoes_it(self):
         self.repo.push({"deploy/live.yaml": compose()["compose.yaml"]}, branch="live")
@@ -65,7 +78,7 @@ class Sources(SourceTest):
         self.deployed(second)
 
     def test_bad_settings_and_dry_runs_store_nothing(self):
-        for flag in ("--git=--version", f"--git={self.repo.bare}", "--branch=--all", "--path=../x", "--interval=0s"):
+        for flag in ("--git=--version", "--git=file://a", "--branch=--all", "--path=../x", "--interval=0s"):
             self.set(flag, code=2)
         self.set("--webhook-secret", "absent", code=6)
         self.assertIn("would create", self.set("--dry-run").stdout)

@@ -29,7 +29,8 @@ struct Checkout: Sendable {
         else {
             throw CLIError.usage(
                 "the repository has no Compose file at `\(job.path ?? ".")`",
-                hint: "commit a compose.yaml, or name the file or its directory with --path")
+                hint: Self.findComposeFile(in: job.checkout).map { "the repository has `\($0)`; choose it with --path" }
+                    ?? "commit a compose.yaml, or name the file or its directory with --path")
         }
         let directory: String = isFile ? PathText.directory(of: path) : path
         files = .confined(to: job.checkout, appended: job.env.map { ["\(directory)/.env": $0.text] } ?? [:])
@@ -38,6 +39,20 @@ struct Checkout: Sendable {
         request = ComposeRequest(environment: variables, currentDirectory: directory)
         request.projectName = job.app.name
         if isFile { request.files = [path] }
+    }
+
+    /// Searches the entries nearest to the root, for a hint.
+    private static func findComposeFile(in root: String) -> String? {
+        var queue: ArraySlice<String> = [""]
+        for _ in 0..<1_000 {
+            guard let prefix: String = queue.popFirst() else { break }
+            guard LocalFiles.isInside(PathText.clean("\(root)/\(prefix)"), root),
+                let names: [String] = try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(prefix)")
+            else { continue }
+            if let name: String = composeNames.first(where: { names.contains($0) }) { return prefix + name }
+            queue += names.sorted().prefix(100).map { "\(prefix)\($0)/" }
+        }
+        return nil
     }
 
     func load() throws(CLIError) -> Project {

@@ -41,7 +41,8 @@ package struct WhyCommand: AsyncParsableCommand {
 
     package func run() async throws {
         let kinds = Self.kinds
-        guard self.name == nil ? !kinds.contains(self.kind) : (kinds + ["database", "volume"]).contains(self.kind) else {
+        guard self.name == nil ? !kinds.contains(self.kind) : (kinds + ["database", "volume"]).contains(self.kind)
+        else {
             throw CLIError.usage(
                 self.name == nil ? "missing \(self.kind) name" : "unknown kind `\(self.kind)`",
                 hint: "specify app, task, node or job and a name, as in `hivemind why app web`")
@@ -88,7 +89,8 @@ package struct WhyCommand: AsyncParsableCommand {
             WhyView.Item(about: "volume \(volume.name)", reason: volume.lost),
             WhyView.Item(about: "standby of volume \(volume.name)", reason: volume.standby?.reason),
         ].filter { $0.reason != nil }
-        return WhyView(kind: "volume", name: volume.name, answer: answer, items: items, causes: WhyView.Cause.grouped(items))
+        return WhyView(
+            kind: "volume", name: volume.name, answer: answer, items: items, causes: WhyView.Cause.grouped(items))
     }
 
     /// `APP/SERVICE` is answered with its app, `APP.N` with its task.

@@ -25,7 +25,9 @@ struct SourceSet: AsyncParsableCommand {
             """)
 
     @OptionGroup var app: AppNameArgument
-    @Option(help: ArgumentHelp("URL of the repository: https, http, ssh or git.", valueName: "url"))
+    @Option(
+        help: ArgumentHelp(
+            "URL of the repository (https, http, ssh or git), or its path on the node.", valueName: "url"))
     var git: String?
     @Option(help: ArgumentHelp("Branch to deploy (default: the repository's default branch).", valueName: "name"))
     var branch: String?
@@ -76,6 +78,7 @@ struct SourceSet: AsyncParsableCommand {
         }
         func list(_ values: [String]) -> [String]? { values.isEmpty ? nil : values.filter { !$0.isEmpty } }
         var body = SourceSettings(git: git)
+        if let git, git.hasPrefix(".") { body.git = watch.output.terminal.absolutePath(git) }
         (body.branch, body.path, body.interval, body.deployTimeout) = (branch, path, interval, deployTimeout)
         (body.credentials, body.webhookSecret) = (credentials, webhookSecret)
         (body.knownHosts, body.ca) = (try text(knownHosts), try text(gitCa))

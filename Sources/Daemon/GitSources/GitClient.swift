@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import FoundationEssentials
 internal import Model
 internal import SourceAPI
@@ -16,6 +17,7 @@ struct GitClient: Sendable {
         #"!f() { printf 'username=%s\npassword=%s\n' "$GIT_USER" "$GIT_PASSWORD"; }; f"#
 
     private let url: GitURL
+    private let nodeName: String
     private var process: ChildProcess
     private var options: [String] = [
         "gc.auto=0", "maintenance.auto=false", "pack.threads=1", "core.bigFileThreshold=32m",
@@ -25,11 +27,19 @@ struct GitClient: Sendable {
         try await store.checkOwner(of: source)
         let settings: SourceSettings = source.settings
         url = try settings.url()
+        nodeName = store.backend.identity.name
         process = ChildProcess(in: directory)
         process.environment.merge([
             "GIT_CONFIG_NOSYSTEM": "1", "GIT_TERMINAL_PROMPT": "0", "GIT_DIR": "\(directory)/clone",
             "GIT_ALLOW_PROTOCOL": "\(url.scheme.rawValue):https",
         ]) { $1 }
+        if url.scheme == .file {
+            // The repository usually belongs to the user who pushes. With `--no-local`, only `git upload-pack` reads
+            // it, which runs none of its hooks. That program does not get the options of `-c`.
+            try Workspace.write("[safe]\ndirectory = *\n", to: "\(directory)/gitconfig")
+            process.environment["GIT_CONFIG_GLOBAL"] = "\(directory)/gitconfig"
+            process.environment["GIT_NO_LAZY_FETCH"] = "1"
+        }
         if let ca: String = settings.ca { try Workspace.write(ca, to: "\(directory)/ca") }
         process.environment["GIT_SSL_CAINFO"] =
             settings.ca == nil ? process.environment["SSL_CERT_FILE"] : "\(directory)/ca"
@@ -74,7 +84,8 @@ struct GitClient: Sendable {
     /// Downloads the newest commit of a branch.
     func fetch(_ branch: String) async throws -> (commit: String, subject: String) {
         let clone: [String] = [
-            "clone", "--quiet", "--bare", "--template=", "--no-tags", "--single-branch", "--branch=\(branch)",
+            "clone", "--quiet", "--bare", "--no-local", "--template=", "--no-tags", "--single-branch",
+            "--branch=\(branch)",
         ]
         do { try await git(clone + ["--depth=1", "--", url.text, "clone"], seconds: 600) } catch let failure
             as SourceFailure
@@ -125,14 +136,18 @@ struct GitClient: Sendable {
     @discardableResult
     private func git(_ arguments: [String], seconds: Int64 = 60) async throws -> ChildProcess.Outcome {
         let limits: [String] = ["prlimit", "--core=0", "--fsize=\(Self.bytesMax)", "--data=\(2 * Self.bytesMax)"]
-        let hint: String = "check the URL, the server and --credentials; the cluster retries automatically"
+        let subject: String = url.scheme == .file ? "\(url.text) on node `\(nodeName)`, the leader" : url.text
+        var hint: String =
+            url.scheme == .file
+            ? "the repository must be at that path on every node that can lead; otherwise use an ssh or https URL"
+            : "check the URL, the server and --credentials; the cluster retries automatically"
         let outcome: ChildProcess.Outcome
         do {
             outcome = try await process.run(
                 limits + ["git"] + options.flatMap { ["-c", $0] } + arguments, milliseconds: seconds * 1_000)
         } catch let killed as ChildProcess.Killed {
             if killed.cause == .output { throw Self.tooLarge }
-            throw SourceFailure("cannot read git repository \(url.text): timed out after \(seconds) s", hint: hint)
+            throw SourceFailure("cannot read git repository \(subject): timed out after \(seconds) s", hint: hint)
         }
         if outcome.status == 0 { return outcome }
         if outcome.status == 127 {
@@ -145,10 +160,17 @@ struct GitClient: Sendable {
         var text: String = lines.suffix(3).map { $0.trimmingPrefix("fatal: ") }.joined(separator: "; ")
         if text.contains("signal 25") || text.contains("Out of memory") { throw Self.tooLarge }
         if text.contains("terminal prompts disabled") { text = "the server requires credentials" }
+        if text.contains("does not appear to be a git repository") { text = "there is no repository at that path" }
+        if url.scheme == .git, let cause: Range<String.Index> = text.ranges(of: "errno=").last {
+            text = String(text[cause.upperBound...])
+        }
+        if text.hasSuffix("/' not found") {
+            hint = "check the URL and --credentials; a static web server needs `git update-server-info` after each push"
+        }
         // The duration of a failed connection would make each poll write a new error to the log.
         text.replace(/\ after \d+ ms/, with: "")
         throw SourceFailure(
-            "cannot read git repository \(url.text): \(text)",
+            "cannot read git repository \(subject): \(text)",
             hint: text.contains("Host key") ? "verify the server's host key, and pass it with --known-hosts" : hint)
     }
 }

@@ -112,6 +112,11 @@ package enum SourceRoutes {
             source?.change(to: settings, for: body, by: owner)
             source = source ?? Source(key, id: newID(), settings: settings, owner: owner)
         }
+        if (try? body.url())?.scheme == .file, try await backend.state.read({ try $0.nodes().count }) > 1 {
+            RequestContext.current?.warn(
+                "any node can become the leader and deploy the repository that it has at this path, even an outdated one"
+            )
+        }
         return written?.revision == 1
     }
 
@@ -130,13 +135,19 @@ package enum SourceRoutes {
         // The caller chooses the server that receives the secret.
         if !settings.secretNames.isEmpty { try request.permit(.write, .secret) }
         let caller: Caller = request.caller
+        let url: GitURL = try settings.url()
+        // These are the settings after the request, so a new branch, path or preview of such a source is checked too.
+        guard url.scheme != .file || caller.role == .admin && !caller.isRestricted else {
+            throw Problem(
+                .forbidden, "\(caller) may not use a repository on the node's file system",
+                hint: "use an https or ssh URL, or ask an admin whose token has no limits")
+        }
         guard caller.isRestricted else { return }
         let hint: String = "ask an operator whose token has no limits"
         guard caller.namespace == nil || settings.previewDomain == nil else {
             throw Problem(
                 .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: hint)
         }
-        let url: GitURL = try settings.url()
         guard url.scheme != .git || url.hasRemoteAddress else {
             throw Problem(
                 .forbidden, "\(caller) may use the git protocol only with the IPv4 address of another machine",

@@ -45,7 +45,7 @@ struct Webhook: Codable, Sendable {
 
     /// Passes it to the leader, which can decrypt the secret.
     func forward(_ store: SourceStore) async throws {
-        guard try await store.source(app)?.settings.webhookSecret != nil else { throw Self.rejection }
+        guard try await store.source(app) != nil else { throw Self.rejection }
         let backend: NodeBackend = store.backend
         let member: MemberID? = backend.core.consensus.status.leader
         let unavailable = Problem(
@@ -59,11 +59,13 @@ struct Webhook: Codable, Sendable {
     }
 
     func verify(_ store: SourceStore) async throws {
-        guard let source: Source = try await store.source(app), let name: String = source.settings.webhookSecret else {
-            throw Self.rejection
-        }
+        guard let source: Source = try await store.source(app) else { throw Self.rejection }
         do {
-            if isSigned(with: Array(try await store.text(ofSecret: name, of: source).text.utf8)) { return }
+            if let name: String = source.settings.webhookSecret,
+                isSigned(with: Array(try await store.text(ofSecret: name, of: source).text.utf8))
+            {
+                return
+            }
         } catch let problem as Problem where problem.code == .notFound {
             // Without its secret no webhook is valid.
         }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
 
-/// The address of a repository. Git and ssh cannot mistake it for an option, a local path or a helper program.
+/// The address of a repository. Git and ssh cannot mistake it for an option, another scheme or a helper program.
 package struct GitURL: Hashable, Sendable {
-    package enum Scheme: String, CaseIterable, Sendable { case https, http, ssh, git }
+    package enum Scheme: String, CaseIterable, Sendable { case https, http, ssh, git, file }
 
     package let text: String
     package let scheme: Scheme
@@ -14,14 +14,19 @@ package struct GitURL: Hashable, Sendable {
 
     /// - Throws: `badRequest`, without repeating the text, which may contain a password.
     package init(_ text: String) throws(Problem) {
-        guard !["/", ".", "~", "file://"].contains(where: { text.hasPrefix($0) }) else {
-            throw Problem(
-                .badRequest,
-                "invalid git URL: a local path is not supported, because any node may fetch the repository",
-                hint: "use USER@HOST:PATH with --credentials, or serve it with `git daemon` and use git://HOST/NAME")
+        if ["/", ".", "~", "file://"].contains(where: { text.hasPrefix($0) }) {
+            guard text.hasPrefix("/") || text.hasPrefix("file:///"), text.utf8.count <= 1_000,
+                !text.unicodeScalars.contains(where: Validation.isControl)
+            else {
+                throw Problem(
+                    .badRequest, "invalid git URL: a repository on the node needs a valid absolute path",
+                    hint: "use a path such as /srv/shop.git or file:///srv/shop.git")
+            }
+            (self.text, scheme, origin, hasRemoteAddress) = (text, .file, "file://", false)
+            return
         }
         let invalid = Problem(
-            .badRequest, "invalid git URL: it must name a repository on an https, http, ssh or git server",
+            .badRequest, "invalid git URL: it must be an absolute path, or name an https, http, ssh or git server",
             hint: "use a URL such as https://git.example.com/team/shop.git or git@git.example.com:team/shop.git")
         let named: Scheme? = Scheme.allCases.first { text.hasPrefix("\($0.rawValue)://") }
         let rest: Substring = text.dropFirst(named.map { $0.rawValue.count + 3 } ?? 0)

@@ -42,6 +42,8 @@ extension SourceSettings {
             \.previewDomain, \.previewTtl,
         ]
         take(texts)
+        // CI systems provide the branch in this form.
+        new.branch = new.branch.map { String($0.trimmingPrefix("refs/heads/")) }
         if request.previewDomain == "" { (new.previewBranches, new.previewTtl, new.previewSecrets) = (nil, nil, nil) }
         take([\SourceSettings.previewBranches, \SourceSettings.previewSecrets])
         new.buildMemoryBytes = request.buildMemoryBytes ?? buildMemoryBytes
@@ -65,6 +67,7 @@ extension SourceSettings {
         if scheme == .git, credentials != nil {
             throw Self.invalid("the git protocol has no credentials: use https or ssh")
         }
+        if scheme == .file, credentials != nil { throw Self.invalid("a repository on the node needs no credentials") }
         if scheme != .https, ca != nil { throw Self.invalid("a CA certificate needs an https URL") }
         if scheme != .ssh, knownHosts != nil { throw Self.invalid("host keys need an ssh URL") }
         if let branch, !Branches.isName(branch) {

@@ -39,6 +39,8 @@ package struct Source: Hashable, Codable, Sendable {
     package var baseline: AppFingerprint?
     package var webhookRejectedAt: Timestamp?
     var skippedBranches: Int = 0
+    /// The repository's default branch, while the production branch is missing.
+    var suggestedBranch: String?
     /// The settings of the last successful deploy.
     private var deployedBranch: String?
     private var deployedPath: String?
@@ -118,6 +120,7 @@ package struct Source: Hashable, Codable, Sendable {
             // The default branch is chosen once: if it is deleted, no other branch may take over production.
             deployments[0].branch = production.branch ?? branches.defaultBranch
             deployments[0].head = production.branch.flatMap { branches.commits[$0] }
+            suggestedBranch = production.head == nil ? branches.defaultBranch : nil
             // A repository without the production branch may be half restored, so it must not cost previews their data.
             if production.head != nil { followPreviews(branches, now: now) }
         }

@@ -24,7 +24,12 @@ extension Source {
             isCurrent && isChecked && production.run == nil && (pause != nil || production.attempted == production.head)
         view.observedRevision = view.error != nil || isIdle ? revision : revision - 1
         if production.run != nil {
-            view.deployingCommit = production.attempted
+            // An attempt that a former leader left open cannot continue without the repository.
+            if blocker == nil {
+                view.deployingCommit = production.attempted
+            } else if let commit: String = production.attempted {
+                view.notes.append("the deploy of commit \(commit.prefix(12)) has not finished")
+            }
         } else if let pause {
             view.drift = ["\(pause), so new commits are not deployed"]
         } else if let baseline, let current {
@@ -45,8 +50,9 @@ extension Source {
 
     private var missingBranch: SourceFailure? {
         guard production.head == nil else { return nil }
+        let suggestion: String = suggestedBranch.map { "; its default branch is `\($0)`" } ?? ""
         return SourceFailure(
-            production.branch.map { "branch `\($0)` does not exist in the repository" }
+            production.branch.map { "branch `\($0)` does not exist in the repository\(suggestion)" }
                 ?? "the repository has no default branch",
             hint: "push the branch, or choose another one with `hivemind app source set \(key.name) --branch NAME`")
     }
@@ -54,7 +60,8 @@ extension Source {
     private func notes(now: Timestamp) -> [String] {
         var notes: [String] = production.success?.notes ?? []
         if let time = webhookRejectedAt, now - time < 3_600_000 {
-            notes.append("a webhook with a missing or wrong signature was rejected at \(time)")
+            let cause: String = settings.webhookSecret == nil ? "; the source has no --webhook-secret" : ""
+            notes.append("a webhook with a missing or wrong signature was rejected at \(time)\(cause)")
         }
         if skippedBranches > 0 {
             notes.append(

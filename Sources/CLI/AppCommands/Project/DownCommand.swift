@@ -119,7 +119,8 @@ package struct DownCommand: AsyncParsableCommand {
                     + "\(along.joined(separator: ", "))")
         }
         if !runs.isEmpty { output.note("also deleted: \(runs.joined(separator: ", "))") }
-        let anonymous = volumes ? [] : own.filter { plan?.isAnonymous($0) == true }, kept = own.filter { !anonymous.contains($0) }
+        let anonymous = volumes ? [] : own.filter { plan?.isAnonymous($0) == true },
+            kept = own.filter { !anonymous.contains($0) }
         if !anonymous.isEmpty {
             output.note(
                 "the next `up` creates new anonymous volumes; to delete the old ones: "

@@ -28,9 +28,12 @@ struct DownTarget {
         }
     }
 
-    private static func byName(_ options: ProjectOptions, _ client: Client, _ terminal: Terminal) async throws -> DownTarget? {
+    private static func byName(_ options: ProjectOptions, _ client: Client, _ terminal: Terminal) async throws
+        -> DownTarget?
+    {
         let words: [String] = [options.directory, options.projectName].compactMap { $0 }
-        guard options.file.isEmpty, options.envFile.isEmpty, options.projectDirectory == nil, words.count == 1, ObjectName.make(words[0]) == words[0]
+        guard options.file.isEmpty, options.envFile.isEmpty, options.projectDirectory == nil, words.count == 1,
+            ObjectName.make(words[0]) == words[0]
         else { return nil }
         let name: String = words[0]
         let path: String = terminal.absolutePath(name)
@@ -53,7 +56,9 @@ struct DownTarget {
         var request: ComposeRequest = try options.request(terminal)
         request.isForNames = true
         do { return try request.load(LocalFiles.real.access) } catch {
-            guard error.faults.allSatisfy({ $0.message.hasPrefix("no compose.yaml found") }) else { throw CLIError.faults(error) }
+            guard error.faults.allSatisfy({ $0.message.hasPrefix("no compose.yaml found") }) else {
+                throw CLIError.faults(error)
+            }
             return nil
         }
     }

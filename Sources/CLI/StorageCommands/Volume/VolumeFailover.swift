@@ -98,7 +98,8 @@ struct VolumeFailover: AsyncParsableCommand {
     private static func warn(_ standby: StandbyView, _ terminal: Terminal) {
         let node: String = standby.source ?? ""
         terminal.note(
-            "warning: node `\(node)` is down, and the copy is \(standby.status.ageText); the apps start without later writes")
+            "warning: node `\(node)` is down, and the copy is \(standby.status.ageText); the apps start without later writes"
+        )
         // An automatic failover waits for the lease of the lost node, which stops its apps.
         if standby.status.failover == "auto", standby.status.state == .failingOver { return }
         terminal.note(
