@@ -75,6 +75,9 @@ class Declarations(NodeTest):
         for words in (["wiki"], ["-p", "wiki"]):
             self.assertIn("would delete app `wiki`", self.one.cli("down", *words, "--dry-run").stdout)
         wiki.path.parent.rmdir()
+        outer.write_text(json.dumps(wiki.file | {"name": "wiki", "services": {"wiki": wiki.web}}))
+        self.one.cli("down", "wiki", "--volumes", code=2)
+        outer.unlink()
         self.one.cli("down", "wikki", code=2)
         self.assertIn("all data in `wiki-data`,", self.one.cli("down", "wiki", "--volumes", code=2).stderr)
         self.assertIn("their data: wiki-data\n", self.one.cli("down", "wiki", "--volumes", "--yes").stderr)

@@ -41,6 +41,8 @@ struct DownTarget {
         if LocalFiles.real.kind(path) != .directory { search.directory = nil }
         let nearest: Project? = try load(search, terminal)
         if let nearest, options.directory == nil || !path.hasPrefix("\(nearest.directory)/") { return nil }
+        // In Docker Compose, `down SERVICE` removes only that service, so it must not delete an app of the same name.
+        if search.directory == nil, nearest?.services.contains(where: { $0.name == name }) == true { return nil }
         guard let current: CurrentApp = try await CurrentApp.find(name, client) else { return nil }
         // The word may also mean a service or a subdirectory of the surrounding project.
         if let nearest, ObjectName.make(nearest.name) != name {
