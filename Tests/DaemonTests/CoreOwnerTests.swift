@@ -43,6 +43,22 @@ import Testing
         }
     }
 
+    @Test func `a write that requires a term fails after the next election`() async throws {
+        try await withCoreGroup { group in
+            try group.start(1, founders: [1])
+            let first = try await group.leader(), term = first.core.consensus.status.term
+            try await CoreOwner.$requiredTerm.withValue(term) { try await first.put("a", "in time") }
+            await group.stop(1)
+            try group.start(1, founders: [1], hasLog: true)
+            let second = try await group.leader()
+            await #expect(throws: CoreOwner.noLeader) {
+                try await CoreOwner.$requiredTerm.withValue(term) { try await second.put("a", "late") }
+            }
+            try await second.put("b", "any term")
+            #expect(try await second.get("a") == "in time")
+        }
+    }
+
     @Test func `what ends something is taken while the disk is nearly full, what begins is not`() async throws {
         try await withCoreGroup { group in
             try group.start(1, founders: [1])

@@ -52,6 +52,7 @@ package final class DeclarationController: Service {
     }
 
     private func pass(_ group: inout DiscardingTaskGroup) async throws {
+        let term: UInt64 = backend.core.consensus.status.term
         guard backend.core.consensus.status.isReady else { return try await Task.sleep(for: .seconds(1)) }
         let begun: ContinuousClock.Instant = .now
         let index: UInt64 = await backend.appliedIndex()
@@ -62,7 +63,7 @@ package final class DeclarationController: Service {
         }
         // In a large, busy cluster the passes take at most a twentieth of a core.
         let pause: Duration = min(.seconds(5), (ContinuousClock.now - begun) * 20)
-        // A former leader must not act on its old state: its writes would be forwarded.
+        // A former leader must not act on its old state.
         if status.items.contains(where: { $0.step != nil }), try await backend.readBarrier(.linearizable) > index,
             !backend.core.consensus.status.isReady
         {
@@ -80,7 +81,9 @@ package final class DeclarationController: Service {
             else { continue }
             let record: String = try DeclarationStatus.recordName(of: item)
             running.withLock { _ = $0.insert(id) }
-            group.addTask { await self.perform(step, on: id, record: record) }
+            group.addTask {
+                await CoreOwner.$requiredTerm.withValue(term) { await self.perform(step, on: id, record: record) }
+            }
         }
         try await Self.forget(status.resolved, backend)
         try await Task.sleep(for: max(pause, .milliseconds(status.items.isEmpty ? 500 : 200)))

@@ -134,7 +134,7 @@ struct CommitRun: Sendable {
         log.logLevel = max(log.logLevel, .warning)
         let (listening, signal) = AsyncStream.makeStream(of: Void.self)
         let server = APIServer(
-            socketPath: job.socket, dataDirectory: job.directory, routes: routes, node: backend, logger: log,
+            socketPath: job.socket, dataDirectory: job.directory, routes: routesForThisTerm(), node: backend, logger: log,
             authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
             onListening: { signal.finish() })
         return try await withThrowingTaskGroup(of: [String].self) { group in
@@ -149,6 +149,15 @@ struct CommitRun: Sendable {
             }
             return try await group.next() ?? []
         }
+    }
+
+    /// A deploy can wait for a registry after `Identity` has admitted it, while the next leader deploys a newer commit.
+    private func routesForThisTerm() -> RouteTable {
+        let term: UInt64 = backend.core.consensus.status.term
+        let wrapped: [Route] = routes.routes.wrapping(AppAPI.put.description) { _, next in
+            try await CoreOwner.$requiredTerm.withValue(term) { try await next() }
+        }
+        return RouteTable(routes: wrapped, errorFormats: routes.errorFormats)
     }
 
     private func runCLI(_ job: CommitJob) async throws -> [String] {

@@ -9,6 +9,10 @@ internal import Synchronization
 
 /// Changes of this node's clients and of its own core, taken here or carried to whoever leads.
 extension CoreOwner {
+    /// Set by a leader for writes that have no precondition. They fail once this term has ended: if they were
+    /// forwarded, they could overwrite newer decisions of the next leader.
+    @TaskLocal package static var requiredTerm: UInt64?
+
     /// Proposes a change, here or at whoever leads, and waits until it is applied here.
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.
@@ -34,6 +38,7 @@ extension CoreOwner {
         var isInDoubt = false
         while true {
             let status = consensus.status
+            if let term = Self.requiredTerm, term != status.term { throw isInDoubt ? Self.inDoubt : Self.noLeader }
             let outcome: Proposals.Outcome
             if status.isLeader {
                 outcome = await proposals.propose(deadline: end) { [payload] token in
