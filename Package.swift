@@ -896,8 +896,8 @@ let targets: [Target] = [
     program(
         "simulate", "Tests/Simulation", optimized: true,
         uses: [
-            "DiskSimulation", "Model", "OIDCPlan", "Orchestrator", "Raft", "StandbyAPI", "StandbyPlan", "Store",
-            "TestSupport",
+            "APIModel", "AutomationAPI", "AutomationPlan", "DatabasePlan", "DiskSimulation", "Model", "OIDCPlan",
+            "Orchestrator", "Raft", "SourceAPI", "SourcePlan", "StandbyAPI", "StandbyPlan", "Store", "TestSupport",
         ]),
     tests(
         "CLITests", exclude: ["Golden"],

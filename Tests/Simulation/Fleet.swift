@@ -27,6 +27,7 @@ final class Fleet {
         case cancels(ObjectKey)
         case watch
         case churn
+        case call(() throws -> Void)
     }
 
     struct Size {
@@ -44,6 +45,7 @@ final class Fleet {
         var token: UInt64?
         /// The id a client gave it.
         var request: String?
+        var done: ((Applied.Outcome) throws -> Void)?
     }
 
     static let begin: Int64 = 1_700_000_000_000
@@ -62,11 +64,11 @@ final class Fleet {
     private(set) var core: NodeCore
     private var queue = EventQueue<Step>()
     private var pending: [Entrant] = []
-    /// Of the entries that are being committed.
-    private var requests: [UInt64: String] = [:]
+    /// By index.
+    private var committing: [UInt64: Entrant] = [:]
     private var commits: UInt64 = 0
-    private var lastIndex: UInt64 = 0
-    private var term: UInt64 = 1
+    private(set) var lastIndex: UInt64 = 0
+    private(set) var term: UInt64 = 1
     private var coreWake: UInt64?
     private var detector: FailureDetector
     var machines: [NodeID: Machine] = [:]
@@ -81,6 +83,9 @@ final class Fleet {
     private(set) var leaderChanges = 0
     var stops = 0
     var isChurning = false
+    /// False skips the periodic checks of all apps and jobs, which are expensive.
+    var checksWorkloads: Bool = true
+    var afterCommit: () throws -> Void = {}
 
     init(seed: UInt64, size: Size) throws {
         self.seed = seed
@@ -101,6 +106,9 @@ final class Fleet {
     // MARK: - Running
 
     func put(_ step: Step, after delay: UInt64) { queue.put(step, at: now + delay) }
+
+    /// The callbacks refer to the fleet, and would keep it in memory.
+    func dropCallbacks() { (queue, pending, afterCommit) = (EventQueue(), [], {}) }
 
     /// Until `done`, looked at every second, or for so long.
     /// - Returns: whether it was done.
@@ -125,6 +133,7 @@ final class Fleet {
     private func carryOut(_ step: Step) throws {
         switch step {
         case .commit: try commit()
+        case .call(let body): try body()
         case .core:
             guard coreWake == now else { return }
             coreWake = nil
@@ -169,6 +178,12 @@ final class Fleet {
 
     func propose(_ change: Change) { propose(change, token: nil) }
 
+    /// `done` is not called if a new leader drops the entry.
+    func propose(_ change: Change, done: @escaping (Applied.Outcome) throws -> Void) {
+        propose(change)
+        pending[pending.count - 1].done = done
+    }
+
     /// As a client does that is to have it once.
     func ask(_ job: PutJob, as request: String) {
         propose(.putJob(job), token: nil, request: request)
@@ -199,7 +214,7 @@ final class Fleet {
         let isWhole = pending.count == 1 || Int.random(in: 0..<4, using: &random) > 0
         let count = isWhole ? pending.count : Int.random(in: 1..<pending.count, using: &random)
         let entries = pending.prefix(count).map(\.entry)
-        for entrant in pending.prefix(count) { requests[entrant.entry.index] = entrant.request }
+        for entrant in pending.prefix(count) { committing[entrant.entry.index] = entrant }
         pending.removeFirst(count)
         if !pending.isEmpty { put(.commit, after: Self.commitDelay) }
         let before = lastIndex
@@ -208,6 +223,7 @@ final class Fleet {
         for entry in entries { entry.payload.withUnsafeBytes { for byte in $0 { note(UInt64(byte)) } } }
         try feed(.committed(entries))
         try follow(after: before)
+        try afterCommit()
         commits += 1
         if commits.isMultiple(of: Self.commitsPerPicture) { try comparePictures() }
     }
@@ -250,9 +266,10 @@ final class Fleet {
 
     private func answer(_ entries: [NodeCore.AppliedEntry]) throws {
         for entry in entries {
-            guard let request = requests.removeValue(forKey: entry.position.index), let applied = entry.result,
-                case .done = applied.outcome
+            guard let entrant = committing.removeValue(forKey: entry.position.index), let applied = entry.result
             else { continue }
+            if let done = entrant.done { put(.call { try done(applied.outcome) }, after: 0) }
+            guard let request = entrant.request, case .done = applied.outcome else { continue }
             if let fault = books.answer(request, applied.version) { throw fault }
         }
     }
@@ -420,6 +437,6 @@ final class Fleet {
         let items = detector.judge(rows, at: Int64(now))
         if !items.isEmpty { propose(.setLiveness(SetLiveness(items: items))) }
         try keepStandbys()
-        if let fault = try check.look(at: self) { throw fault }
+        if checksWorkloads, let fault = try check.look(at: self) { throw fault }
     }
 }

@@ -45,6 +45,16 @@ enum Invariant: String, CaseIterable {
     case quotasHold = "a namespace runs no more tasks than its quota allows"
     case sizesFit = "a resize never reserves more than a node has"
     case fleetSettles = "a healed fleet becomes what is wanted"
+    // Databases, git sources and declarations.
+    case onePrimary = "only the holder of a database's lease considers it valid"
+    case commitsKept = "a failover loses no synchronous commit"
+    case databaseRecovers = "a database gets a primary again"
+    case commitsInOrder = "an older commit never replaces a newer one"
+    case releaseKept = "a failed commit leaves the running release"
+    case stopsKept = "a push does not start a stopped app"
+    case sourceSettles = "the newest commit is deployed or reported as failed"
+    case declarationsMet = "declared objects follow the last successful release"
+    case manualKept = "declarations keep the schedules and pauses of users"
     /// A precondition of the product's code failed, or the process ended in another bad way.
     case noTrap = "nothing traps"
 }

@@ -9,6 +9,9 @@ internal import TestSupport
 ///
 /// It sees the state only while it can be reached; what it misses it catches up with afterwards, as an observer does.
 final class Machine {
+    /// Its containers never start.
+    static let brokenImage: String = "broken:1"
+
     let id: NodeID
     let name: String
     var reconciler = NodeReconciler()
@@ -75,6 +78,10 @@ final class Machine {
             logged.insert(request.task)
             attached.insert(request.task.pod)
             for id in request.discard { containers[id] = nil }
+            if request.service.image == Self.brokenImage {
+                let reason = Reason(.commandNotFound, "the image lacks its command")
+                return [(after(5...50), .startFailed(request.task, attempt: request.attempt, reason))]
+            }
             if random.oneIn(400) {
                 let reason = Reason(.registryUnreachable, "the registry does not answer")
                 return [(after(5...50), .startFailed(request.task, attempt: request.attempt, reason))]

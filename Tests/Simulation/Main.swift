@@ -12,6 +12,7 @@ struct Simulate {
                simulate planted [--seeds N] [--bug NAME]
                simulate explore [--states N] [--messages N]
                simulate fleet [--seed N] [--nodes N] [--tasks N] [--jobs N] [--schedules N] [--seconds N]
+               simulate databases|sources [--seeds N] [--from SEED]
                simulate schedule [--nodes N] [--tasks N] [--rounds N]
         """
 
@@ -29,6 +30,8 @@ struct Simulate {
             exit(explore(arguments))
         case "planted": exit(findPlanted(arguments))
         case "fleet": exit(runFleet(arguments))
+        case "databases": exit(runOperators(arguments, counting: "new primaries") { try DatabaseRun($0).live() })
+        case "sources": exit(runOperators(arguments, counting: "releases") { try SourceRun($0).live() })
         case "schedule": exit(measureScheduling(arguments))
         default: refuse()
         }

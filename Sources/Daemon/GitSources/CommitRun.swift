@@ -134,7 +134,8 @@ struct CommitRun: Sendable {
         log.logLevel = max(log.logLevel, .warning)
         let (listening, signal) = AsyncStream.makeStream(of: Void.self)
         let server = APIServer(
-            socketPath: job.socket, dataDirectory: job.directory, routes: routesForThisTerm(), node: backend, logger: log,
+            socketPath: job.socket, dataDirectory: job.directory, routes: routesForThisTerm(), node: backend,
+            logger: log,
             authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
             onListening: { signal.finish() })
         return try await withThrowingTaskGroup(of: [String].self) { group in
