@@ -2,6 +2,8 @@
 """The docker CLI, Docker Compose and Testcontainers, unmodified, against real nodes."""
 
 import json
+import os
+import signal
 
 from assembled_images import busybox_image, postgres_image
 from docker_clients import CACHE, Engine, docker, docker_node, filters
@@ -248,3 +250,35 @@ class TwoNodes(NodeTest):
         eventually(lambda: "Exited (137)" in docker(first, "ps", "-a").stdout)
         docker(first, "rm", "-f", "far")
         self.assertEqual(first.json("app", "ls")["items"], [])
+
+    def test_a_process_that_ended_while_its_node_was_down_has_one_die_and_no_start(self):
+        cluster = self.real_cluster(2, "--min-healthy", "0s")
+        first, second = (docker_node(node).restart() for node in cluster.nodes)
+        cluster.wait_healthy()
+        docker(second, "load", "-i", busybox_image(second.directory / "box.tar", "box:latest"))
+        for name, policy in {"once": "no", "always": "always", "alive": "no"}.items():
+            docker(second, "run", "-d", "--name", name, "--restart", policy, "box", "sleep", "600")
+        second.cli("volume", "create", "data")
+        second.cli("deploy", "web", "--image", "box", "--volume", "data:/data", "--", "sleep", "600")
+        engine = Engine(first.docker_socket)
+
+        def pid(name):
+            return engine.get(f"/containers/{name}/json")["State"]["Pid"]
+
+        old = [eventually(lambda name=name: pid(name)) for name in ("once", "always", "web-web-1")]
+        with engine.events(filters(event=["die", "start", "pause"])) as events:
+            second.kill()
+            for number in old:
+                os.kill(number, signal.SIGKILL)
+            eventually(lambda: "is down" in docker(first, "exec", "once", "true", code=1).stderr)
+            second.start()
+            eventually(lambda: all(pid(name) not in [0, *old] for name in ("always", "alive", "web-web-1")))
+            docker(first, "wait", "once")
+            docker(first, "pause", "alive")
+            eventually(lambda: events[-1]["Action"] == "pause")
+            docker(first, "unpause", "alive")
+        actions = {}
+        for event in events[:-1]:
+            actions.setdefault(event["Actor"]["Attributes"]["name"], []).append(event["Action"])
+        again = ["die", "start"]
+        self.assertEqual(actions, {"once": ["die"], "always": again, "alive": again, "web-web-1": again})

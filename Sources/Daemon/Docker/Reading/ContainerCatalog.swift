@@ -13,6 +13,7 @@ package actor ContainerCatalog {
     package nonisolated let backend: NodeBackend
     package nonisolated let events: EventLog = EventLog()
     package nonisolated let images: ImageConfigs
+    private let returning: ReturningContainers
     private var latest: ContainerSnapshot?
     private var apps: AppContainers = AppContainers()
     private var readTime: Duration = .zero
@@ -21,6 +22,7 @@ package actor ContainerCatalog {
     package init(backend: NodeBackend) {
         self.backend = backend
         images = ImageConfigs(backend: backend)
+        returning = ReturningContainers(backend: backend)
     }
 
     /// Includes every change that this node had applied at the time of the call.
@@ -70,16 +72,15 @@ package actor ContainerCatalog {
         let start: ContinuousClock.Instant = .now
         let index: UInt64 = backend.appliedIndex
         let previous: UInt64 = latest?.index ?? index
-        let (next, updated): (ContainerSnapshot, AppContainers) = try await backend.state.read { [apps] view in
+        let (applied, updated, volumes, exits): (UInt64, AppContainers, [DockerVolume], [ContainerExit]) = try await backend.state.read { [apps] view in
             let exits: [ContainerExit] = try view.records(ContainerExit.kind, after: previous).map {
                 try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8))
             }
-            let updated: AppContainers = try apps.updated(from: view)
-            let next: ContainerSnapshot = ContainerSnapshot(
-                index: max(index, try view.meta().appliedIndex), containers: updated.all,
-                volumes: try DockerVolume.all(in: view), exitCodes: updated.exitCodes, exits: exits)
-            return (next, updated)
+            return (try view.meta().appliedIndex, try apps.updated(from: view), try DockerVolume.all(in: view), exits)
         }
+        let next: ContainerSnapshot = ContainerSnapshot(
+            index: max(index, applied), containers: await returning.confirmed(updated.all, after: latest),
+            volumes: volumes, exitCodes: updated.exitCodes, exits: exits)
         if let latest { events.publish(DockerEvent.between(latest, next)) }
         (latest, apps, readTime) = (next, updated, .now - start)
     }

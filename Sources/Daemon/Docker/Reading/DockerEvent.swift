@@ -62,9 +62,10 @@ package struct DockerEvent: Sendable {
         }
         if let old, old.name != new.name { add("rename", ["oldName": "/\(old.name)"]) }
         let wasUp: Bool = old?.isUp == true
-        // A returning node may report a corrected start time before it counts as ready again.
+        // A returning node may report a corrected start time.
+        let isLostRun: Bool = new.state == .dead || old?.state == .dead && (old?.attempt == new.attempt || new.state == .restarting)
         let hasStarted: Bool =
-            new.state != .dead && new.startedAt != nil && new.startedAt != old?.startedAt && !new.hasProcess(of: old)
+            !isLostRun && new.startedAt != nil && new.startedAt != old?.startedAt && !new.hasProcess(of: old)
         let isNewRun: Bool = hasStarted || new.isUp && !wasUp
         // The exit of a standalone container may be recorded before or after its state changes, so only the record counts.
         if !new.isStandalone || new.state == .dead {

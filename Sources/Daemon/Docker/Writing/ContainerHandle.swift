@@ -33,6 +33,9 @@ struct ContainerHandle: Sendable {
     var isLocal: Bool { row.node == backend.identity.id }
     var gone: DockerError { DockerError.noSuch("container", container.id) }
     var notRunning: DockerError { DockerError(409, "Container \(container.id) is not running") }
+    var nodeIsDown: DockerError {
+        DockerError(500, "the node of container \(container.name) is down; run `hivemind node ls` to check the node")
+    }
 
     func publish(_ action: String, _ attributes: [String: String] = [:]) async throws {
         // The events that are derived from the state come first.
@@ -115,10 +118,7 @@ struct ContainerHandle: Sendable {
             }
             guard let task else { return nil }
             if holds(task) { return task }
-            if limit != nil, isDown {
-                throw DockerError(
-                    500, "the node of container \(container.name) is down; run `hivemind node ls` to check the node")
-            }
+            if limit != nil, isDown { throw nodeIsDown }
             if let limit, ContinuousClock.now - start > limit {
                 throw DockerError(
                     500, "the container's node has not completed the operation; run `hivemind why task \(row.id)`")

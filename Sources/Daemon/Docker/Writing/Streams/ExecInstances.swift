@@ -43,6 +43,10 @@ final class ExecInstances: Sendable {
             throw DockerError(400, "a privileged exec requires a privileged container")
         }
         try Self.requireRunning(handle)
+        // The docker CLI does not show the message of a failed start.
+        if !handle.isLocal, try await handle.backend.state.read({ try $0.node(handle.row.node) })?.liveness == .down {
+            throw handle.nodeIsDown
+        }
         let caller: Caller = handle.request.caller
         let keys: DetachKeys = try DetachKeys(try fields.text("DetachKeys"))
         let relay: StreamRelay = StreamRelay(
