@@ -4,8 +4,9 @@
 import json
 import os
 import signal
+import time
 
-from assembled_images import busybox_image, postgres_image
+from assembled_images import busybox_image, postgres_image, tar
 from docker_clients import CACHE, Engine, docker, docker_node, filters
 from docker_containers import SERVER, ContainerTest
 from nodes import NodeTest, eventually
@@ -154,6 +155,22 @@ class Clients(ContainerTest):
             self.docker("create", "--name", edition, "moving:1", "cat", "/v")
         self.assertEqual([self.docker("start", "-a", name) for name in ("new", "old")], ["new", "old"])
         self.assertEqual(self.docker("run", "--rm", "moving:1", "cat", "/v"), "new")
+
+    def test_a_start_waits_until_a_copy_ends_or_its_client_disconnects(self):
+        archive = tar({"note": b"copied"})
+        for name, code in [("whole", "0"), ("broken", "1")]:
+            self.docker("create", "--name", name, "box", "cat", "/note")
+            with self.engine.connect() as client:
+                head = f"PUT /containers/{name}/archive?path=/ HTTP/1.1\r\nContent-Length: {len(archive)}\r\n"
+                client.sendall(f"{head}Expect: 100-continue\r\n\r\n".encode())
+                self.assertIn(b" 100 ", client.recv(4096))
+                self.host.cli("start", name, "--no-wait")
+                time.sleep(2)
+                self.assertEqual(self.inspect(name)["State"]["Status"], "created")
+                if name == "whole":
+                    client.sendall(archive)
+                    self.assertIn(b" 200 ", client.recv(4096))
+            self.assertEqual(self.docker("wait", name), code)
 
     def test_large_streams_arrive_whole(self):
         text = "0123456789abcde\n" * 200_000

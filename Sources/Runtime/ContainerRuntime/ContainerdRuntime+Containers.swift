@@ -35,6 +35,7 @@ extension ContainerdRuntime {
     // MARK: Start
 
     public func start(_ container: ContainerSpec) async throws -> StartedContainer {
+        try await startDelays.wait(for: container.task)
         guard let hooks = container.service.options?.postStartHooks else { return try await startProcess(container) }
         var started: StartedContainer
         if files.nextHook(of: container.id) != nil, let pid = try await runningPID(of: container.id) {

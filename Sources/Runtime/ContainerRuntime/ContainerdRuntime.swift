@@ -88,6 +88,7 @@ public final class ContainerdRuntime: Runtime {
     let hasWarnedOfWebSockets = Mutex<Bool>(false)
 
     let consoles = Consoles()
+    public let startDelays: StartDelays = StartDelays()
     let copies = TreeCopies()
     private let process: ContainerdProcess?
     private let follower = Mutex<Task<Void, Never>?>(nil)

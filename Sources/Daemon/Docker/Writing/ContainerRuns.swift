@@ -10,7 +10,7 @@ internal import Store
 
 // Start, stop, restart, kill, pause and wait. Each replies when the state shows its result.
 extension ContainerHandle {
-    func start(_ locks: FileSystemLocks) async throws -> DockerReply {
+    func start() async throws -> DockerReply {
         if row.isPaused { throw DockerError(409, "cannot start a paused container; unpause it instead") }
         if row.status.pid != nil { return DockerReply(304) }
         guard let own = row.spec.standalone else { return try await startReplica() }
@@ -23,7 +23,7 @@ extension ContainerHandle {
                 throw DockerError(
                     500, "cannot publish \(port.hostPort)/\(port.protocol.rawValue): address already in use")
             }
-            try await locks.holding(row.id) { try await write("start") { .startApp($1) } }
+            try await write("start") { .startApp($1) }
         } catch {
             // `docker run --rm` waits for the removal. It needs the error of the start, not that of the removal.
             if own.removesAtExit == true { try? await write("delete") { .deleteApp($1) } }
@@ -56,17 +56,17 @@ extension ContainerHandle {
         return DockerReply(204)
     }
 
-    func restart(_ locks: FileSystemLocks) async throws -> DockerReply {
+    func restart() async throws -> DockerReply {
         let stop: StandaloneSpec.Stop = try requestedStop()
         if row.isAtRest {
-            _ = try await start(locks)
+            _ = try await start()
         } else if row.spec.standalone == nil {
             try await replaceReplica(stop)
         } else {
             guard let next = try await endRun("restart", stop, Change.restartApp) else { throw gone }
             guard let run = next.spec.standalone?.run, run != row.spec.standalone?.run else {
                 // The next run was refused. A start reports the reason.
-                return try await ContainerHandle(request, catalog, name: container.id).start(locks)
+                return try await ContainerHandle(request, catalog, name: container.id).start()
             }
             try await awaitStart(of: run)
         }

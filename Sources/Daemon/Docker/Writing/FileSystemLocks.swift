@@ -3,7 +3,7 @@ internal import DockerHTTP
 internal import Model
 internal import Synchronization
 
-/// Keeps a copy into a stopped container apart from other copies and from a start. Two mounts must not write one overlay.
+/// Keeps a copy into a stopped container apart from other copies. Two mounts must not write one overlay.
 final class FileSystemLocks: Sendable {
     private let held: Mutex<Set<TaskID>> = Mutex([])
 

@@ -32,9 +32,9 @@ package enum WritingRoutes {
         return [
             DockerRoute("POST", "/containers/create", .write, .app) { try await creation.create($0) },
             DockerRoute("POST", "/containers/prune", .write, .app) { try await ContainerHandle.prune($0, catalog) },
-            container("POST", "start") { try await $0.start(locks) },
+            container("POST", "start") { try await $0.start() },
             container("POST", "stop") { try await $0.stop() },
-            container("POST", "restart") { try await $0.restart(locks) },
+            container("POST", "restart") { try await $0.restart() },
             container("POST", "kill") { try await $0.kill() },
             container("POST", "pause") { try await $0.pause(true) },
             container("POST", "unpause") { try await $0.pause(false) },

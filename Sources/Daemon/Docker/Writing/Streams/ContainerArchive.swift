@@ -57,10 +57,21 @@ struct ContainerArchive: Sendable {
         return described(reply, by: source.entry)
     }
 
-    /// The whole archive is checked first, so that a malformed one changes nothing.
     func upload() async throws -> DockerReply {
         let target: FileTarget = FileTarget(path: path.hasSuffix("/") ? path : path + "/", keepsOwner: true)
         try await handle.enter("copy", for: .writeFiles(target))
+        if handle.container.isStandalone, handle.row.status.state.isTerminal {
+            let copied: Void? = try await whileStopped {
+                try await receive { file in try await withMountedRoot { try await extract(file, to: target, $0) } }
+            }
+            if copied != nil { return DockerReply(200) }
+        }
+        try await receive { file in try await withRoot { try await extract(file, to: target, $0) } }
+        return DockerReply(200)
+    }
+
+    /// The whole archive is checked first, so that a malformed one changes nothing.
+    private func receive(_ use: (_ file: Int32) async throws -> Void) async throws {
         try await handle.request.withUpload { spooled in
             let file: Int32 = Glibc.open(spooled, O_RDONLY | O_CLOEXEC)
             guard file >= 0 else { throw DockerError(500, "cannot read the uploaded archive") }
@@ -74,9 +85,8 @@ struct ContainerArchive: Sendable {
                 return nil
             }
             if let fault { throw DockerError(400, "invalid archive: \(fault)") }
-            try await withRoot { try await extract(file, to: target, $0) }
+            try await use(file)
         }
-        return DockerReply(200)
     }
 
     private func extract(_ file: Int32, to target: FileTarget, _ root: StoppedRoot?) async throws {
@@ -139,7 +149,7 @@ struct ContainerArchive: Sendable {
 
     /// - Parameter body: gets nil for a running container, whose files are reached through its process.
     private func withRoot<Value>(_ body: (StoppedRoot?) async throws -> Value) async throws -> Value {
-        try await locks.holding(handle.row.id) {
+        for _ in 0..<10 {
             let settled: TaskRow? = try await handle.wait {
                 $0.status.state.isTerminal || $0.status.state == .running && $0.status.pid != nil
             }
@@ -152,10 +162,30 @@ struct ContainerArchive: Sendable {
                 }
             }
             guard task.spec.standalone != nil else { throw handle.notRunning }
-            let root: StoppedRoot = try await mount(task)
+            if let value = try await whileStopped({ try await withMountedRoot(body) }) { return value }
+        }
+        throw DockerError(409, "container \(handle.container.name) keeps restarting; stop it and try again")
+    }
+
+    /// A start through any node or API waits for `body`. Returns nil if the container is not stopped.
+    private func whileStopped<Value>(_ body: () async throws -> Value) async throws -> Value? {
+        try await handle.runtime().startDelays.delaying(handle.row.id) { () async throws -> Value? in
+            guard try await currentTask().status.state.isTerminal else { return nil }
+            return try await body()
+        }
+    }
+
+    private func withMountedRoot<Value>(_ body: (StoppedRoot?) async throws -> Value) async throws -> Value {
+        try await locks.holding(handle.row.id) {
+            let root: StoppedRoot = try await mount(try await currentTask())
             defer { withExtendedLifetime(root) {} }
             return try await body(root)
         }
+    }
+
+    private func currentTask() async throws -> TaskRow {
+        guard let task = try await handle.backend.state.read({ try $0.task(handle.row.id) }) else { throw handle.gone }
+        return task
     }
 
     private func mount(_ task: TaskRow) async throws -> StoppedRoot {
