@@ -70,6 +70,7 @@ class Containers(ContainerTest):
     def test_an_option_is_honoured_rejected_or_named_in_a_warning(self):
         for fields, expected in [
             ({"Cmd": 7}, 400),
+            ({"HostConfig": {"DeviceRequests": [{"Driver": "amd"}]}}, 400),
             ({"HostConfig": {"Binds": [f"{self.host.docker_socket}:/{name}" for name in "ab"]}}, 400),
             ({"HostConfig": {"Memory": 1, "Binds": ["unused:/v"]}}, 400),
             ({"HostConfig": {"Runtime": "runsc"}}, 400),
@@ -79,11 +80,37 @@ class Containers(ContainerTest):
             status, body = self.engine.http("POST", "/containers/create", {"Image": "box", **fields})
             self.assertEqual(status, expected, body)
         self.assertEqual((self.engine.names("all=1"), self.engine.http("GET", "/volumes/unused")[0]), ([], 404))
-        _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "HostConfig": {"BlkioWeight": 50}})
-        self.assertEqual([text.split()[0] for text in body["Warnings"]], ["HostConfig.BlkioWeight"])
-        for name, expected in [("shop.example", ["Domainname"]), ("", [])]:
-            _, body = self.engine.http("POST", "/containers/create", {"Image": "box", "Domainname": name})
-            self.assertEqual([text.split()[0] for text in body["Warnings"]], expected)
+        host = {"BlkioWeight": 50, "MemorySwappiness": 0, "LogConfig": {"Config": {"max-size": "1"}}}
+        fields = {"Image": "box", "StopTimeout": -1, "HostConfig": host | {"NetworkMode": "none"}}
+        fields["Healthcheck"] = {"Test": ["CMD", "true"], "Retries": 5000}
+        fields["NetworkingConfig"] = {"EndpointsConfig": {"none": {"Aliases": ["db"]}}}
+        _, body = self.engine.http("POST", "/containers/create?name=warned", fields)
+        self.assertCountEqual(
+            [text.split()[0].split(".")[-1] for text in body["Warnings"]],
+            ["BlkioWeight", "MemorySwappiness", "max-size", "StopTimeout", "Retries", "Aliases"],
+        )
+        _, body = self.engine.http("POST", "/networks/create", {"Name": "six", "EnableIPv4": False})
+        self.assertIn("EnableIPv4", body["Warning"])
+        for method, path, fields, expected in [
+            ("POST", "/containers/warned/start", {"Binds": ["data:/data"]}, 400),
+            ("POST", "/containers/warned/start?checkpoint=one", None, 501),
+            ("POST", "/build/prune?filters=[", None, 400),
+            ("GET", "/images/box/get?platform=linux/s390x", None, 400),
+            ("DELETE", '/images/box?platforms={"os":"linux","architecture":"s390x"}', None, 400),
+        ]:
+            self.assertEqual(self.engine.http(method, path, fields)[0], expected, path)
+
+    def test_the_domain_name_shell_and_console_size_take_effect(self):
+        fields = {"Image": "box", "Domainname": "shop.example", "Tty": True, "HostConfig": {"ConsoleSize": [31, 97]}}
+        fields["Shell"] = ["env", "WORD=set", "sh", "-c"]
+        fields["Healthcheck"] = {"Test": ["CMD-SHELL", "test $WORD = set"], "Interval": 500_000_000}
+        self.assertEqual(self.engine.http("POST", "/containers/create?name=set", fields)[1]["Warnings"], [])
+        self.docker("start", "set")
+        script = "cat /proc/sys/kernel/domainname; stty size < /dev/console"
+        eventually(lambda: self.docker("exec", "set", "sh", "-c", script) == "shop.example\n31 97")
+        eventually(lambda: self.inspect("set")["State"].get("Health", {}).get("Status") == "healthy")
+        _, body = self.engine.http("POST", "/containers/set/exec", {"Cmd": ["true"], "Nice": 5})
+        self.assertEqual([text.split()[0] for text in body["Warnings"]], ["Nice"])
 
     def test_the_own_platform_and_a_long_alias_are_accepted(self):
         body = {"Image": "box", "NetworkingConfig": {"EndpointsConfig": {"bridge": {"Aliases": ["a" * 70]}}}}

@@ -14,7 +14,8 @@ struct ImageRoutes: Sendable {
         [
             DockerRoute("GET", "/images/json", .read, .image, handler: list),
             DockerRoute("GET", "/images/{name}/json", .read, .image) { request in
-                .json(
+                try request.requireOwnPlatform()
+                return .json(
                     try await images.find(request.name, request).details(
                         hidesEnvironment: request.isRedacted))
             },
@@ -36,6 +37,7 @@ struct ImageRoutes: Sendable {
     }
 
     private func history(_ request: DockerRequest) async throws -> DockerReply {
+        try request.requireOwnPlatform()
         let image: DockerImage = try await images.find(request.name, request)
         var sizes: [Int64] = []
         if let name = image.stored.first {
@@ -58,6 +60,7 @@ struct ImageRoutes: Sendable {
     }
 
     private func save(_ names: [String], _ request: DockerRequest) async throws -> DockerReply {
+        try request.requireOwnPlatform()
         var references: [String] = []
         for name in names {
             // A repository without a tag means all of its tags.
@@ -74,6 +77,7 @@ struct ImageRoutes: Sendable {
     }
 
     private func load(_ request: DockerRequest) async throws -> DockerReply {
+        try request.requireOwnPlatform()
         let loaded: [ImageSummary] = try await request.withUpload { path in
             try await request.call(
                 ImageAPI.importArchive, query: ["name": DockerImage.newUntaggedName()], archive: path
@@ -98,6 +102,7 @@ struct ImageRoutes: Sendable {
     }
 
     private func remove(_ request: DockerRequest) async throws -> DockerReply {
+        try request.requireOwnPlatform()
         let image: DockerImage = try await images.find(request.name, request)
         func conflict(_ reason: String) -> DockerError {
             DockerError(409, "conflict: unable to delete \(request.name): \(reason)")
@@ -125,10 +130,13 @@ extension DockerRequest {
     }
 
     func requireOwnPlatform() throws {
-        guard let platform = query("platform"), !"\(NodePlatform.own)/".hasPrefix("\(platform)/"),
-            !platform.hasPrefix("\(NodePlatform.own)/")
-        else { return }
-        throw DockerError(400, "invalid platform \(Validation.shown(platform)): this node runs \(NodePlatform.own)")
+        for text in queries("platform") + queries("platforms") {
+            // The endpoints that got this parameter after API 1.44 take JSON.
+            let parts: [String: String]? = JSONValue(parsing: text)?.textMap
+            let platform: String = parts.map { "\($0["os"] ?? "")/\($0["architecture"] ?? "")" } ?? text
+            if "\(NodePlatform.own)/".hasPrefix("\(platform)/") || platform.hasPrefix("\(NodePlatform.own)/") { continue }
+            throw DockerError(400, "invalid platform \(Validation.shown(platform)): this node runs \(NodePlatform.own)")
+        }
     }
 
     /// The last line of a progress stream that failed after its headers were sent.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ContainerRuntime
 internal import DockerHTTP
 internal import DockerReading
 internal import JSONTree
@@ -11,6 +12,9 @@ internal import Store
 // Start, stop, restart, kill, pause and wait. Each replies when the state shows its result.
 extension ContainerHandle {
     func start() async throws -> DockerReply {
+        guard request.query("checkpoint") == nil else {
+            throw DockerError(501, "Hivemind does not implement checkpoints; start the container without one")
+        }
         if row.isPaused { throw DockerError(409, "cannot start a paused container; unpause it instead") }
         if row.status.pid != nil { return DockerReply(304) }
         guard let own = row.spec.standalone else { return try await startReplica() }
@@ -37,6 +41,12 @@ extension ContainerHandle {
     private func awaitStart(of attempt: Int) async throws {
         // The image may have to come from another node.
         let task: TaskRow? = try await wait(limit: .seconds(600)) { $0.status.pid != nil || $0.openAttempt > attempt }
+        if let id = task?.status.container, let pid = task?.status.pid, container.isTerminal,
+            let size = TerminalSize(console: row.spec.standalone?["HostConfig", "ConsoleSize"])
+        {
+            // The process may have exited already.
+            try? await runtime().attachInput(of: id, pid: pid).resize(size)
+        }
         guard task?.status.pid == nil, let reason = try await exits().first(where: { $0.attempt == attempt })?.failure
         else { return }
         let text: String = reason.message + (reason.hint.map { " (hint: \($0))" } ?? "")

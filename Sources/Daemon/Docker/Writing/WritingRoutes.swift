@@ -32,7 +32,12 @@ package enum WritingRoutes {
         return [
             DockerRoute("POST", "/containers/create", .write, .app) { try await creation.create($0) },
             DockerRoute("POST", "/containers/prune", .write, .app) { try await ContainerHandle.prune($0, catalog) },
-            container("POST", "start") { try await $0.start() },
+            container("POST", "start") { handle in
+                guard RequestFields.isZero(try await handle.request.json()) else {
+                    throw DockerError(400, "a start takes no request body since API 1.24; send the options to create")
+                }
+                return try await handle.start()
+            },
             container("POST", "stop") { try await $0.stop() },
             container("POST", "restart") { try await $0.restart() },
             container("POST", "kill") { try await $0.kill() },

@@ -28,10 +28,13 @@ extension OCISpec {
 
     /// As in Docker: a process that is not root may listen on port 80 and ping.
     func sysctls() -> [String: String] {
+        var given: [String: String] = container.service.options?.sysctls ?? [:]
+        // A pod's domain exists only in DNS, as in Kubernetes.
+        if container.service.standalone != nil { given["kernel.domainname"] = container.service.options?.domainName }
         // In the node's own network they are the node's.
-        if container.service.options?.network == .host { return container.service.options?.sysctls ?? [:] }
+        if container.service.options?.network == .host { return given }
         let standard = ["net.ipv4.ip_unprivileged_port_start": "0", "net.ipv4.ping_group_range": "0 2147483647"]
-        return standard.merging(container.service.options?.sysctls ?? [:]) { _, own in own }
+        return standard.merging(given) { _, own in own }
     }
 
     /// Rules for what may be used, after those that hold for everybody.

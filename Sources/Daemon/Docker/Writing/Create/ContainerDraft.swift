@@ -107,14 +107,17 @@ struct ContainerDraft {
         spec.workingDirectory = try config.text("WorkingDir").map(Self.cleaned)
         spec.hostname = try config.text("Hostname") ?? String(DockerID.of(own.task.raw).prefix(12))
         options.domainName = try config.text("Domainname")
-        if options.domainName != nil { notes.append("Domainname sets the name in /etc/hosts, but not the NIS domain") }
+        if options.domainName?.utf8.count ?? 0 > 64 { throw config.invalid("Domainname", "at most 64 characters") }
         spec.attach = try config.flag("Tty") ? .console : nil
         own.hasInput = try config.flag("OpenStdin") ? true : nil
         spec.stopSignal = try config.text("StopSignal")
-        if let seconds = try config.integer("StopTimeout") { spec.stopTimeoutMilliseconds = Self.stopTimeout(seconds) }
+        if let seconds = try config.integer("StopTimeout") {
+            spec.stopTimeoutMilliseconds = Self.stopTimeout(seconds)
+            if spec.stopTimeoutMilliseconds / 1000 != seconds { notes.append("StopTimeout is limited to one hour") }
+        }
         for name in ["AttachStdin", "AttachStdout", "AttachStderr", "StdinOnce"] { _ = try config.flag(name) }
         // These concern the client, builds or Windows. Some clients repeat parameters of the query in the body.
-        config.skip("ArgsEscaped", "OnBuild", "Shell", "name", "platform")
+        config.skip("ArgsEscaped", "OnBuild", "name", "platform")
         host.skip("ContainerIDFile", "ConsoleSize")
     }
 
@@ -138,12 +141,21 @@ struct ContainerDraft {
             timeoutMilliseconds: max(10, try milliseconds("Timeout") ?? 30_000),
             retries: Int(min(1000, try number("Retries") ?? 3)),
             startPeriodMilliseconds: try milliseconds("StartPeriod") ?? 0)
+        let limited: [(name: String, asked: Int64?, used: Int64, unit: String)] = [
+            ("Interval", try milliseconds("Interval"), check.intervalMilliseconds, " ms"),
+            ("Timeout", try milliseconds("Timeout"), check.timeoutMilliseconds, " ms"),
+            ("Retries", try number("Retries"), Int64(check.retries), ""),
+        ]
+        for (name, asked, used, unit) in limited where asked ?? used != used {
+            notes.append("Healthcheck.\(name) is out of range; Hivemind uses \(used)\(unit)")
+        }
+        let shell: [String] = try config.texts("Shell") ?? image["Shell"]?.textList ?? []
         given.accept("StartInterval", among: [1_000_000_000])
         switch test.first {
         case nil: return
         case "NONE": check = HealthCheck(.disabled)
         case "CMD": check.probe = .command(Array(test.dropFirst()))
-        case "CMD-SHELL": check.probe = .command(["/bin/sh", "-c"] + test.dropFirst())
+        case "CMD-SHELL": check.probe = .command((shell.isEmpty ? ["/bin/sh", "-c"] : shell) + test.dropFirst())
         default: throw given.invalid("Test", "a list that starts with CMD, CMD-SHELL or NONE")
         }
         spec.health = check

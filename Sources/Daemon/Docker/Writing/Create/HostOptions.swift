@@ -79,7 +79,9 @@ extension ContainerDraft {
                 permissions: try device.text("CgroupPermissions") ?? "rwm")
         }
         for wish in try host.objects("DeviceRequests") {
-            let prefix: String = try wish.text("Driver") == "cdi" ? "" : "nvidia.com/gpu="
+            let driver: String = try wish.text("Driver") ?? "nvidia"
+            guard ["nvidia", "cdi"].contains(driver) else { throw wish.invalid("Driver", "nvidia or cdi") }
+            let prefix: String = driver == "cdi" ? "" : "nvidia.com/gpu="
             let counted: [String] = try wish.positive("Count").map { (0..<min($0, 64)).map { String($0) } } ?? ["all"]
             let named: [String] = try wish.texts("DeviceIDs") ?? []
             devices += (named.isEmpty ? counted : named).map { DeviceSpec(source: prefix + $0) }
@@ -115,6 +117,9 @@ extension ContainerDraft {
             throw logging.invalid("Config", "a max-size such as 10m and a max-file up to 255")
         }
         options.logSize = min(max(bytes * Int64(files), LogSize.range.lowerBound), LogSize.range.upperBound)
+        if let kept = options.logSize, kept != bytes * Int64(files) {
+            notes.append("HostConfig.LogConfig.Config.max-size is out of range; Hivemind keeps up to \(kept) bytes")
+        }
     }
 
     /// Reads the members that `POST /containers/ID/update` also has. Absent ones change nothing.
@@ -122,6 +127,7 @@ extension ContainerDraft {
         if let bytes = try host.positive("Memory") { spec.resources.memoryBytes = bytes }
         // A container with a memory limit never swaps.
         host.accept("MemorySwap", among: [.integer(spec.resources.memoryBytes ?? -1)])
+        if spec.resources.memoryBytes == nil { host.warnIfPresent("MemorySwappiness") }
         host.accept("MemorySwappiness", among: [-1])
         let period: Int64 = try host.positive("CpuPeriod") ?? 100_000
         if let quota = try host.positive("CpuQuota") {

@@ -33,6 +33,11 @@ final class RequestFields {
         if let member = members[name.lowercased()], values.contains(member) { skip(name) }
     }
 
+    /// For a member that clients omit by default, so that 0 or `false` is a choice too.
+    func warnIfPresent(_ name: String) {
+        if members[name.lowercased()] != nil { unread[name.lowercased()] = name }
+    }
+
     /// Nil for an empty string.
     func text(_ name: String) throws -> String? { try read(name, "a string", \.text).flatMap { $0.isEmpty ? nil : $0 } }
 

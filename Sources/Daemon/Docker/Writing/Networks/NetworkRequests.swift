@@ -80,6 +80,7 @@ struct NetworkRequests: Sendable {
         }
         fields.skip("CheckDuplicate")
         fields.accept("Scope", among: ["local"])
+        fields.warnIfPresent("EnableIPv4")
         fields.accept("EnableIPv4", among: [true])
         try fields.object("IPAM").accept("Driver", among: ["default"])
         // A second reader checks the types of members that only get a warning. One wrong type would break the list for Go clients.

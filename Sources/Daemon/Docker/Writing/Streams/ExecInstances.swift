@@ -65,7 +65,9 @@ final class ExecInstances: Sendable {
             all[id] = Instance(container: handle.container.id, owner: caller, program: program, relay: relay)
         }
         try await handle.publish("exec_create: \(Self.shown(program))", ["execID": id])
-        return .json(["Id": .text(id)], status: 201)
+        // Clients repeat the container and an option of the start here.
+        fields.skip("Container", "Detach", "ConsoleSize")
+        return .json(["Id": .text(id), "Warnings": .texts(fields.warnings)], status: 201)
     }
 
     func start(_ request: DockerRequest) async throws -> DockerReply {
@@ -213,8 +215,7 @@ final class ExecInstances: Sendable {
     }
 
     private static func consoleSize(_ fields: RequestFields) -> TerminalSize? {
-        let numbers: [Int64] = fields.value["ConsoleSize"]?.array?.compactMap(\.integer) ?? []
-        return numbers.count == 2 ? TerminalSize(columns: Int(numbers[1]), rows: Int(numbers[0])) : nil
+        TerminalSize(console: fields.value["ConsoleSize"])
     }
 
     /// Read-only sockets see events, so these leave out the arguments, which may be secret.

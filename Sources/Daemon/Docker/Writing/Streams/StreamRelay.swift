@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DockerHTTP
+internal import JSONTree
 internal import Model
 
 /// The streams that a client of `attach` or `exec` has asked for.
@@ -45,6 +46,14 @@ extension DockerRequest {
             throw DockerError(400, "a resize requires the parameters `h` and `w`")
         }
         return TerminalSize(columns: columns, rows: rows)
+    }
+}
+
+extension TerminalSize {
+    /// From Docker's `[HEIGHT, WIDTH]`.
+    init?(console: JSONValue?) {
+        guard let numbers = console?.array?.compactMap(\.integer), numbers.count == 2 else { return nil }
+        self.init(columns: Int(numbers[1]), rows: Int(numbers[0]))
     }
 }
 
