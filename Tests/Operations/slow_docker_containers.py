@@ -172,6 +172,13 @@ class Clients(ContainerTest):
                     self.assertIn(b" 200 ", client.recv(4096))
             self.assertEqual(self.docker("wait", name), code)
 
+    def test_older_clients_find_their_fields(self):
+        self.docker("load", "-i", busybox_image(self.host.directory / "old.tar", "old:1", Volumes={"/data": {}}))
+        self.assertEqual(self.engine.get("/v1.25/images/old:1/json")["ContainerConfig"]["Volumes"], {"/data": {}})
+        self.docker("run", "-d", "--name", "old", "box", "sleep", "600")
+        memory = self.engine.get("/v1.25/containers/old/stats?stream=0")["memory_stats"]
+        self.assertGreater(memory["usage"] - memory["stats"]["cache"], 0)
+
     def test_large_streams_arrive_whole(self):
         text = "0123456789abcde\n" * 200_000
         self.assertTrue(docker(self.host, "run", "--rm", "-i", "box", "cat", stdin=text).stdout == text)

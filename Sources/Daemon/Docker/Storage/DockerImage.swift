@@ -69,6 +69,8 @@ package struct DockerImage: Sendable {
         for key in ["Env", "Cmd", "Entrypoint", "Volumes", "Labels"] { full[key] = .null }
         full.merge(config.members) { $1 }
         all["Config"] = hidesEnvironment ? Redaction.config(.object(full)) : .object(full)
+        // Compose 1 reads the volumes from here when it recreates a container.
+        all["ContainerConfig"] = all["Config"]
         all["Created"] = .time(createdAt)
         all["GraphDriver"] = ["Name": "overlayfs", "Data": [:]]
         all["RootFS"] = ["Type": "layers", "Layers": document["rootfs"]?["diff_ids"] ?? []]
