@@ -7,7 +7,7 @@ import signal
 import time
 
 from assembled_images import busybox_image, postgres_image, tar
-from docker_clients import CACHE, Engine, docker, docker_node, filters
+from docker_clients import CACHE, DOCKER, Engine, docker, docker_node, filters
 from docker_containers import SERVER, ContainerTest
 from nodes import NodeTest, eventually
 
@@ -178,6 +178,17 @@ class Clients(ContainerTest):
         self.docker("run", "-d", "--name", "old", "box", "sleep", "600")
         memory = self.engine.get("/v1.25/containers/old/stats?stream=0")["memory_stats"]
         self.assertGreater(memory["usage"] - memory["stats"]["cache"], 0)
+
+    def test_logs_have_exactly_the_bytes_of_the_output(self):
+        script = r"printf 'a\377\r\n'; head -c 1100000 /dev/zero; printf '\nabc'"
+        output = b"a\xff\r\n" + bytes(1100000) + b"\nabc"
+        for flags, expected in [([], output), (["-t"], output.replace(b"\n", b"\r\n"))]:
+            name = self.docker("run", "-d", *flags, "box", "sh", "-c", script)
+            self.docker("wait", name)
+            self.host.run("sh", "-c", f"{DOCKER} logs {name} > log")
+            log = (self.host.directory / "log").read_bytes()
+            self.assertEqual((len(log), log.replace(b"\0", b"")), (len(expected), expected.replace(b"\0", b"")))
+            self.assertEqual(docker(self.host, "logs", "--tail", "1", name).stdout, "abc")
 
     def test_large_streams_arrive_whole(self):
         text = "0123456789abcde\n" * 200_000

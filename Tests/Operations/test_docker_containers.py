@@ -4,7 +4,7 @@
 import tarfile
 
 from assembled_images import tar
-from docker_clients import DOCKER, Engine, docker
+from docker_clients import Engine, docker
 from docker_containers import SERVER, ContainerTest
 from nodes import eventually
 
@@ -30,16 +30,9 @@ class Containers(ContainerTest):
         self.assertEqual(self.docker("diff", "kept"), "A /n")
         self.assertIn("kept", self.host.cli("ps", "--all").stdout)
 
-    def test_logs_have_exactly_the_bytes_of_the_output(self):
-        script = r"printf 'a\377\r\n'; head -c 1100000 /dev/zero; printf '\nabc'"
-        output = b"a\xff\r\n" + bytes(1100000) + b"\nabc"
-        for flags, expected in [([], output), (["-t"], output.replace(b"\n", b"\r\n"))]:
-            name = self.docker("run", "-d", *flags, "box", "sh", "-c", script)
-            self.docker("wait", name)
-            self.host.run("sh", "-c", f"{DOCKER} logs {name} > log")
-            log = (self.host.directory / "log").read_bytes()
-            self.assertEqual((len(log), log.replace(b"\0", b"")), (len(expected), expected.replace(b"\0", b"")))
-            self.assertEqual(docker(self.host, "logs", "--tail", "1", name).stdout, "abc")
+    def test_logs_add_no_final_newline(self):
+        self.docker("run", "--name", "short", "box", "printf", r"a\nbc")
+        eventually(lambda: docker(self.host, "logs", "short").stdout == "a\nbc")
 
     def test_each_network_has_its_own_names(self):
         for name in ("one", "two"):
