@@ -72,12 +72,15 @@ package actor ContainerCatalog {
         let start: ContinuousClock.Instant = .now
         let index: UInt64 = backend.appliedIndex
         let previous: UInt64 = latest?.index ?? index
-        let (applied, updated, volumes, exits): (UInt64, AppContainers, [DockerVolume], [ContainerExit]) = try await backend.state.read { [apps] view in
-            let exits: [ContainerExit] = try view.records(ContainerExit.kind, after: previous).map {
-                try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8))
+        let (applied, updated, volumes, exits): (UInt64, AppContainers, [DockerVolume], [ContainerExit]) =
+            try await backend.state.read { [apps] view in
+                let exits: [ContainerExit] = try view.records(ContainerExit.kind, after: previous).map {
+                    try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8))
+                }
+                return (
+                    try view.meta().appliedIndex, try apps.updated(from: view), try DockerVolume.all(in: view), exits
+                )
             }
-            return (try view.meta().appliedIndex, try apps.updated(from: view), try DockerVolume.all(in: view), exits)
-        }
         let next: ContainerSnapshot = ContainerSnapshot(
             index: max(index, applied), containers: await returning.confirmed(updated.all, after: latest),
             volumes: volumes, exitCodes: updated.exitCodes, exits: exits)

@@ -51,7 +51,8 @@ struct ContainerStats: Sendable {
         // The usage already excludes the page cache, which clients subtract.
         all["memory_stats"] = [
             "usage": .integer(usage.memoryBytes), "limit": .integer(usage.memoryLimitBytes),
-            "max_usage": .integer(usage.memoryPeakBytes ?? 0), "stats": ["inactive_file": 0, "total_inactive_file": 0, "cache": 0],
+            "max_usage": .integer(usage.memoryPeakBytes ?? 0),
+            "stats": ["inactive_file": 0, "total_inactive_file": 0, "cache": 0],
         ]
         let traffic: JSONValue = [
             "rx_bytes": .integer(usage.networkReceivedBytes), "tx_bytes": .integer(usage.networkSentBytes),

@@ -63,7 +63,8 @@ package struct DockerEvent: Sendable {
         if let old, old.name != new.name { add("rename", ["oldName": "/\(old.name)"]) }
         let wasUp: Bool = old?.isUp == true
         // A returning node may report a corrected start time.
-        let isLostRun: Bool = new.state == .dead || old?.state == .dead && (old?.attempt == new.attempt || new.state == .restarting)
+        let isLostRun: Bool =
+            new.state == .dead || old?.state == .dead && (old?.attempt == new.attempt || new.state == .restarting)
         let hasStarted: Bool =
             !isLostRun && new.startedAt != nil && new.startedAt != old?.startedAt && !new.hasProcess(of: old)
         let isNewRun: Bool = hasStarted || new.isUp && !wasUp

@@ -134,7 +134,9 @@ extension DockerRequest {
             // The endpoints that got this parameter after API 1.44 take JSON.
             let parts: [String: String]? = JSONValue(parsing: text)?.textMap
             let platform: String = parts.map { "\($0["os"] ?? "")/\($0["architecture"] ?? "")" } ?? text
-            if "\(NodePlatform.own)/".hasPrefix("\(platform)/") || platform.hasPrefix("\(NodePlatform.own)/") { continue }
+            if "\(NodePlatform.own)/".hasPrefix("\(platform)/") || platform.hasPrefix("\(NodePlatform.own)/") {
+                continue
+            }
             throw DockerError(400, "invalid platform \(Validation.shown(platform)): this node runs \(NodePlatform.own)")
         }
     }

@@ -31,7 +31,8 @@ struct RegistryRoutes: Sendable {
         try request.requireOwnPlatform()
         let reference: ImageReference = try request.imageName(request.query("fromImage") ?? "")
         let (name, shown): (String, String) = (reference.description, DockerImage.familiar(reference.description))
-        let hasTag: Bool = request.query("tag") != nil || request.query("fromImage")?.split(separator: "/").last?.contains(":") == true
+        let hasTag: Bool =
+            request.query("tag") != nil || request.query("fromImage")?.split(separator: "/").last?.contains(":") == true
         let warnings: [JSONValue] = hasTag ? [] : [["status": "WARNING: Hivemind pulls only `latest`, not all tags"]]
         let before: String? = try? await images.find(name, request).id
         let first: JSONValue = [
@@ -41,7 +42,9 @@ struct RegistryRoutes: Sendable {
             let digest: String = try await request.call(ImageAPI.pull, body: PullImageRequest(image: name)).digest
             images.publish("pull", shown, name: reference.name, request)
             let result: String = digest == before ? "Image is up to date" : "Downloaded newer image"
-            return warnings + [["status": .text("Digest: \(digest)")], ["status": .text("Status: \(result) for \(shown)")]]
+            return warnings + [
+                ["status": .text("Digest: \(digest)")], ["status": .text("Status: \(result) for \(shown)")],
+            ]
         }
     }
 

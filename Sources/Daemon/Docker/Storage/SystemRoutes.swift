@@ -28,7 +28,10 @@ struct SystemRoutes: Sendable {
             DockerRoute("GET", "/system/df", .read, .volume, handler: diskUsage),
             // `docker system prune` calls this. The cache belongs to the builder, so the daemon has none to remove.
             DockerRoute("POST", "/build/prune", .write, .image) { request in
-                _ = try request.filters(["until", "unused-for", "id", "parent", "type", "description", "inuse", "shared", "private", "label", "label!"])
+                _ = try request.filters([
+                    "until", "unused-for", "id", "parent", "type", "description", "inuse", "shared", "private", "label",
+                    "label!",
+                ])
                 return .json(["CachesDeleted": [], "SpaceReclaimed": 0])
             },
         ]

@@ -100,7 +100,9 @@ extension ContainerHandle {
     /// Writes a change that ends the current run, and waits for that end.
     @discardableResult
     func endRun(_ action: String, _ stop: StandaloneSpec.Stop, _ make: (AppChange) -> Change) async throws -> TaskRow? {
-        if row.status.pid != nil, container.state != .dead { try await publish(signal: stop.signal ?? row.spec.stopSignal ?? "SIGTERM") }
+        if row.status.pid != nil, container.state != .dead {
+            try await publish(signal: stop.signal ?? row.spec.stopSignal ?? "SIGTERM")
+        }
         try await write(action) { _, target in
             var change: AppChange = target
             change.stop = stop

@@ -188,7 +188,9 @@ final class ContainerCreation: Sendable {
             if !draft.ports.isEmpty { draft.notes.append("published ports have no effect in network mode \(mode)") }
             draft.ports = []
             // The other settings, such as aliases, stay unread and get a warning.
-            for (name, settings) in endpoints { try networking.child(settings, name).skip("NetworkID", "EndpointID", "DNSNames") }
+            for (name, settings) in endpoints {
+                try networking.child(settings, name).skip("NetworkID", "EndpointID", "DNSNames")
+            }
             return
         }
         let networks: DockerNetworks = try await DockerNetworks(request, snapshot, backend)
