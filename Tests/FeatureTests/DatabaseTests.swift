@@ -70,6 +70,16 @@ import Testing
         #expect(expiries > 0, "seed \(seed)")
     }
 
+    @Test func `after a failed write, a renewal needs a write that voids it`() {
+        var group = Group(["a", "b", "c"], seed: 1)
+        let before = group.state
+        group.run(rounds: 1)
+        #expect(group.state == before)
+        group.keeper.rename("second")
+        group.run(rounds: 1)
+        #expect(group.state != before && group.state.holder == before.holder)
+    }
+
     /// Replicas that follow the operator as Patroni does, in a random order, and an orchestrator that stops released tasks.
     struct Group {
         var replicas: [Replica]

@@ -1,7 +1,7 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Store
 
-// SPDX-License-Identifier: Apache-2.0
 @testable internal import DatabasePlan
 
 /// Runs the product's `DatabaseKeeper` as `Keepers` does, for three simulated replicas.

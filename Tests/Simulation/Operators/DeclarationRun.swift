@@ -34,6 +34,8 @@ final class DeclarationRun {
         run.every(500, pass)
         try run.expect(.declarationsMet, "the first schedules", within: 60_000) { try cron("paused") != nil }
         fleet.propose(.setCron(SetCron(cron: ObjectKey(name: "paused"), paused: true, nextAt: nil)))
+        // A new leader could drop the pause until it is committed.
+        try run.wait(10)
     }
 
     func expectCurrent(isStopped: Bool) throws {

@@ -1,6 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import Model
 
-// SPDX-License-Identifier: Apache-2.0
 @testable internal import DatabasePlan
 
 /// Speaks the protocol of `replica/link.py`. Unlike Patroni, it requests a free lease even if it lacks commits, so only
