@@ -83,9 +83,6 @@ struct DatabaseWatch {
                 hint: "hivemind database info \(view.name)")
         }
         if let error = job.error {
-            let hint: String =
-                error.hasPrefix("pgBackRest is too old")
-                ? "build an image with `RUN apt-get update && apt-get install -y pgbackrest`, and deploy it" : hint
             throw CLIError(.general, "the \(job.kind.rawValue) of database `\(view.name)` failed: \(error)", hint: hint)
         }
         return !job.running

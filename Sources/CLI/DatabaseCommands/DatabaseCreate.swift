@@ -15,7 +15,6 @@ struct DatabaseCreate: AsyncParsableCommand {
             Apps reach the primary at NAME and the readers at NAME-ro. The secrets NAME.url
             and NAME.password hold the credentials. The database is also an app, so `logs`,
             `why`, `app scale` and `app update --image` work on it.
-            Backups of PostgreSQL 16 or later need the package pgbackrest in the image.
 
             Examples:
               hivemind database create db --engine postgres --replicas 3

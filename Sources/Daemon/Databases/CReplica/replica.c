@@ -21,6 +21,12 @@ static const struct {
     {"backups.py", (const unsigned char[]){
 #embed "replica/backups.py"
     , 0}},
+    {"basebackups.py", (const unsigned char[]){
+#embed "replica/basebackups.py"
+    , 0}},
+    {"bucket.py", (const unsigned char[]){
+#embed "replica/bucket.py"
+    , 0}},
     {"data.py", (const unsigned char[]){
 #embed "replica/data.py"
     , 0}},
@@ -30,8 +36,8 @@ static const struct {
     {"link.py", (const unsigned char[]){
 #embed "replica/link.py"
     , 0}},
-    {"repository.py", (const unsigned char[]){
-#embed "replica/repository.py"
+    {"pgbackrest.py", (const unsigned char[]){
+#embed "replica/pgbackrest.py"
     , 0}},
     {"settings.py", (const unsigned char[]){
 #embed "replica/settings.py"
@@ -41,6 +47,9 @@ static const struct {
     , 0}},
     {"supervisor.py", (const unsigned char[]){
 #embed "replica/supervisor.py"
+    , 0}},
+    {"wal.py", (const unsigned char[]){
+#embed "replica/wal.py"
     , 0}},
 };
 

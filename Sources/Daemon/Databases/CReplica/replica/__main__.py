@@ -36,6 +36,10 @@ def main(command: str, *words: str) -> None:
         from .backups import archive_all
 
         archive_all()
+    elif command == "wal":
+        from . import wal
+
+        wal.main(*words)
     elif command == "psql":
         from .settings import RUN, prepare_environment
 

@@ -53,12 +53,14 @@ EXTENSIONS = (
     "termios",
 )
 START = 'exec /.hivemind/lib/ld.so --library-path /.hivemind/lib --argv0 /.hivemind/bin/{0} /.hivemind/lib/{0} "$@"\n'
-# The image's own pgBackRest is the one that knows its version of PostgreSQL.
-OWN_PGBACKREST = 'command -v pgbackrest >/dev/null && exec pgbackrest "$@"\n'
 ARCHIVE = """run=/dev/shm/hivemind
 [ -e $run/stanza ] || exit 0
 read -r stanza <$run/stanza
-said=$(/.hivemind/bin/pgbackrest --config=$run/archive.conf --stanza="$stanza" archive-push "$1" 2>&1)
+if [ -e $run/archive.json ]; then
+    said=$(/.hivemind/bin/python3 -m replica wal push $run/archive.json "$stanza" "$1" 2>&1)
+else
+    said=$(/.hivemind/bin/pgbackrest --config=$run/archive.conf --stanza="$stanza" archive-push "$1" 2>&1)
+fi
 code=$?
 [ -z "$said" ] || echo "$said" >&2
 case $code$said in [!0]* | *"dropped WAL"*) : >$run/archive.failed ;; esac
@@ -86,7 +88,8 @@ def collect() -> dict[str, bytes]:
     for program in ("pgbackrest", "openssl"):
         binaries[f"lib/{program}"] = Path(shutil.which(program) or sys.exit(f"{program} is not installed"))
     files = {f"bin/{name}": START.format(name) for name in ("python3", "pgbackrest", "openssl")}
-    files |= {"bin/pgbackrest": OWN_PGBACKREST + files["bin/pgbackrest"], "bin/pgbackrest-archive": ARCHIVE}
+    # pgBackRest requires its name in archive_command.
+    files["bin/pgbackrest-archive"] = ARCHIVE
     content = {name: f"#!/bin/sh\n{text}".encode() for name, text in files.items()}
     content["bin/python3._pth"] = b"../python.zip\n../python\n"
     authorities = Path("/etc/ssl/certs/ca-certificates.crt")

@@ -10,15 +10,18 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 
 from . import data
+from .basebackups import BaseBackups
+from .bucket import Bucket
 from .link import Json, Link
-from .repository import Repository
-from .settings import DATA, ROLE, RUN, TOOLS, VOLUME, Fault, flush, now, write_atomically
+from .pgbackrest import PgBackRest
+from .settings import DATA, ROLE, RUN, VOLUME, Fault, flush, now, write_atomically
 
 # While this file exists, `bin/pgbackrest-archive` sends WAL to the stanza that it names.
 STANZA = RUN / "stanza"
-# `bin/pgbackrest-archive` creates it. pgBackRest drops WAL once too much of it waits, so a new backup must follow a failure.
+# `bin/pgbackrest-archive` creates it. WAL is dropped once too much of it waits, so a new backup must follow a failure.
 FAILED = RUN / "archive.failed"
 log = logging.getLogger(__name__)
+Repository = PgBackRest | BaseBackups
 
 
 def moment(microseconds: int) -> datetime:
@@ -43,6 +46,12 @@ class Backups:
 
     def is_own(self, backup: Json) -> bool:
         return bool(backup["stanza"].startswith(self.link.state["id"] + "-"))
+
+    def open(self, purpose: str, place: Json, database: str) -> Repository:
+        # Only the major version decides, so that no update of the image changes the format of an archive.
+        kind = PgBackRest if int(data.major_version()) < 16 else BaseBackups
+        stanza = f"{self.link.state['id']}-{self.link.report['epoch']}"
+        return kind(purpose, Bucket.at(place, self.link, database), stanza)
 
     def start(self) -> None:
         def repeat(step: Callable[[], None]) -> None:
@@ -69,7 +78,7 @@ class Backups:
                 self.repository = None
                 return STANZA.unlink(missing_ok=True)
             try:
-                self.repository = Repository("archive", self.link, rule["repository"], self.link.reply["name"])
+                self.repository = self.open("archive", rule["repository"], self.link.reply["name"])
             except Fault as fault:
                 self.fault = str(fault)
             write_atomically(STANZA, f"{self.link.state['id']}-{self.link.report['epoch']}\n")
@@ -105,13 +114,13 @@ class Backups:
         elif self.is_primary and self.repository and now() > self.retry_at:
             try:
                 self.back_up_if_due(self.repository)
-            except Fault as fault:
+            except Exception as fault:
                 self.fault, self.retry_at = str(fault), now() + 30
 
     def back_up_on_request(self, job: int, order: Json) -> None:
-        candidate = Repository("job", self.link, order["rule"]["repository"], self.link.reply["name"])
-        candidate.check()
-        candidate.run("stanza-create")
+        candidate = self.open("job", order["rule"]["repository"], self.link.reply["name"])
+        candidate.bucket.check()
+        candidate.create()
         if not self.link.insist("verified", job=job):
             raise Fault("the primary has changed")
         self.configure()
@@ -120,8 +129,8 @@ class Backups:
     def back_up_if_due(self, repository: Repository) -> None:
         own = self.own
         if own is None:
-            repository.check()
-            repository.run("stanza-create")
+            repository.bucket.check()
+            repository.create()
             own = self.publish(repository)
         fulls = [backup["timestamp"]["stop"] for backup in own if backup["type"] == "full"]
         is_new_primary = own and int(own[-1]["archive"]["stop"][:8], 16) < (self.link.report.get("timeline") or 0)
@@ -134,27 +143,26 @@ class Backups:
 
     def archive_inherited(self, repository: Repository, after: str) -> None:
         """The previous primary may have been lost before it archived its last segments."""
-        repository.check()
+        repository.bucket.check()
         current = f"{self.link.report['timeline']:08X}"
         for status in sorted((DATA / "pg_wal/archive_status").glob("?" * 24 + ".done")):
             if after < status.stem < current:
                 # A segment that is archived already, or recycled by now, is no fault.
-                with contextlib.suppress(Fault):
-                    repository.run("archive-push", f"{DATA}/pg_wal/{status.stem}")
+                with contextlib.suppress(Fault, FileNotFoundError):
+                    repository.push(DATA / "pg_wal" / status.stem)
 
     def back_up(self, repository: Repository, kind: str) -> None:
-        repository.check()
+        repository.bucket.check()
         keep, before = self.link.state["backup"]["keep"], repository.backups()
-        repository.run("backup", f"--type={kind}", f"--repo1-retention-full={keep}")
-        log.info("finished a backup of type %s", kind)
+        repository.back_up(kind, keep)
+        log.info("finished a backup")
         # The backups from before a restore expire together with the first backup after it.
         if (
             kind == "full"
             and sum(old["stanza"] == repository.stanza and old["type"] == "full" for old in before) >= keep
         ):
             for stanza in {old["stanza"] for old in before if self.is_own(old)} - {repository.stanza}:
-                repository.run("stop", stanza=stanza)
-                repository.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
+                repository.delete(stanza)
         FAILED.unlink(missing_ok=True)
         self.publish(repository)
 
@@ -182,8 +190,8 @@ class Backups:
         if target and target > time.time() * 10**6:
             raise Fault(f"{moment(target)} is in the future")
         source: str = order.get("source") or self.link.reply["name"]
-        repository = Repository("job", self.link, order["repository"], source)
-        repository.check()
+        repository = self.open("job", order["repository"], source)
+        repository.bucket.check()
         # Another cluster, or a deleted database, may have used the same name. Only --source prefers its backups.
         found = repository.backups()
         backup = choose([one for one in found if self.is_own(one) != ("source" in order)] or found, target, source)
@@ -208,18 +216,10 @@ class Backups:
             shutil.rmtree(draft, ignore_errors=True)
 
     def recover(self, repository: Repository, backup: Json, target: int | None) -> None:
-        draft, stanza = VOLUME / "restoring", backup["stanza"]
-        repository.run("restore", f"--pg1-path={draft}", f"--set={backup['label']}", "--type=none", stanza=stanza)
+        draft = VOLUME / "restoring"
+        fetch = repository.unpack(backup, draft)
         (draft / "recovery.signal").touch()
-        fetch = (
-            f"{TOOLS}/bin/pgbackrest --config={repository.file} --stanza={stanza} --pg1-path={draft} archive-get %f %p"
-        )
-        # PostgreSQL takes exit codes below 126 for the end of the archive. Only 1 means that.
-        settings = {
-            "restore_command": f"{fetch} || exit $(($? == 1 ? 1 : 200))",
-            "archive_mode": "off",
-            "shared_buffers": "128MB",
-        }
+        settings = {"restore_command": fetch, "archive_mode": "off", "shared_buffers": "128MB"}
         if target:
             settings |= {"recovery_target_time": str(moment(target)), "recovery_target_action": "promote"}
         # Patroni's file may still have the empty recovery targets of a standby.
@@ -235,7 +235,7 @@ class Backups:
 def choose(backups: list[Json], target: int | None, source: str) -> Json:
     """The newest backup that ended before the target."""
     if not backups:
-        raise Fault(f"the bucket has no backup of database `{source}`")
+        raise Fault(f"the bucket has no backup of database `{source}` for PostgreSQL {data.major_version()}")
     # The end of a backup is rounded down to seconds, so one in the target's own second is the second choice.
     for margin in (1, 0):
         if fitting := [one for one in backups if not target or (one["timestamp"]["stop"] + margin) * 10**6 <= target]:

@@ -3,6 +3,7 @@
 """Prepares the data directory before Patroni starts. A directory gets its final name only when it is complete."""
 
 import contextlib
+import functools
 import gzip
 import hmac
 import lzma
@@ -55,6 +56,11 @@ def session(host: Path | str = RUN, password: str | None = None, user: str = ROL
     ) as connection:
         connection.autocommit = True
         yield connection.cursor()
+
+
+@functools.cache
+def major_version() -> str:
+    return str(re.findall(r"\d+", execute("postgres", "--version"))[0])
 
 
 def system_id(directory: Path) -> str:
@@ -174,7 +180,7 @@ def check(given: dict[str, str]) -> str:
     programs = ("postgres", "initdb", "pg_basebackup", "pg_controldata", "pg_ctl", "pg_isready", "psql")
     if missing := [name for name in programs if not shutil.which(name)]:
         raise Fault(f"the image lacks PostgreSQL's programs: {', '.join(missing)}")
-    version = str(re.findall(r"\d+", execute("postgres", "--version"))[0])
+    version = major_version()
     if int(version) < 13:
         raise Fault(f"the image has PostgreSQL {version}, but 13 or later is required")
     if os.environ["POSTGRES_USER"] == ROLE:

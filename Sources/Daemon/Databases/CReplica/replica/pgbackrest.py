@@ -9,45 +9,32 @@ import socket
 import socketserver
 import ssl
 import threading
+from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
+from .bucket import Bucket, connect
 from .data import execute
-from .link import Json, Link
+from .link import Json
 from .settings import DATA, ROLE, RUN, TOOLS, Fault, wal_megabytes_max, write_atomically
 
 
-class Repository:
+class PgBackRest:
     """Writes the configuration `PURPOSE.conf`. Each database has a path in the bucket, and each epoch a stanza there."""
 
-    def __init__(self, purpose: str, link: Link, place: Json, database: str) -> None:
-        self.file = RUN / f"{purpose}.conf"
-        self.stanza = f"{link.state['id']}-{link.report['epoch']}"
-        access = place["bucket"]
-        keys = next(
-            (keys for keys in link.reply["secrets"]["buckets"] if keys["secret"] == access["credentials"]), None
-        )
-        if not keys:
-            raise Fault(f"secret `{access['credentials']}` does not contain bucket access keys")
-        bucket, _, prefix = place["url"].removeprefix("s3://").partition("/")
-        region = access.get("region", "us-east-1")
-        amazon = f"s3.{region}.amazonaws.com" + (".cn" if region.startswith("cn-") else "")
-        url = access.get("endpoint") or "https://" + ("" if "." in bucket else "{bucket}.") + amazon
-        endpoint, is_virtual = urlsplit(url.replace("{bucket}.", "")), "{bucket}." in url
-        host = f"{bucket}.{endpoint.hostname}" if is_virtual else str(endpoint.hostname)
-        self.address = (host, endpoint.port or (443 if endpoint.scheme == "https" else 80))
+    def __init__(self, purpose: str, bucket: Bucket, stanza: str) -> None:
+        self.file, self.bucket, self.stanza = RUN / f"{purpose}.conf", bucket, stanza
         options = {
             "repo1-type": "s3",
-            "repo1-path": "/" + "/".join(filter(None, [prefix, f"{link.reply['namespace']}.{database}"])),
-            "repo1-s3-bucket": bucket,
-            "repo1-s3-endpoint": endpoint.hostname,
-            "repo1-s3-region": region,
-            "repo1-s3-uri-style": "host" if is_virtual else "path",
-            "repo1-s3-key": keys["id"],
-            "repo1-s3-key-secret": keys["key"],
-            "repo1-s3-token": keys.get("token"),
-            "repo1-storage-port": self.address[1],
-            "repo1-storage-ca-file": endpoint.scheme == "https" and RUN / f"{purpose}.pem",
+            "repo1-path": f"/{bucket.prefix}",
+            "repo1-s3-bucket": bucket.name,
+            "repo1-s3-endpoint": bucket.endpoint,
+            "repo1-s3-region": bucket.region,
+            "repo1-s3-uri-style": "host" if bucket.is_virtual else "path",
+            "repo1-s3-key": bucket.keys["id"],
+            "repo1-s3-key-secret": bucket.keys["key"],
+            "repo1-s3-token": bucket.keys.get("token"),
+            "repo1-storage-port": bucket.port,
+            "repo1-storage-ca-file": bucket.authority and RUN / f"{purpose}.pem",
             "repo1-bundle": "y",
             "archive-push-queue-max": f"{wal_megabytes_max()}MiB",
             "compress-type": "zst",
@@ -59,33 +46,38 @@ class Repository:
             "log-level-console": "off",
             "log-level-stderr": "warn",
         }
-        self.authority = None
-        if endpoint.scheme == "https":
-            self.authority = place.get("authority") or (TOOLS / "ca.pem").read_text()
-            write_atomically(RUN / f"{purpose}.pem", self.authority)
-        if endpoint.scheme == "http" or ":" in host or host.replace(".", "").isdigit():
-            port = relay(self.address, self.authority)
+        if bucket.authority:
+            write_atomically(RUN / f"{purpose}.pem", bucket.authority)
+        if bucket.authority is None or ":" in bucket.host or bucket.host.replace(".", "").isdigit():
+            port = relay((bucket.host, bucket.port), bucket.authority)
             options |= {"repo1-storage-host": "127.0.0.1", "repo1-storage-port": port, "repo1-storage-verify-tls": "n"}
         lines = ["[global]", *(f"{name}={value}" for name, value in options.items() if value)]
         lines += [f"[{self.stanza}]", f"pg1-path={DATA}", f"pg1-socket-path={RUN}", f"pg1-user={ROLE}", ""]
         write_atomically(self.file, "\n".join(lines))
 
-    def check(self) -> None:
-        """pgBackRest retries for a long time, and behind the relay it cannot name the cause."""
-        try:
-            connect(self.address, self.authority).close()
-        except OSError as error:
-            raise Fault(f"cannot connect to {self.address[0]}:{self.address[1]}: {error}") from error
-
     def run(self, *words: str, stanza: str | None = None) -> str:
-        try:
-            return execute(
-                TOOLS / "bin/pgbackrest", f"--config={self.file}", f"--stanza={stanza or self.stanza}", *words
-            )
-        except Fault as fault:
-            if "unexpected control version" not in str(fault):
-                raise
-            raise Fault("pgBackRest is too old for this PostgreSQL; add the package pgbackrest to the image") from fault
+        return execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", f"--stanza={stanza or self.stanza}", *words)
+
+    def create(self) -> None:
+        self.run("stanza-create")
+
+    def push(self, file: Path) -> None:
+        self.run("archive-push", str(file))
+
+    def back_up(self, kind: str, keep: int) -> None:
+        self.run("backup", f"--type={kind}", f"--repo1-retention-full={keep}")
+
+    def delete(self, stanza: str) -> None:
+        self.run("stop", stanza=stanza)
+        self.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
+
+    def unpack(self, backup: Json, target: Path) -> str:
+        """Writes the files of a backup, and returns the restore_command for its WAL."""
+        stanza = backup["stanza"]
+        self.run("restore", f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", stanza=stanza)
+        fetch = f"{TOOLS}/bin/pgbackrest --config={self.file} --stanza={stanza} --pg1-path={target} archive-get %f %p"
+        # PostgreSQL takes exit codes below 126 for the end of the archive. Only 1 means that.
+        return f"{fetch} || exit $(($? == 1 ? 1 : 200))"
 
     def backups(self) -> list[Json]:
         """The backups of all stanzas, oldest first."""
@@ -95,15 +87,6 @@ class Repository:
                 raise Fault(status["message"].partition("\n")[0])
         found = [backup | {"stanza": stanza["name"]} for stanza in stanzas for backup in stanza["backup"]]
         return sorted(found, key=lambda backup: backup["timestamp"]["stop"])
-
-
-def connect(address: tuple[str, int], authority: str | None) -> socket.socket:
-    plain = socket.create_connection(address, 15)
-    return (
-        plain
-        if authority is None
-        else ssl.create_default_context(cadata=authority).wrap_socket(plain, server_hostname=address[0])
-    )
 
 
 @functools.cache
