@@ -2,6 +2,7 @@
 package import APIClient
 package import APIModel
 package import Console
+internal import DatabaseAPI
 internal import Model
 
 /// What people name where a verb is about running containers: `APP`, `APP/SERVICE`, `APP.N` for its N-th replica, or the
@@ -84,7 +85,15 @@ package struct TaskTarget: Hashable, Sendable {
             } catch let error as CLIError where error.exit == .notFound {}
         }
         // Says whether there is such an app.
-        let view = try await client.call(AppAPI.get, app)
+        let view: Answer<AppView>
+        do { view = try await client.call(AppAPI.get, app) } catch let error as CLIError where error.exit == .notFound {
+            // A database in a Compose project is named APP-SERVICE.
+            guard service == nil, app.contains("-"), let database = try? await client.call(DatabaseAPI.get, app).value,
+                database.name == app
+            else { throw error }
+            let name: String = "\(database.app)/\(database.service)\(replica.map { ".\($0)" } ?? "")"
+            return try await TaskTarget(name).tasks(client, all: all)
+        }
         throw CLIError(
             .notFound, "app `\(view.value.name)` has no running task",
             hint: "run `hivemind why app \(view.value.name)` to see why")
@@ -94,7 +103,7 @@ package struct TaskTarget: Hashable, Sendable {
     /// - Throws: `notFound`; `conflict` when none of them runs.
     package func one(_ client: Client, _ terminal: Terminal) async throws -> TaskView {
         let found = try await tasks(client)
-        guard let task = found.first, task.state == "running" else {
+        guard let task = await Self.primary(among: found, client) ?? found.first, task.state == "running" else {
             let state = found.first.map { "task `\($0.id)` is \($0.state)" } ?? "it has no tasks"
             throw CLIError(
                 .conflict, "no task of `\(text)` is running: \(state)",
@@ -122,6 +131,16 @@ package struct TaskTarget: Hashable, Sendable {
     package static func name(of task: TaskView) -> String {
         let service = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
         return task.replica.map { "\(service).\($0)" } ?? task.id.raw
+    }
+
+    /// The standbys of a database are read-only, so sessions prefer its primary.
+    private static func primary(among tasks: [TaskView], _ client: Client) async -> TaskView? {
+        guard tasks.count > 1, tasks[0].containers?.contains(DatabaseService.toolsContainer) == true else { return nil }
+        let name: String = DatabaseService.name(app: tasks[0].app, service: tasks[0].service)
+        // Without a primary, any replica will do.
+        let database: DatabaseView? = try? await client.call(DatabaseAPI.get, name).value
+        let primary: TaskID? = database?.members.first { $0.role == .primary }?.task
+        return tasks.first { $0.id == primary && $0.state == "running" }
     }
 
     private static func rank(_ task: TaskView) -> (Int, Int, String) {

@@ -12,11 +12,11 @@ package enum DatabaseService {
     /// The daemon assembles this image. No registry has it.
     package static let toolsRepository: String = "hive.internal/postgres-tools"
     package static let toolsImage: String = "\(toolsRepository):1"
+    package static let toolsContainer: String = "hivemind-tools"
     /// The command of the Python package in `Sources/Daemon/Databases/CReplica`.
     package static let program: [String] = ["/.hivemind/bin/python3", "-m", "replica"]
 
     private static let replicasMax: Int = 9
-    private static let toolsContainer: String = "hivemind-tools"
     private static let tools: MountSpec.Source = .emptyDirectory(EmptyDirectory(name: toolsContainer))
     private static let volumeVariable: String = "HIVEMIND_DATABASE_VOLUME"
     private static let asynchronousLabel: String = "hivemind.asynchronous"

@@ -120,7 +120,7 @@ package struct LogsCommand: AsyncParsableCommand {
             let target: TaskTarget = try TaskTarget(text)
             let tasks: [TaskView] = try await target.tasks(client, all: true)
             if let task = tasks.first(where: { ($0.containers ?? [$0.service]).contains(container) }) {
-                let isID: Bool = task.app != target.app
+                let isID: Bool = task.app != target.app && target.app != "\(task.app)-\(task.service)"
                 let replica: String = (isID ? task.replica : target.replica).map { ".\($0)" } ?? ""
                 narrowed.append(isID && task.containers == nil ? text : "\(task.app)/\(container)\(replica)")
             } else if ["kserve", "kserve-container"].contains(container) {
@@ -146,7 +146,8 @@ package struct LogsCommand: AsyncParsableCommand {
             if let task = found.first, found.count == 1, task.app != target.text, task.id.raw.hasPrefix(target.text) {
                 ids.append(task.id.raw)
             } else if let task = found.first, task.app != target.app {
-                apps.append("\(task.app)/\(target.text)")
+                let isDatabase: Bool = target.app == "\(task.app)-\(task.service)"
+                apps.append("\(task.app)/\(target.text.dropFirst(isDatabase ? task.app.count + 1 : 0))")
             } else {
                 apps.append(target.text)
             }
