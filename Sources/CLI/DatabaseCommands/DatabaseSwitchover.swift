@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import DatabaseAPI
+internal import Model
 
 struct DatabaseSwitchover: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -49,6 +50,9 @@ struct DatabaseSwitchover: AsyncParsableCommand {
                 throw CLIError(
                     .general, "`\(target ?? name)` did not take over; the primary is `\(primary)`",
                     hint: "run `hivemind why \(view.app)`")
+            }
+            if force, view.status == .unavailable, let problem = view.problems.first {
+                watch.output.note("warning: \(problem.message)\(problem.hint.map { "; \($0)" } ?? "")")
             }
             return !hadStandby || view.members.contains { $0.role == .sync && $0.state == "streaming" }
         } text: { view, _ in

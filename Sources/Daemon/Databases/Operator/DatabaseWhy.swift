@@ -43,8 +43,12 @@ extension WhyView {
     fileprivate mutating func explainVolumes(of database: Database) {
         guard database.service.replicas > 1 else { return }
         let volumes: [String] = database.view.members.map { "volume \($0.volume)" }
-        items.removeAll { volumes.contains($0.about) }
-        causes?.removeAll { volumes.contains($0.about) }
+        let restores: [String] = database.view.members.map { "volume restore \($0.volume) " }
+        func isAdvice(_ about: String, _ reason: Reason?) -> Bool {
+            volumes.contains(about) || restores.contains { reason?.hint?.hasPrefix("hivemind \($0)") == true }
+        }
+        items.removeAll { isAdvice($0.about, $0.reason) }
+        causes?.removeAll { isAdvice($0.about, $0.reason) }
         let name: String = database.view.name
         for index in items.indices where items[index].reason?.code == .volumeElsewhere {
             guard let task = items[index].task, database.replicas.contains(where: { $0.task == task }) else { continue }

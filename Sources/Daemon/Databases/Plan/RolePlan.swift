@@ -59,8 +59,9 @@ package struct RolePlan: Sendable {
     }
 
     /// With fewer than three nodes, waiting for a standby would make the loss of any node an outage.
+    /// If the nodes of all partners were removed, no standby can return.
     private var mayRunAlone: Bool {
-        !state.synchronous
+        !state.synchronous || partners.allSatisfy { $0.replica.nodeState == .removed }
             || Set(partners.filter { !$0.replica.isSurplus }.map { $0.replica.node ?? "#\($0.number)" }).count < 2
     }
 
