@@ -343,6 +343,7 @@ import Testing
                 ("GET", "/v1/databases", "", 200),
                 ("POST", "\(path)/switchover", "{}", 409), ("POST", "\(path)/backup", "{}", 400),
                 ("POST", "\(path)/restore", "{}", 409), ("DELETE", "\(path)/backup", "", 204),
+                ("DELETE", "\(path)/data", "", 409),
             ])
         }
     }

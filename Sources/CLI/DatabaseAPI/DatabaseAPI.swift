@@ -22,6 +22,17 @@ package enum DatabaseAPI {
     package static let restore = Endpoint<DatabaseRestoreRequest, DatabaseView>(
         .post, "/v1/databases/{name}/restore", access: .write(.app), group: .data,
         summary: "Restore a database to a point in time", statuses: [202])
+    package static let deleteData = Endpoint<NoBody, DatabaseData>(
+        .delete, "/v1/databases/{name}/data", access: .write(.volume), group: .data,
+        summary: "Delete the volumes and secrets of a deleted database", statuses: [202])
+}
+
+/// The volumes of a deleted database, and the app that it belonged to.
+package struct DatabaseData: Hashable, Codable, Sendable {
+    package var app: String
+    package var volumes: [String]
+
+    package init(app: String, volumes: [String]) { (self.app, self.volumes) = (app, volumes) }
 }
 
 /// The settings of a new database. Nil selects the default.

@@ -147,10 +147,16 @@ struct StoredState: Sendable {
 
     /// Whether both its service and its data are gone.
     func isAbandoned(_ view: StateView) throws -> Bool {
-        try database(view) == nil
-            && !view.volumes(namespace: volume.namespace).contains {
-                ReplicaVolumes.stands(volume.name, for: $0.key.name)
-            }
+        try database(view) == nil && volumes(view).isEmpty
+    }
+
+    func volumes(_ view: StateView) throws -> [VolumeRow] {
+        try view.volumes(namespace: volume.namespace).filter { ReplicaVolumes.stands(volume.name, for: $0.key.name) }
+    }
+
+    func discardedVolumes(_ view: StateView) throws -> [VolumeRow] {
+        guard let times = state.discarded else { return [] }
+        return try volumes(view).filter { times.contains($0.createdAt) }
     }
 
     func replaced(by next: DatabaseState) throws -> ChangeRecords.Item {

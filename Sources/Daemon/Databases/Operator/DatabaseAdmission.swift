@@ -175,6 +175,11 @@ struct DatabaseAdmission: ServiceOperator {
             $0.name == spec.name && !DatabaseService.isDatabase($0.spec)
         }?.spec
         if old == nil, let stored = try StoredState.find(key(pattern), view), try !stored.isAbandoned(view) {
+            if let volume = try stored.discardedVolumes(view).first {
+                throw Problem(
+                    .conflict, "volume `\(volume.key)` of the previous database is still being deleted",
+                    hint: "wait until `hivemind volume ls` no longer shows it; its node must be up or removed")
+            }
             guard stored.state.synchronous != DatabaseService.isSynchronous(spec) else { return }
             throw Problem(
                 .conflict,

@@ -85,6 +85,9 @@ package struct DatabaseOperator: Service {
                 try await DatabaseResources(backend: backend).reconcile(unmatched: resource)
             }
         }
+        for stored in try await backend.state.read({ try StoredState.all($0) }) where stored.state.discarded != nil {
+            await attempt(stored.databaseName) { try await DataRemoval(backend: backend).proceed(stored) }
+        }
         memory.removeAt = memory.removeAt.filter { entry in abandoned.contains { $0.state.id == entry.key } }
         for stored in abandoned {
             // A state that no keeper has seen may belong to a deploy in progress.

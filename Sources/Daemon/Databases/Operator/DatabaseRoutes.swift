@@ -42,6 +42,10 @@ package enum DatabaseRoutes {
                 let body: DatabaseRestoreRequest = try request.json(for: DatabaseAPI.restore)
                 return try .json(try await change(request, backend) { try $0.request(body, $1) }, .accepted)
             },
+            Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
+                request.audit(action: "delete-data")
+                return try .json(try await DataRemoval(backend: backend).request(try key(request)), .accepted)
+            },
         ]
     }
 
@@ -93,9 +97,12 @@ package enum DatabaseRoutes {
         throw Problem(.busy, "the state of the database keeps changing", hint: "try again in a moment")
     }
 
+    private static func key(_ request: APIRequest) throws -> ObjectKey {
+        ObjectKey(namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: request.name)
+    }
+
     private static func database(_ request: APIRequest, _ backend: NodeBackend) async throws -> Database {
-        let key: ObjectKey = ObjectKey(
-            namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: request.name)
+        let key: ObjectKey = try Self.key(request)
         return try await backend.state.read { try Database.named(key, $0) }
     }
 

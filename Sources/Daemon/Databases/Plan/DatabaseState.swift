@@ -48,6 +48,8 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var backups: [DatabaseBackupFile] = []
     package var job: DatabaseView.Job?
     package var order: Order?
+    /// The creation times of the volumes that the operator must delete. A later volume with the same name stays.
+    package var discarded: [Timestamp]?
 
     package init(id: String, app: String, service: String, synchronous: Bool) {
         (self.id, self.app, self.service) = (id, app, service)
