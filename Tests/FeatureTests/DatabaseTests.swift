@@ -171,6 +171,43 @@ import Testing
         #expect(group.state.standby == nil && group.state.needsStandby == nodes.contains("c"))
     }
 
+    @Test func `commits stop waiting when the nodes of all standbys are removed`() {
+        var group = Group(["a", "b", "c"], seed: 1)
+        (group.replicas[1].task, group.replicas[2].task) = (nil, nil)
+        for index in 1...2 {
+            group.replicas[index].nodeState = .removed
+            group.run()
+            #expect(group.state.needsStandby == (index == 1))
+        }
+    }
+
+    @Test func `scaling to zero does not let the primary commit alone afterwards`() {
+        var group = Group(["a", "b", "c"], seed: 1)
+        group.state.standby = nil
+        for index in group.replicas.indices { group.replicas[index].isSurplus = true }
+        #expect(group.plan.needsStandby)
+    }
+
+    @Test func `an update stops no standby in the first minute of a failover`() {
+        var group = Group(["a", "b", "c"], seed: 1)
+        group.replicas[0].task = nil
+        for index in 1...2 { group.replicas[index].isOutdated = true }
+        for second in Int64(1)...65 {
+            _ = group.keeper.step(&group.state, group.replicas, hearing: nil, now: group.now + second * 1_000)
+            #expect(group.plan.roles(after: ServiceRoles()).released.isEmpty == (second < 60))
+        }
+    }
+
+    @Test func `a finished restore names its data, so no replica waits for the one that restored`() {
+        var group = Group(["a", "b", "c"], seed: 1)
+        (group.state.job, group.state.order) = (.init(id: 1, kind: .restore), .init(replica: 2))
+        let beat = ReplicaHeartbeat(
+            report: .init(epoch: 0, state: "streaming", responsive: true),
+            action: .init(kind: .finish, systemId: "restored", job: 1))
+        _ = group.keeper.step(&group.state, group.replicas, hearing: (2, beat), now: group.now)
+        #expect(group.state.systemId == "restored" && group.state.epoch == 1 && group.state.lastPrimary == 2)
+    }
+
     @Test func `a forced switchover is suggested only if no replica can take over`() throws {
         var group = Group(["a", "b", "c"], seed: 1)
         let standby = try #require(group.state.standby)

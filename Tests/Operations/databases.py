@@ -17,6 +17,7 @@ import threading
 import time
 from pathlib import Path
 
+from assembled_images import PATH, busybox_image
 from nodes import CHECKOUT, NO_INTERNET, Cluster, eventually, run
 
 sys.path.append("/usr/lib/python3/dist-packages")
@@ -58,13 +59,29 @@ def image_archive():
     return archive
 
 
+def current_image_archive(path):
+    """PostgreSQL 18 from conda-forge on busybox, with the user of postgres:alpine and the data directory of postgres:18."""
+    home = Path(os.environ.get("POSTGRES_HOME", CACHE / "postgres-18"))
+    assert home.exists(), "run scripts/setup connectors"
+    programs = [*home.glob("bin/pg_*"), *(home / "bin" / name for name in ("postgres", "initdb", "psql"))]
+    programs += [home / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver")]
+    libraries = {Path(os.path.normpath(name)) for name in re.findall(r"(/\S+) \(0x", run("ldd", *programs).stdout)}
+    shared = [file for file in home.glob("share/**/*") if not re.search("share/(man|doc|terminfo)/", str(file))]
+    files = {str(file)[1:]: file.read_bytes() for file in [*programs, *libraries, *shared] if file.is_file()}
+    environment = [f"PATH={home}/bin:{PATH}", "PGDATA=/var/lib/postgresql/18/docker"]
+    return busybox_image(
+        path, IMAGE, files=files, Env=environment, User="postgres", Volumes={"/var/lib/postgresql": {}}
+    )
+
+
 class DatabaseCluster(Cluster):
     """With `disks`, each node has a file system of its own, which can fill up or lose its unsynced writes."""
 
-    def __init__(self, count=3, disks=False, **options):
+    def __init__(self, count=3, disks=False, is_current=False, **options):
         self.disks, self.away = disks, set()
         super().__init__(count, real=True, **options)
-        self[0].cli("image", "import", image_archive())
+        archive = current_image_archive(self[0].directory / "image.tar") if is_current else image_archive()
+        self[0].cli("image", "import", archive)
 
     def new_node(self, **options):
         node = super().new_node(**options)

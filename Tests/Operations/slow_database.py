@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real PostgreSQL, Patroni and pgBackRest on three nodes. ROUNDS and SEED set the random faults."""
+"""Real PostgreSQL, Patroni and pgBackRest on three nodes. ROUNDS and SEED set the random faults.
+
+With POSTGRES_HOME, all tests use the PostgreSQL of that conda environment.
+"""
 
 import json
 import os
@@ -10,7 +13,10 @@ import sys
 import time
 
 from databases import BIN, IMAGE, PASSWORD, PORT, DatabaseCluster, Writer, bucket_server
-from nodes import NodeTest, eventually, run
+from nodes import CHECKOUT, NodeTest, eventually, run
+
+sys.path.append(str(CHECKOUT / "Sources/Daemon/Databases/CReplica"))
+from replica.bucket import Bucket  # noqa: E402
 
 SHIFTED_CLOCK = """
 #define _GNU_SOURCE
@@ -26,9 +32,11 @@ int clock_gettime(clockid_t id, struct timespec *now) {
 
 
 class DatabaseTest(NodeTest):
+    is_current = "POSTGRES_HOME" in os.environ
+
     @classmethod
     def setUpClass(cls):
-        cls.nodes = cls.enterClassContext(DatabaseCluster(disks=True))
+        cls.nodes = cls.enterClassContext(DatabaseCluster(disks=True, is_current=cls.is_current))
         cls.nodes.create("--replicas", "3")
 
     def setUp(self):
@@ -103,6 +111,17 @@ class Faults(DatabaseTest):
             self.wait_for_failover(self.roles["primary"])
             self.cli("unpause", tasks["primary"])
             self.nodes.wait()
+
+    def test_a_forced_switchover_promotes_the_last_replica_and_the_others_rejoin(self):
+        tasks = {member["role"]: member["name"] for member in self.nodes.info()["members"]}
+        self.cli("pause", tasks["primary"], tasks["sync"])
+        self.nodes.why("--force")
+        switchover = ["database", "switchover", "db", "--to", tasks["replica"]]
+        self.cli(*switchover, code=7)
+        self.assertIn("commits wait", self.cli(*switchover, "--force", "--yes").stderr)
+        self.cli("unpause", tasks["primary"], tasks["sync"])
+        with Writer(self.nodes):
+            self.assertEqual(self.nodes.wait()["primary"], tasks["replica"])
 
     def test_a_power_cut_of_two_nodes_loses_nothing(self):
         with Writer(self.nodes):
@@ -238,6 +257,10 @@ class Operations(DatabaseTest):
         ask("store", "INSERT INTO notes VALUES ('kept')")
         self.assertEqual(ask("store-ro", "SELECT pg_is_in_recovery()"), ["t"])
         self.cli("database", "switchover", "shop/store")
+        self.cli(
+            "exec", "shop-store", "--", "psql", "-h", "/dev/shm/hivemind", "-c", "CREATE TABLE t ()", "orders", "shop"
+        )
+        self.assertIn("ran /docker-entrypoint-initdb.d/1.sql", self.cli("logs", "shop-store").stdout)
         self.cli("down")
         self.cli("up")
         self.assertEqual(ask("store", "TABLE notes"), ["seed", "kept"])
@@ -250,6 +273,29 @@ class Operations(DatabaseTest):
         script = 'read -r url </run/secrets/db.url; psql "$url" -Atc "SELECT 1"; PGPASSWORD=n/e:w psql -h db-ro -U postgres -Atc "SELECT 2"'
         words = ["run", "--rm", "--secret", "db.url", IMAGE, "--", "sh", "-c", script]
         eventually(lambda: self.cli(*words).stdout.split() == ["1", "2"], "both names to accept the password")
+
+
+class Disaster(DatabaseTest):
+    def test_the_last_node_accepts_writes_once_the_other_two_are_removed(self):
+        last, lost = self.roles["replica"], [self.roles["sync"], self.roles["primary"]]
+        self.nodes.sql("CREATE TABLE steps AS SELECT 1 AS n")
+        eventually(lambda: self.nodes.sql("TABLE steps", "--replica", last.name))
+        for fault in (self.nodes.isolate, self.nodes.cut_power):
+            for node in lost:
+                fault(node)
+        self.nodes.away.clear()
+        last.stop()
+        last.cli("cluster", "recover", "--data-dir", last.data, "--yes")
+        last.start()
+        self.nodes.why("--force")
+        self.assertIn(
+            "node remove", self.cli("database", "switchover", "db", "--to", last.name, "--force", "--yes").stderr
+        )
+        for node in lost:
+            eventually(lambda node=node: self.cli("node", "remove", node.name, "--yes"))
+        self.assertEqual(self.nodes.sql("INSERT INTO steps VALUES (2); TABLE steps"), "1\n2")
+        self.nodes.why("stored only on the primary")
+        self.assertNotIn("volume restore", self.cli("why", "db").stdout)
 
 
 class Backups(DatabaseTest):
@@ -312,3 +358,35 @@ class Backups(DatabaseTest):
         server.kill()
         sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
         self.nodes.why("backups fail")
+
+
+class CurrentBackups(Backups):
+    is_current = True
+
+    def test_old_objects_expire_and_damaged_ones_fail_a_restore(self):
+        server = self.enterContext(bucket_server(self.nodes.network))
+        keys = {"id": "test", "key": "sesame"}
+        bucket = Bucket("backups", "default.one", "us-east-1", server.address, 8333, False, None, keys)
+        names = [f"{number:04} &+ü" for number in range(1001)]
+        for name in names:
+            bucket.put(f"pages/{name}", b"")
+        self.assertEqual(bucket.names("pages"), names)
+
+        self.nodes.create("--replicas", "1", name="one", port=PORT + 3)
+        self.addCleanup(self.cli, "database", "rm", "one", "--volumes", "--yes")
+        self.cli("secret", "set", "keys", stdin="test\nsesame\n")
+        place = ["--to", "s3://backups", "--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
+        self.cli("database", "backup", "one", *place, "--keep", "1")
+        old = {bucket.names("wal")[0], *bucket.names("base"), *bucket.names("catalog")}
+        self.cli("database", "backup", "one")
+        self.assertEqual(old & {*bucket.names("wal"), *bucket.names("base"), *bucket.names("catalog")}, set())
+        archived = bucket.names("wal")
+        self.nodes.sql("CREATE TABLE steps AS SELECT 1 AS n; SELECT pg_switch_wal()", name="one")
+        eventually(lambda: bucket.names("wal") != archived, "the next WAL file")
+        for name in [f"{directory}/{bucket.names(directory)[-1]}" for directory in ("base", "wal")]:
+            content = bucket.get(name)
+            bucket.put(name, content[:-1])
+            self.assertIn("damaged", self.cli("database", "restore", "one", "--yes", code=1).stderr)
+            bucket.put(name, content)
+        self.cli("database", "restore", "one", "--yes")
+        self.assertEqual(self.nodes.sql("TABLE steps", name="one"), "1")

@@ -91,7 +91,10 @@ class Databases(NodeTest):
         self.one.cli("up", "--no-wait")
         self.assertEqual(self.one.json("database", "info", "shop/pg")["host"], "pg.shop.default.hive.internal")
         self.assertIn("database `shop-pg`", " ".join(self.one.cli("why", "shop-pg").stdout.split()))
-        self.one.cli("why", "shop-other", code=6)
+        eventually(lambda: len(self.one.json("ps", "shop-pg")["items"]) == 2)
+        eventually(lambda: self.one.cli("logs", "shop-pg", "shop-pg.2"))
+        for verb in ("why", "logs"):
+            self.one.cli(verb, "shop-other", code=6)
         self.assertIn("app export", self.one.cli("export", "shop", code=2).stderr)
         export = self.one.cli("app", "export", "shop")
         self.assertNotIn("not exported", export.stderr)
@@ -103,6 +106,43 @@ class Databases(NodeTest):
         self.one.cli("volume", "create", "old-data")
         self.project("old")
         self.assertIn("volume clone old-data old-data-1", self.one.cli("up", code=7).stderr)
+
+    def wait_for_volume(self, name):
+        eventually(lambda: self.one.api("GET", f"/v1/volumes/{name}").get("node"))
+
+    def wait_until_deleted(self, *paths):
+        eventually(lambda: all(self.one.http("GET", f"/v1/{path}")[0] == 404 for path in paths), f"no {paths}")
+
+    def test_the_operator_finishes_an_interrupted_deletion_and_keeps_the_password_of_the_user(self):
+        self.one.cli("secret", "set", "gone.password", stdin="mine")
+        self.create("gone", "--replicas", "1")
+        self.wait_for_volume("gone-data-1")
+        eventually(lambda: self.one.api("GET", "/v1/secrets/gone.url"))
+        self.assertEqual(self.one.http("DELETE", "/v1/databases/gone/data")[0], 409)
+        # The requests of `database rm --volumes` before it starts to wait.
+        self.one.api("DELETE", "/v1/apps/gone")
+        self.one.api("DELETE", "/v1/databases/gone/data")
+        self.wait_until_deleted("volumes/gone-data-1", "secrets/gone.url")
+        self.one.api("GET", "/v1/secrets/gone.password")
+
+    def test_kept_data_blocks_a_plain_service_until_it_is_deleted(self):
+        self.project("kept", deploy={"replicas": 1})
+        self.one.cli("up", "--no-wait")
+        self.wait_for_volume("kept-data-1")
+        self.one.cli("database", "rm", "kept-pg", "--yes")
+        self.assertIn("kept-data-1", self.one.cli("database", "rm", "kept-pg", "--volumes", "--dry-run").stdout)
+        self.project("kept", **{"x-hivemind": {}})
+        self.assertIn("was a database", self.one.cli("up", code=7).stderr)
+        self.one.cli("database", "rm", "kept-pg", "--volumes", "--yes")
+        self.assertEqual(self.one.http("GET", "/v1/volumes/kept-data-1")[0], 404)
+        self.one.cli("database", "rm", "kept-pg", "--volumes", "--yes", code=6)
+
+    def test_the_safety_rules_of_a_replica(self):
+        env = {
+            "PYTHONPATH": str(CHECKOUT / "Sources/Daemon/Databases/CReplica"),
+            "HIVEMIND_DATABASE_VOLUME": str(self.one.directory / "volume"),
+        }
+        run("/usr/bin/python3", "-Bm", "unittest", "replica_cases", cwd=Path(__file__).parent, env=env)
 
     def test_a_failed_backup_reports_the_cause_from_the_warning(self):
         output = (

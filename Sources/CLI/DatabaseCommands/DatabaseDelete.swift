@@ -34,7 +34,8 @@ struct DatabaseDelete: AsyncParsableCommand {
         let name: String = try name.database()
         func waitUntilGone(_ app: String) async throws {
             try await RolloutWatch(
-                client: client, app: app, terminal: output.terminal, timeout: timeout, started: output.terminal.elapsed()
+                client: client, app: app, terminal: output.terminal, timeout: timeout,
+                started: output.terminal.elapsed()
             ).gone()
         }
         let view: DatabaseView
@@ -72,7 +73,9 @@ struct DatabaseDelete: AsyncParsableCommand {
 
     private static func delete(_ volumes: [String], _ client: Client) async throws {
         for volume in volumes {
-            do { _ = try await client.send(VolumeAPI.delete, volume) } catch let error as CLIError where error.exit == .notFound {
+            do { _ = try await client.send(VolumeAPI.delete, volume) } catch let error as CLIError
+                where error.exit == .notFound
+            {
                 // The operator was faster.
             }
         }

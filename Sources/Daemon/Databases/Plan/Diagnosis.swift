@@ -43,13 +43,14 @@ extension RolePlan {
         if primary != nil {
             guard state.synchronous, view.replicas > 1, member(state.standby)?.isServing != true else { return nil }
             let isAlone: Bool = members.allSatisfy { $0.number == state.holder || $0.isSilent }
-            let advice: String = "bring back another replica; if their nodes are permanently lost, run `hivemind node remove` for each"
+            let advice: String =
+                "bring back another replica; if their nodes are permanently lost, run `hivemind node remove` for each"
             return Reason(
                 .waiting,
                 state.needsStandby
                     ? "there is no synchronous standby: commits wait until a second replica has them"
                     : "there is no synchronous standby: new commits are stored only on the primary",
- hint: state.needsStandby && isAlone ? advice : nil)
+                hint: state.needsStandby && isAlone ? advice : nil)
         }
         let successor: String? = [state.standby, state.lastPrimary].first { $0 != state.holder && canTakeOver($0) }?
             .map { view.memberName($0) }
