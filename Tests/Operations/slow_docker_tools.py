@@ -9,6 +9,7 @@ import subprocess
 import tarfile
 import threading
 
+from assembled_images import busybox_image
 from docker_clients import CACHE, Engine, docker, docker_node, filters
 from nodes import NodeTest, eventually, image_archive, run
 
@@ -156,6 +157,14 @@ class Images(NodeTest):
         docker(self.one, "import", "-c", "USER 7", "root.tar", "flat:1")
         self.assertEqual(self.engine.get("/images/flat:1/json")["Config"]["User"], "7")
         eventually(lambda: not list((self.one.data / "docker-builds").iterdir()), "the build directories to be deleted")
+
+    def test_build_on_an_image_without_history(self):
+        context, base = self.one.directory / "context", "127.0.0.1:5000/bare:1"
+        context.mkdir()
+        docker(self.one, "load", "-i", busybox_image(self.one.directory / "bare.tar", base))
+        (context / "Dockerfile").write_text(f"FROM {base}\nENV A=1\nCOPY Dockerfile /\nUSER 7\n")
+        docker(self.one, "build", "-t", "made:1", context)
+        self.assertEqual(self.engine.get("/images/made:1/json")["Config"]["User"], "7")
 
     def test_login_push_and_pull(self):
         home, name = self.one.directory, "127.0.0.1:5000/team/app:1"

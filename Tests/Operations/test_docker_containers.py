@@ -68,7 +68,7 @@ class Containers(ContainerTest):
             ({"HostConfig": {"Memory": 1, "Binds": ["unused:/v"]}}, 400),
             ({"HostConfig": {"Runtime": "runsc"}}, 400),
             ({"HostConfig": {"PortBindings": {"80/tcp": [{"HostPort": "70000"}]}}}, 400),
-            ({"HostConfig": {"NetworkMode": "missing"}}, 404),
+            ({"HostConfig": {"NetworkMode": "missing"}}, 400),
         ]:
             status, body = self.engine.http("POST", "/containers/create", {"Image": "box", **fields})
             self.assertEqual(status, expected, body)

@@ -90,7 +90,9 @@ extension ImageBuild {
         let commands: [[String]] =
             builder?.commands(self, archive: archive.path)
             ?? [BuildKitCommand.words(self, archive: archive.path, environment: terminal.environment)]
-        for command in commands {
+        for var command in commands {
+            // The flag would override Buildah's own setting.
+            if terminal.environment("BUILDAH_LAYERS") == "false" { command.removeAll { $0 == "--layers" } }
             try Self.execute(
                 command, terminal, fault: "image `\(image)` was not built",
                 hint: "check the builder's output above, or select another builder, such as "

@@ -21,6 +21,7 @@ package struct DockerFilters: Sendable {
             case .array(let list) where list.allSatisfy({ $0.text != nil }): values[key] = value.textList
             case .object(let map) where map.values.allSatisfy({ $0 == .bool(true) || $0 == .bool(false) }):
                 values[key] = map.keys.sorted()
+            case .null: break
             default: throw malformed
             }
             guard self[key].count <= Self.valuesMax else {

@@ -17,6 +17,18 @@ extension JSONValue {
     package var textList: [String] { array?.compactMap(\.text) ?? [] }
     package var textMap: [String: String] { members.compactMapValues(\.text) }
 
+    /// Members with Go's zero values. Docker sends every field, and scripts and templates fail on a missing one.
+    package static func zeros(texts: String = "", numbers: String = "", flags: String = "", nulls: String = "")
+        -> [String: JSONValue]
+    {
+        let groups: [(String, JSONValue)] = [(texts, ""), (numbers, 0), (flags, false), (nulls, .null)]
+        var all: [String: JSONValue] = [:]
+        for (names, zero) in groups {
+            for name in names.split(whereSeparator: \.isWhitespace) { all[String(name)] = zero }
+        }
+        return all
+    }
+
     package var jsonLine: [UInt8] {
         var writer: JSONWriter = JSONWriter()
         writer.put(value: self)

@@ -9,14 +9,37 @@ struct ContainerDocument {
 
     /// docker-py reads logs only from this driver.
     private static let logs: JSONValue = ["Type": "json-file", "Config": [:]]
+    private static let hostDefaults: Members = JSONValue.zeros(
+        texts:
+            "ContainerIDFile VolumeDriver CgroupnsMode Cgroup CgroupParent UTSMode UsernsMode Isolation CpusetCpus CpusetMems",
+        numbers: """
+            OomScoreAdj CpuShares CpuPeriod CpuQuota CpuRealtimePeriod CpuRealtimeRuntime CpuCount CpuPercent BlkioWeight
+            MemorySwap IOMaximumIOps IOMaximumBandwidth
+            """,
+        flags: "PublishAllPorts OomKillDisable",
+        nulls: """
+            VolumesFrom DnsOptions Links BlkioWeightDevice BlkioDeviceReadBps BlkioDeviceWriteBps BlkioDeviceReadIOps
+            BlkioDeviceWriteIOps DeviceCgroupRules DeviceRequests MemorySwappiness MaskedPaths ReadonlyPaths
+            """)
+    private static let networkDefaults: Members = JSONValue.zeros(
+        texts: "Bridge SandboxID SandboxKey LinkLocalIPv6Address", numbers: "LinkLocalIPv6PrefixLen",
+        flags: "HairpinMode", nulls: "SecondaryIPAddresses SecondaryIPv6Addresses")
 
     let container: DockerContainer
     /// The `config` of its image; nil if no node supplied it.
     let image: JSONValue?
     let volumes: [ObjectKey: DockerVolume]
     let isRedacted: Bool
+    /// The directories of its volumes, by stored name.
+    var volumePaths: [String: String] = [:]
 
     private var spec: ServiceSpec { container.spec }
+
+    /// A standalone container got its image's labels when it was created. An image must not set those of Hivemind.
+    var labels: [String: String] {
+        guard !container.isStandalone, let inherited = image?["Labels"]?.textMap else { return container.labels }
+        return inherited.filter { !$0.key.hasPrefix("hivemind.") }.merging(container.labels) { $1 }
+    }
 
     /// The entry of a list, without `Names` and `Status`.
     var summary: JSONValue {
@@ -26,7 +49,7 @@ struct ContainerDocument {
         entry["Command"] = .text(words.joined(separator: " "))
         entry["Created"] = .integer(container.createdAt.milliseconds / 1000)
         entry["Ports"] = .array(container.isUp ? listedPorts : [])
-        entry["Labels"] = .texts(container.labels)
+        entry["Labels"] = .texts(labels)
         entry["State"] = .text(container.listedState.rawValue)
         entry["HostConfig"] = ["NetworkMode": networkMode]
         entry["NetworkSettings"] = ["Networks": networks(withSettings: false)]
@@ -87,7 +110,7 @@ struct ContainerDocument {
         state["StartedAt"] = .time(container.startedAt)
         state["FinishedAt"] = .time(container.finishedAt)
         if container.health != .none {
-            let failures: Int = container.health == .unhealthy ? 1 : 0
+            let failures: Int = container.health == .unhealthy ? spec.health?.retries ?? 1 : 0
             state["Health"] = [
                 "Status": .text(container.health.rawValue), "FailingStreak": .number(failures), "Log": [],
             ]
@@ -95,11 +118,12 @@ struct ContainerDocument {
         return .object(state)
     }
 
-    private var config: JSONValue {
+    var config: JSONValue {
         let inherited: [String] = (image?["Env"]?.textList ?? []).filter {
             spec.environment[String($0.prefix { $0 != "=" })] == nil
         }
-        var config: Members = ["AttachStdin": false, "AttachStdout": true, "AttachStderr": true, "StdinOnce": false]
+        var config: Members = ["AttachStdin": false, "StdinOnce": false, "OnBuild": .null]
+        for key in ["AttachStdout", "AttachStderr"] { config[key] = .bool(!container.isStandalone) }
         config["Hostname"] = .text(container.hostname)
         config["Domainname"] = .text(spec.options?.domainName ?? "")
         config["User"] = .text(spec.user ?? image?["User"]?.text ?? "")
@@ -111,7 +135,7 @@ struct ContainerDocument {
         config["Cmd"] = command.isEmpty ? .null : .texts(command)
         config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
         config["Image"] = .text(container.image)
-        config["Labels"] = .texts(container.labels)
+        config["Labels"] = .texts(labels)
         config["Volumes"] = .object(image?["Volumes"]?.members ?? [:])
         config["ExposedPorts"] = .object(Members(uniqueKeysWithValues: exposedPorts.map { ($0, .object([:])) }))
         config["StopSignal"] = spec.stopSignal.map(JSONValue.text) ?? image?["StopSignal"]
@@ -132,7 +156,8 @@ struct ContainerDocument {
 
     private var hostConfig: JSONValue {
         let options: ContainerOptions = spec.options ?? ContainerOptions()
-        var host: Members = ["PublishAllPorts": false, "Runtime": "runc", "IpcMode": "private"]
+        var host: Members = ["ConsoleSize": [0, 0], "Runtime": "runc", "IpcMode": "private"]
+        host.merge(Self.hostDefaults) { $1 }
         let binds: [String] = (mounts.array ?? []).filter { $0["Type"] != "tmpfs" }.map { mount in
             let source: String = (mount["Name"] ?? mount["Source"])?.text ?? ""
             return "\(source):\(mount["Destination"]?.text ?? ""):\(mount["RW"] == true ? "rw" : "ro")"
@@ -205,6 +230,7 @@ struct ContainerDocument {
         case .volume(let name):
             (entry["Type"], entry["Driver"]) = ("volume", "local")
             entry["Name"] = .text(volumeName(name))
+            entry["Source"] = .text(volumePaths[name] ?? "")
         case .bind(let path): (entry["Type"], entry["Source"], entry["Propagation"]) = ("bind", .text(path), "rprivate")
         case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
         case .tmpfs, .emptyDirectory: break
@@ -286,7 +312,7 @@ struct ContainerDocument {
 
     private var networkSettings: JSONValue {
         let exposed: Members = Members(uniqueKeysWithValues: exposedPorts.map { ($0, .null) })
-        var settings: Members = addressing.merging(["Bridge": "", "SandboxID": "", "SandboxKey": ""]) { $1 }
+        var settings: Members = addressing.merging(Self.networkDefaults) { $1 }
         settings["Ports"] = .object(container.isUp ? exposed.merging(bindings) { $1 } : [:])
         settings["Networks"] = networks(withSettings: true)
         return .object(settings)

@@ -5,13 +5,14 @@ internal import DaemonSupport
 internal import DockerHTTP
 internal import JSONTree
 internal import Model
+internal import Replication
 internal import Synchronization
 
 /// `GET /containers/json`
 struct ContainerList {
     private static let filterKeys: Set<String> = [
         "ancestor", "before", "exited", "expose", "health", "id", "is-task", "label", "name", "network", "publish",
-        "since", "status", "volume",
+        "isolation", "since", "status", "volume",
     ]
 
     let catalog: ContainerCatalog
@@ -23,22 +24,27 @@ struct ContainerList {
         let limit: Int = try request.integer("limit") ?? 0
         let showsAll: Bool = request.flag("all") || limit > 0 || !filters["status"].isEmpty
         var chosen: [DockerContainer] = try matching(filters, showsAll: showsAll)
+        // Only the labels of deployed tasks depend on their images.
+        chosen.removeAll { $0.isStandalone && !filters.allows(labels: $0.labels) }
         let images: [String: JSONValue] = await catalog.images.configs(of: chosen)
         let isExposed: ([String]) -> Bool = try Self.portTest(filters, "expose")
         if !filters["expose"].isEmpty { chosen.removeAll { !isExposed(document($0, images).exposedPorts) } }
+        if !filters["label"].isEmpty { chosen.removeAll { !filters.allows(labels: document($0, images).labels) } }
         if limit > 0 { chosen = Array(chosen.prefix(limit)) }
-        let sizes: [TaskID: Int64] = request.flag("size") ? try await catalog.sizes() : [:]
+        let sizes: [TaskID: ContainerSize] = request.flag("size") ? try await catalog.sizes(of: chosen) : [:]
         return DockerReply(200, type: "application/json", bytes: json(chosen, images, sizes))
     }
 
-    func json(_ chosen: [DockerContainer], _ images: [String: JSONValue], _ sizes: [TaskID: Int64]) -> [UInt8] {
+    func json(_ chosen: [DockerContainer], _ images: [String: JSONValue], _ sizes: [TaskID: ContainerSize]) -> [UInt8] {
         let now: Timestamp = Clock.now()
         var writer: JSONWriter = JSONWriter(reserving: chosen.count * 1500)
         writer.put(array: chosen) { writer, container in
             writer.put("{\"Names\":[")
             writer.put(quoted: "/" + request.shownName(container.name, in: container.namespace))
             writer.put("],\"Status\":\"\(container.status(now: now))\",")
-            if let size = container.task.flatMap({ sizes[$0] }) { writer.put("\"SizeRw\":\(size),") }
+            if let size = container.task.flatMap({ sizes[$0] }) {
+                writer.put("\"SizeRw\":\(size.written),\"SizeRootFs\":\(size.total),")
+            }
             writer.put(constantMembers(of: container, images))
         }
         writer.put("\n")
@@ -76,7 +82,7 @@ struct ContainerList {
             // Traefik lists with `all`, and then trusts `inspect`, where a draining container still runs.
             if container.isDraining, filters["status"].isEmpty { return false }
             guard showsAll || state == .running || state == .paused || state == .restarting,
-                filters.allows(labels: container.labels), hasName(name) || hasName("/\(name)"),
+                filters.allows("isolation", { $0 == "default" }), hasName(name) || hasName("/\(name)"),
                 filters.allows("id", { container.id.hasPrefix($0) }),
                 filters.allows("status", { $0 == state.rawValue }),
                 filters.allows("health", { $0 == container.health.rawValue }),
@@ -135,9 +141,22 @@ struct ContainerList {
     }
 }
 
+/// The bytes that a container has written, without and with its image.
+typealias ContainerSize = (written: Int64, total: Int64)
+
 extension ContainerCatalog {
-    /// The bytes that the containers on this node have written.
-    nonisolated func sizes() async throws -> [TaskID: Int64] {
-        try await backend.effects.runtime.disk().reduce(into: [:]) { $0[$1.task] = $1.fileBytes }
+    /// Covers only the containers on this node.
+    nonisolated func sizes(of containers: [DockerContainer]) async throws -> [TaskID: ContainerSize] {
+        let written: [TaskID: Int64] = try await backend.effects.runtime.disk().reduce(into: [:]) {
+            $0[$1.task] = $1.fileBytes
+        }
+        var sizes: [TaskID: ContainerSize] = [:]
+        for container in containers where container.node == backend.identity.id {
+            guard let task = container.task, let digest = container.spec.imageDigest else { continue }
+            let own: Int64 = written[task] ?? 0
+            let image: Int64 = await images.document(digest)?["size"]?.integer ?? 0
+            sizes[task] = (own, own &+ image)
+        }
+        return sizes
     }
 }

@@ -12,13 +12,15 @@ final class ContainerLogs: Sendable {
     private let container: DockerContainer
     private let streams: [TaskLogLine.Stream]
     private let hasTimestamps: Bool
+    private let attributes: String
     private let until: Timestamp?
     /// Since when all lines have been sent; nil while some are being read or written.
     private let idleSince: Mutex<Int64?> = Mutex(nil)
     /// The time of the newest line that was read, and the number of lines with that time.
     private let newest: Mutex<(at: Timestamp?, count: Int)> = Mutex((nil, 0))
 
-    init(_ container: DockerContainer, _ request: DockerRequest) throws {
+    init(_ container: DockerContainer, attributes: String, _ request: DockerRequest) throws {
+        self.attributes = attributes
         self.container = container
         streams = TaskLogLine.Stream.allCases.filter { request.flag($0.rawValue) }
         hasTimestamps = request.flag("timestamps")
@@ -84,6 +86,7 @@ final class ContainerLogs: Sendable {
             text.removeLast()
             text += "000000Z ".utf8
         }
+        text += attributes.utf8
         text += line.notice.map { Array("hivemind: \($0)".utf8) } ?? line.exact
         if line.partial != true { text += container.isTerminal ? [13, 10] : [10] }
         return container.isTerminal ? text : DockerStream.frame(line.stream == .stdout ? .stdout : .stderr, text)

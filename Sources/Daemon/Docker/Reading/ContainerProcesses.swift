@@ -20,12 +20,13 @@ enum ContainerProcesses {
             }
         }
         let rows: [JSONValue] = processes.map { process in .texts(titles.map { cell($0, process) }) }
-        return .json(["Titles": .texts(titles), "Processes": .array(rows)])
+        let headings: [String] = titles.map { $0 == "ARGS" || $0 == "COMM" ? "COMMAND" : $0 }
+        return .json(["Titles": .texts(headings), "Processes": .array(rows)])
     }
 
     private static let columns: [String] = [
         "UID", "USER", "PID", "PPID", "C", "%CPU", "RSS", "STIME", "START", "TTY", "STAT", "TIME", "CMD", "COMMAND",
-        "ARGS",
+        "ARGS", "COMM",
     ]
 
     private static func titles(for arguments: String) throws -> [String] {
@@ -55,6 +56,7 @@ enum ContainerProcesses {
         case "C", "%CPU": return String(process.cpuMilliseconds * 100 / max(1, Clock.now() - process.startedAt))
         case "RSS": return String(process.memoryBytes / 1024)
         case "STIME", "START": return String(process.startedAt.description.dropFirst(11).prefix(5))
+        case "COMM": return String(process.command.prefix { $0 != " " }.split(separator: "/").last ?? "")
         case "TTY": return "?"
         case "STAT": return process.state
         case "TIME":

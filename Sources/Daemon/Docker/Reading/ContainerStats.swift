@@ -32,7 +32,8 @@ struct ContainerStats: Sendable {
             "id": .text(container.id), "read": .time(nil), "preread": .time(nil), "num_procs": 0,
         ]
         all["name"] = .text("/" + request.shownName(container.name, in: container.namespace))
-        for key in ["pids_stats", "blkio_stats", "storage_stats", "memory_stats"] { all[key] = [:] }
+        for key in ["pids_stats", "storage_stats", "memory_stats"] { all[key] = [:] }
+        all["blkio_stats"] = ["io_service_bytes_recursive": .null]
         for key in ["cpu_stats", "precpu_stats"] { all[key] = Self.cpu(used: 0, elapsed: 0, count: 0) }
         guard container.isUp, let task = container.task,
             let node = try await catalog.backend.state.read({ try $0.node(container.node) }),
@@ -54,10 +55,11 @@ struct ContainerStats: Sendable {
             "max_usage": .integer(usage.memoryPeakBytes ?? 0),
             "stats": ["inactive_file": 0, "total_inactive_file": 0, "cache": 0],
         ]
-        let traffic: JSONValue = [
-            "rx_bytes": .integer(usage.networkReceivedBytes), "tx_bytes": .integer(usage.networkSentBytes),
-        ]
-        all["networks"] = ["eth0": traffic]
+        var traffic: [String: JSONValue] = JSONValue.zeros(
+            numbers: "rx_packets rx_errors rx_dropped tx_packets tx_errors tx_dropped")
+        traffic["rx_bytes"] = .integer(usage.networkReceivedBytes)
+        traffic["tx_bytes"] = .integer(usage.networkSentBytes)
+        all["networks"] = ["eth0": .object(traffic)]
         let disk: [JSONValue] = [("read", usage.diskReadBytes), ("write", usage.diskWrittenBytes)].map {
             ["major": 0, "minor": 0, "op": .text($0.0), "value": .integer($0.1)]
         }
@@ -68,8 +70,11 @@ struct ContainerStats: Sendable {
     /// Clients use only the differences of `system_cpu_usage`, so it can count from any moment.
     private static func cpu(used microseconds: Int64, elapsed milliseconds: Int64, count: Int) -> JSONValue {
         let system: UInt64 = UInt64(milliseconds) &* 1_000_000 &* UInt64(count)
+        var usage: [String: JSONValue] = JSONValue.zeros(numbers: "usage_in_kernelmode usage_in_usermode")
+        usage["total_usage"] = .integer(microseconds &* 1000)
         return [
-            "cpu_usage": ["total_usage": .integer(microseconds &* 1000)], "system_cpu_usage": .unsigned(system),
+            "throttling_data": .object(JSONValue.zeros(numbers: "periods throttled_periods throttled_time")),
+            "cpu_usage": .object(usage), "system_cpu_usage": .unsigned(system),
             "online_cpus": .number(count),
         ]
     }

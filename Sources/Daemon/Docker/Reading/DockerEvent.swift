@@ -47,7 +47,38 @@ package struct DockerEvent: Sendable {
         for container in new.containers.reversed() {
             events += changes(from: old[container.id], to: container, exits: new.exits[container.task] ?? [])
         }
+        events = events.flatMap { (event: DockerEvent) -> [DockerEvent] in
+            guard event.action == "start" || event.action == "die" else { return [event] }
+            let snapshot: ContainerSnapshot = new[event.id] == nil ? old : new
+            guard let container = snapshot[event.id] else { return [event] }
+            let related: [DockerEvent] = attachments(of: container, starts: event.action == "start", snapshot)
+            return event.action == "start" ? related + [event] : [event] + related
+        }
         return events + volumes("destroy", of: old, notIn: new)
+    }
+
+    /// A container joins its networks and mounts its volumes for each run.
+    private static func attachments(of container: DockerContainer, starts: Bool, _ snapshot: ContainerSnapshot)
+        -> [DockerEvent]
+    {
+        var events: [DockerEvent] = container.networks.map { (network: DockerContainer.Network) -> DockerEvent in
+            let driver: String = ["host": "host", "none": "null"][network.name] ?? "bridge"
+            return DockerEvent(
+                type: "network", action: starts ? "connect" : "disconnect", id: network.id,
+                namespace: container.namespace,
+                attributes: ["container": container.id, "name": network.name, "type": driver])
+        }
+        for mount in container.spec.mounts {
+            guard case .volume(let stored) = mount.source else { continue }
+            let name: String = snapshot.volumes[ObjectKey(namespace: container.namespace, name: stored)]?.name ?? stored
+            var attributes: [String: String] = ["container": container.id, "driver": "local"]
+            if starts { attributes.merge(["destination": mount.target, "read/write": String(!mount.readOnly)]) { $1 } }
+            events.append(
+                DockerEvent(
+                    type: "volume", action: starts ? "mount" : "unmount", id: name, namespace: container.namespace,
+                    attributes: attributes))
+        }
+        return events
     }
 
     /// A short run may start and end between two snapshots. It still gets its `start` and its `die`.
@@ -80,7 +111,8 @@ package struct DockerEvent: Sendable {
             }
             if isNewRun, new.attempt != nil, new.attempt != exits.last?.attempt { add("start") }
         }
-        if wasUp, new.state == .exited, old?.isStopping == true || new.isStopping { add("stop") }
+        let isKilled: Bool = new.spec.standalone?.stop?.signal == "SIGKILL"
+        if wasUp, !isKilled, new.state == .exited, old?.isStopping == true || new.isStopping { add("stop") }
         guard new.isUp else { return events }
         let before: DockerContainer? = isNewRun ? nil : old
         if (before?.state == .paused) != (new.state == .paused) { add(new.state == .paused ? "pause" : "unpause") }
@@ -113,8 +145,8 @@ package struct DockerEvent: Sendable {
             let name: String = attributes[type == "image" ? "name" : "image"] ?? ""
             return name == value || name.hasPrefix("\(value):") || type == "image" && id == value
         default:
-            return type == key
-                && (id.hasPrefix(value) || [value, "\(id.prefix(12))_\(value)"].contains(attributes["name"]))
+            let name: String = attributes["name"] ?? ""
+            return type == key && (id.hasPrefix(value) || name.hasPrefix(value) || name == "\(id.prefix(12))_\(value)")
         }
     }
 

@@ -62,11 +62,13 @@ package struct DockerImage: Sendable {
 
     func details(hidesEnvironment: Bool) -> JSONValue {
         var all: [String: JSONValue] = common
-        for key in ["Parent", "Comment", "DockerVersion", "Author", "Architecture", "Variant", "Os"] {
+        for key in ["Parent", "Comment", "DockerVersion", "Author", "Architecture", "Variant", "Os", "Container"] {
             all[key] = document[key.lowercased()] ?? ""
         }
-        var full: [String: JSONValue] = ["User": "", "WorkingDir": ""]
-        for key in ["Env", "Cmd", "Entrypoint", "Volumes", "Labels"] { full[key] = .null }
+        var full: [String: JSONValue] = JSONValue.zeros(
+            texts: "User WorkingDir Hostname Domainname Image",
+            flags: "AttachStdin AttachStdout AttachStderr Tty OpenStdin StdinOnce",
+            nulls: "Env Cmd Entrypoint Volumes Labels OnBuild")
         full.merge(config.members) { $1 }
         all["Config"] = hidesEnvironment ? Redaction.config(.object(full)) : .object(full)
         // Compose 1 reads the volumes from here when it recreates a container.

@@ -36,6 +36,10 @@ package struct DockerImages: Sendable {
         }
         let byID: [DockerImage] = all.filter { DockerID.isPrefix(text, ofDigest: $0.id) }
         guard let image = found ?? (byID.count == 1 ? byID.first : nil) else {
+            // A malformed name is a bad request. An id need not be a valid name.
+            if !text.trimmingPrefix("sha256:").allSatisfy({ "0123456789abcdef".contains($0) }) {
+                _ = try Self.reference(text)
+            }
             throw DockerError.noSuch(
                 "image", (try? Self.reference(text)).map { DockerImage.familiar($0.description) } ?? text)
         }

@@ -63,11 +63,17 @@ struct ImageBuild: Sendable {
                 }
                 let slot: CallerPool.Slot = try await slots.take(for: request.caller, within: .seconds(1800))
                 defer { slot.release() }
+                var settings: [String: String] = ["HIVEMIND_BUILDER": builder]
                 for base in Dockerfile.images(in: dockerfile, arguments: arguments) {
-                    try await supply(base, to: builder, workspace, request)
+                    guard builder != "buildctl", let image = try? await images.find(base, request),
+                        !image.stored.isEmpty
+                    else { continue }
+                    try await supply(image, to: builder, workspace)
+                    // Buildah and Podman fail to cache steps on top of an image that has no history.
+                    if (image.document["history"]?.array ?? []).isEmpty { settings["BUILDAH_LAYERS"] = "false" }
                 }
                 let words: [String] = [try Workspace.cli(), "build", "--file=\(context)/\(file)", context]
-                try await workspace.run(words + flags, builder: builder, show: show)
+                try await workspace.run(words + flags, settings: settings, show: show)
                 let id: String = try await images.find(names[0], request).id
                 try await output.write(
                     json: request.flag("q") ? ["stream": .text("\(id)\n")] : ["aux": ["ID": .text(id)]])
@@ -113,12 +119,7 @@ struct ImageBuild: Sendable {
     }
 
     /// The builder has its own image store, and would not find a base image that was loaded into this node.
-    private func supply(_ base: String, to builder: String, _ workspace: Workspace, _ request: DockerRequest)
-        async throws
-    {
-        guard builder != "buildctl", let image = try? await images.find(base, request), !image.stored.isEmpty else {
-            return
-        }
+    private func supply(_ image: DockerImage, to builder: String, _ workspace: Workspace) async throws {
         let archive: String = "\(workspace.path)/base.tar"
         defer { unlink(archive) }
         try await workspace.run([try Workspace.cli(), "image", "save", image.reference, "--output=\(archive)"])

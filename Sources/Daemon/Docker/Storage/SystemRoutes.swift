@@ -57,7 +57,7 @@ struct SystemRoutes: Sendable {
             "ApiVersion": "1.\(DockerServer.versions.upperBound)",
             "MinAPIVersion": "1.\(DockerServer.versions.lowerBound)",
             "Os": "linux", "Arch": NodePlatform.architecture(named: kernel.machine), "KernelVersion": kernel.release,
-            "GoVersion": "", "GitCommit": "",
+            "GoVersion": "", "GitCommit": "", "BuildTime": "",
         ])
         let engine: JSONValue = ["Name": "Engine", "Version": .text(engineVersion), "Details": details]
         var all: [String: JSONValue] = details.members
@@ -84,7 +84,12 @@ struct SystemRoutes: Sendable {
         for key in ["MemoryLimit", "CpuCfsPeriod", "CpuCfsQuota", "PidsLimit", "IPv4Forwarding", "LiveRestoreEnabled"] {
             all[key] = true
         }
-        for key in ["Debug", "ExperimentalBuild"] { all[key] = false }
+        let unset: [String: JSONValue] = JSONValue.zeros(
+            texts: "OSVersion HttpProxy HttpsProxy NoProxy Isolation InitBinary",
+            numbers: "NFd NGoroutines NEventsListener",
+            flags: "Debug ExperimentalBuild SwapLimit CPUShares CPUSet OomKillDisable", nulls: "GenericResources")
+        all.merge(unset) { $1 }
+        all["RegistryConfig"] = ["IndexConfigs": [:], "InsecureRegistryCIDRs": [], "Mirrors": []]
         for key in ["Labels", "DriverStatus", "Warnings"] { all[key] = [] }
         all["Containers"] = .number(states.count)
         all["ContainersRunning"] = .number(states.count { $0 == .running })

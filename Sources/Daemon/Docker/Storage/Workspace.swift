@@ -46,14 +46,17 @@ final class Workspace: Sendable {
     }
 
     /// Passes the program's messages to `show`. Cancelling the task ends the program.
-    func run(_ words: [String], builder: String? = nil, show: (String) async throws -> Void = { _ in }) async throws {
+    func run(_ words: [String], settings: [String: String] = [:], show: (String) async throws -> Void = { _ in })
+        async throws
+    {
         var environment: [String: String] = ProcessInfo.processInfo.environment.filter {
             !$0.key.hasPrefix("HIVEMIND_")
         }
         environment.merge(["HIVEMIND_SOCKET": configuration.socketPath, "HIVEMIND_OUTPUT": "name", "TMPDIR": path]) {
             $1
         }
-        (environment["HIVEMIND_BUILDER"], environment["NOTIFY_SOCKET"]) = (builder, nil)
+        environment.merge(settings) { $1 }
+        environment["NOTIFY_SOCKET"] = nil
         let output: Int32 = open("\(path)/output", O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC, 0o600)
         guard output >= 0 else { throw APIServerError.system("create a file in", path, errno) }
         defer { close(output) }

@@ -14,6 +14,9 @@ internal import Store
 extension ContainerHandle {
     func rename() async throws -> DockerReply {
         try standalone(else: "app rename")
+        guard request.query("name") != container.name else {
+            throw DockerError(400, "the container already has the name \(container.name)")
+        }
         let name: String = try ContainerName.checked(
             request.query("name") ?? "", in: row.app.namespace, try await catalog.snapshot())
         try await edit("rename") { _, own in own.name = name }

@@ -43,8 +43,13 @@ final class ContainerCreation: Sendable {
         try Self.checkPlatform(request.query("platform"))
         try Self.checkProject(draft.spec.labels, in: request.namespace, snapshot)
         draft.own.annotation = JSONValue.object(draft.annotation).jsonText
-        try await join(&draft, request, snapshot)
-        try completeMounts(&draft, request, snapshot)
+        do {
+            try await join(&draft, request, snapshot)
+            try completeMounts(&draft, request, snapshot)
+        } catch let error as DockerError where error.status == 404 {
+            // After a 404, the docker CLI assumes that the image is missing and pulls it.
+            throw DockerError(400, error.message)
+        }
         var spec: ServiceSpec = draft.spec
         (spec.options, spec.standalone, spec.mounts) = (draft.options, draft.own, draft.mounts.map(\.spec))
         spec.imageDigest = image.id
@@ -203,6 +208,10 @@ final class ContainerCreation: Sendable {
         }
         draft.spec.confined = networks.confines(draft.own, in: request.namespace)
         if let links = try draft.host.texts("Links"), !links.isEmpty {
+            // On other networks, Docker also allows a link to a container that does not exist yet.
+            for link in links.prefix(51) where mode == "default" || mode == "bridge" {
+                _ = try snapshot.find(link.halves(at: ":").0, for: request)
+            }
             networks.link(&draft.own, links)
             draft.notes.append("links add DNS names only, and no environment variables")
         }

@@ -89,6 +89,7 @@ struct ContainerDraft {
         let first: [String] = spec.entrypoint ?? (image["Entrypoint"]?.textList ?? []) + (image["Cmd"]?.textList ?? [])
         guard !(first + (spec.command ?? [])).isEmpty else { throw DockerError(400, "no command specified") }
         let variables: [String] = try config.texts("Env") ?? []
+        if variables.contains("") { throw config.invalid("Env", "entries such as NAME=VALUE") }
         spec.environment = Self.environment(variables)
         let inherited: [String: String] = Self.environment(image["Env"]?.textList ?? [])
         for name in variables where !name.utf8.contains(UInt8(ascii: "=")) && spec.environment[name] == nil {
@@ -106,6 +107,10 @@ struct ContainerDraft {
         spec.user = try config.text("User")
         spec.workingDirectory = try config.text("WorkingDir").map(Self.cleaned)
         spec.hostname = try config.text("Hostname") ?? String(DockerID.of(own.task.raw).prefix(12))
+        if let name = spec.hostname, name.contains("_") {
+            spec.hostname = name.split(separator: "_").joined(separator: "-")
+            notes.append("a host name cannot contain `_`; Hivemind uses \(Validation.shown(spec.hostname ?? ""))")
+        }
         options.domainName = try config.text("Domainname")
         if options.domainName?.utf8.count ?? 0 > 64 { throw config.invalid("Domainname", "at most 64 characters") }
         spec.attach = try config.flag("Tty") ? .console : nil

@@ -112,6 +112,8 @@ extension ContainerDraft {
         case let name: throw DockerError(400, "logger: no log driver named '\(name.prefix(100))' is registered")
         }
         let settings: RequestFields = try logging.object("Config")
+        // `docker logs --details` reads these from the annotation.
+        for name in ["labels", "env"] { _ = try settings.text(name) }
         guard let size = try settings.text("max-size") else { return }
         guard let bytes = Self.bytes(size), let files = UInt8(try settings.text("max-file") ?? "1") else {
             throw logging.invalid("Config", "a max-size such as 10m and a max-file up to 255")
@@ -154,13 +156,13 @@ extension ContainerDraft {
         throw DockerError(400, "AutoRemove cannot be combined with a restart policy")
     }
 
-    /// `65536`, `64k`, `10m` or `1GB`, up to a pebibyte.
+    /// `65536`, `64k`, `1.5m` or `1GB`, up to a pebibyte.
     static func bytes(_ text: String) -> Int64? {
-        let digits: Substring = text.prefix(while: \.isNumber)
+        let digits: Substring = text.prefix { $0.isNumber || $0 == "." }
         let shifts: [String: Int64] = ["": 0, "b": 0, "k": 10, "kb": 10, "m": 20, "mb": 20, "g": 30, "gb": 30]
-        guard let number = Int64(digits), let shift = shifts[text.dropFirst(digits.count).lowercased()],
-            number <= 1 << (50 - shift)
+        guard let number = Double(digits), let shift = shifts[text.dropFirst(digits.count).lowercased()],
+            number <= Double(Int64(1) << (50 - shift))
         else { return nil }
-        return number << shift
+        return Int64(number * Double(Int64(1) << shift))
     }
 }

@@ -18,7 +18,7 @@ struct ContainerArchive: Sendable {
     private let handle: ContainerHandle
     private let locks: FileSystemLocks
     /// Absolute. A trailing `/` or `/.` has a meaning.
-    private let path: String
+    private var path: String
 
     init(_ handle: ContainerHandle, _ locks: FileSystemLocks) throws {
         guard let path = handle.request.query("path"), path.utf8.count < 4096, !path.utf8.contains(0) else {
@@ -53,6 +53,7 @@ struct ContainerArchive: Sendable {
                 try await stream.write(source.start)
                 while let bytes = try await Self.next(of: source.session) { try await stream.write(bytes) }
             }
+            handle.catalog.events.publish(DockerEvent("archive-path", handle.container))
         }
         return described(reply, by: source.entry)
     }
@@ -64,9 +65,14 @@ struct ContainerArchive: Sendable {
             let copied: Void? = try await whileStopped {
                 try await receive { file in try await withMountedRoot { try await extract(file, to: target, $0) } }
             }
-            if copied != nil { return DockerReply(200) }
+            if copied != nil { return try await uploaded() }
         }
         try await receive { file in try await withRoot { try await extract(file, to: target, $0) } }
+        return try await uploaded()
+    }
+
+    private func uploaded() async throws -> DockerReply {
+        try await handle.publish("extract-to-dir")
         return DockerReply(200)
     }
 
@@ -90,6 +96,7 @@ struct ContainerArchive: Sendable {
     }
 
     private func extract(_ file: Int32, to target: FileTarget, _ root: StoppedRoot?) async throws {
+        let owner: OwnerRewriter? = handle.request.flag("copyUIDGID") ? try await owner(root) : nil
         let session: any ContainerSession
         do {
             session =
@@ -102,14 +109,95 @@ struct ContainerArchive: Sendable {
             throw source.entry.isDirectory ? error : DockerError(400, "extraction point is not a directory: \(path)")
         }
         try await Self.closing(session) {
-            lseek(file, 0, SEEK_SET)
-            var buffer: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
-            // After a failed read, the receiver reports a truncated archive.
-            while case let count = read(file, &buffer, buffer.count), count > 0 {
-                try await session.writeAll(Array(buffer[..<count]))
+            if let owner {
+                try await Self.send(file, through: owner, to: session)
+            } else {
+                lseek(file, 0, SEEK_SET)
+                var buffer: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
+                // After a failed read, the receiver reports a truncated archive.
+                while case let count = read(file, &buffer, buffer.count), count > 0 {
+                    try await session.writeAll(Array(buffer[..<count]))
+                }
             }
             try await session.endInput()
             while try await Self.next(of: session) != nil {}
+        }
+    }
+
+    /// Nil if neither the container nor its image names a user. Docker then keeps the archive's owners.
+    private func owner(_ root: StoppedRoot?) async throws -> OwnerRewriter? {
+        var user: String = handle.container.spec.user ?? ""
+        if user.isEmpty || user.hasPrefix(":") {
+            let digest: String = handle.container.spec.imageDigest ?? ""
+            guard let image = await handle.catalog.images.document(digest, on: handle.row.node) else {
+                throw DockerError(500, "cannot read the user of the container's image; copy without -a")
+            }
+            let inherited: String = image["config"]?["User"]?.text ?? ""
+            user = user.isEmpty ? inherited : inherited.halves(at: ":").0 + user
+        }
+        guard !user.isEmpty else { return nil }
+        return try await OwnerRewriter(user: user, passwd: text("/etc/passwd", root), groups: text("/etc/group", root))
+    }
+
+    /// About the first mebibyte of a file in the container; empty if it is missing.
+    private func text(_ file: String, _ root: StoppedRoot?) async throws -> String {
+        var other: ContainerArchive = self
+        other.path = file
+        let source: Source
+        do { source = try await other.open(root) } catch let error as DockerError where error.status == 404 {
+            return ""
+        }
+        var bytes: [UInt8] = source.start
+        try await Self.closing(source.session) {
+            while bytes.count < 1 << 20, let more = try await Self.next(of: source.session) { bytes += more }
+        }
+        var rest: ArraySlice<UInt8> = bytes[...]
+        while rest.count >= TarBlock.byteCount, let block = try TarBlock(Array(rest.prefix(TarBlock.byteCount))) {
+            rest = rest.dropFirst(TarBlock.byteCount)
+            guard block.isExtension else { break }
+            rest = rest.dropFirst(Int(block.size) + TarBlock.padding(block.size))
+        }
+        return String(decoding: rest.prefix(Int(source.entry.sizeBytes)), as: UTF8.self)
+    }
+
+    /// A thread decompresses the archive into a socket, so it needs no second file.
+    private static func send(_ file: Int32, through owner: OwnerRewriter, to session: any ContainerSession) async throws
+    {
+        // The thread may outlive a failed copy, so it gets its own descriptor and offset.
+        let own: Int32 = Glibc.open("/proc/self/fd/\(file)", O_RDONLY | O_CLOEXEC)
+        var pair: [Int32] = [-1, -1]
+        guard own >= 0, socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
+            close(own)
+            throw DockerError(500, "cannot read the uploaded archive")
+        }
+        let (reading, writing): (Int32, Int32) = (pair[0], pair[1])
+        defer { close(reading) }
+        Thread.spawn {
+            // After any failure, the receiver reports a truncated archive.
+            _ = try? TarReader.survey(file: own, for: []) { piece in
+                var sent: Int = 0
+                while sent < piece.count {
+                    let count: Int = Glibc.send(
+                        writing, piece.baseAddress?.advanced(by: sent), piece.count - sent, Int32(MSG_NOSIGNAL))
+                    if count < 0, errno != EINTR {
+                        shutdown(writing, Int32(SHUT_WR))
+                        return
+                    }
+                    sent += max(0, count)
+                }
+            }
+            close(own)
+            close(writing)
+        }
+        var rewriter: OwnerRewriter = owner
+        while true {
+            let bytes: [UInt8] = await Thread.value {
+                var buffer: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
+                let count: Int = recv(reading, &buffer, buffer.count, Int32(MSG_WAITALL))
+                return Array(buffer.prefix(max(0, count)))
+            }
+            if bytes.isEmpty { return }
+            try await session.writeAll(try rewriter.rewrite(bytes))
         }
     }
 

@@ -80,7 +80,17 @@ final class ExecInstances: Sendable {
         let handle: ContainerHandle = try await ContainerHandle(request, catalog, name: instance.container)
         try Self.requireRunning(handle)
         try await handle.enter("exec", for: .run(instance.program))
-        let (session, slot) = try await open(instance.program, handle)
+        let session: any ContainerSession
+        let slot: CallerPool.Slot
+        do { (session, slot) = try await open(instance.program, handle) } catch {
+            let failure: DockerError = request.failure(error)
+            guard !isDetached, failure.status == 400 else { throw failure }
+            // As in Docker, the reason goes into the stream. The docker CLI would show only the status code.
+            return .hijack(isTerminal: !instance.relay.isFramed) { [relay = instance.relay] stream in
+                let text: [UInt8] = Array("\(failure.message)\r\n".utf8)
+                try await stream.write(relay.isFramed ? DockerStream.frame(.stdout, text) : text)
+            }
+        }
         guard !isDetached else {
             // It ends with the command or its container.
             Task { await drain(session, slot, handle) { _ in } }
