@@ -21,6 +21,7 @@ from standbys import (
     files,
     inside,
     old_copy,
+    restart_ten_minutes_ahead,
     resume,
     standby,
     sync,
@@ -33,16 +34,6 @@ from browser import Browser  # noqa: E402
 
 MIB = 1 << 20
 LEASE = 15
-FAST_CLOCK = """
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t clock, struct timespec *time) {
-    int result = syscall(SYS_clock_gettime, clock, time);
-    if (clock == CLOCK_REALTIME) time->tv_sec += 600;
-    return result;
-}
-"""
 
 
 def app_pid(node):
@@ -202,6 +193,41 @@ class Faults(NodeTest):
         eventually(lambda: "standby_stale" in str(spare.api("GET", "/v1/alerts")), "the alert")
         self.check_failover(home, spare, copied)
 
+    def standby_on_a_small_data_disk(self):
+        cluster = self.cluster(2)
+        home, spare = cluster[1], cluster.new_node()
+        spare.data.mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=600m,mode=700", "tmpfs", spare.data)
+        self.addCleanup(run, "umount", "--lazy", spare.data)
+        cluster.join(spare.start())
+        cluster.wait_healthy()
+        home.cli("volume", "create", "sql")
+        (files(home) / "file").write_text("one")
+        home.cli("volume", "standby", "sql", "--every", "1h", "--node", spare.name)
+        return home, spare
+
+    def test_a_standby_that_accepts_only_deletions_reports_its_disk_and_takes_over(self):
+        home, spare = self.standby_on_a_small_data_disk()
+        copied = describe(files(home))
+        run("fallocate", "-l", shutil.disk_usage(spare.data).free - 30 * MIB, spare.data / "filler")
+        eventually(lambda: "only deletions" in spare.log, "the shortage")
+        (files(home) / "file").write_text("two")
+        self.assertIn("disk is full", home.cli("volume", "standby", "sql", "--now", code=1, timeout=30).stderr)
+        self.assertIn("disk is full", str(home.json("why", "volume", "sql")))
+        self.check_failover(home, spare, copied)
+
+    def test_why_names_a_standby_disk_without_a_free_byte(self):
+        home, spare = self.standby_on_a_small_data_disk()
+        home.cli("volume", "standby", "sql", "--every", "1s")
+        run("dd", "if=/dev/zero", f"of={spare.data}/filler", "bs=1M", code=1)
+        (files(home) / "file").write_text("two")
+        eventually(lambda: "full" in str(home.json("why", "volume", "sql")), "the cause", within=60)
+        waiting = home.run("timeout", "5", PROGRAMS / "hivemind", "volume", "standby", "sql", "--now", code=None)
+        self.assertIn("full", waiting.stderr)
+        (spare.data / "filler").unlink()
+        sync(home)
+        self.check_failover(home, spare, describe(files(home)))
+
     def test_xfs_clones_files_during_the_freeze(self):
         spare, home = self.cluster(2).nodes
         run("truncate", "--size", "400M", disk := home.directory / "disk")
@@ -220,9 +246,7 @@ class Faults(NodeTest):
     def test_a_wrong_clock_changes_no_age_and_a_drain_moves_the_copy(self):
         cluster = self.cluster(3)
         home, spare, third = cluster.nodes
-        run("clang", "-shared", "-fPIC", "-xc", "-", "-o", spare.directory / "clock.so", stdin=FAST_CLOCK)
-        spare.env["LD_PRELOAD"] = str(spare.directory / "clock.so")
-        spare.restart()
+        restart_ten_minutes_ahead(spare)
         cluster.wait_healthy()
         home.cli("volume", "create", "sql")
         (files(home) / "file").write_text("one")

@@ -22,6 +22,16 @@ while n=$(sqlite3 /sql/db 'INSERT INTO t (b) VALUES (randomblob(9000)) RETURNING
     sleep 0.03
 done
 """
+FAST_CLOCK = """
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    int result = syscall(SYS_clock_gettime, clock, time);
+    if (clock == CLOCK_REALTIME) time->tv_sec += 600;
+    return result;
+}
+"""
 
 
 def deploy(cluster, home):
@@ -95,6 +105,12 @@ def old_copy(node, volume="sql"):
 def cut_power(node):
     node.kill()
     run(sys.executable, CHECKOUT / "scripts/sweep", "--data-dir", node.data, "--netns", f"/run/netns/{node.netns}")
+
+
+def restart_ten_minutes_ahead(node):
+    run("clang", "-shared", "-fPIC", "-xc", "-", "-o", node.directory / "clock.so", stdin=FAST_CLOCK)
+    node.env["LD_PRELOAD"] = str(node.directory / "clock.so")
+    node.restart()
 
 
 def connect(cluster, node, is_connected):

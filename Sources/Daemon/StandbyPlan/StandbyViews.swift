@@ -62,9 +62,10 @@ extension StandbyGroup {
 
     private func warning(_ member: StoredStandby, _ status: StandbyStatus, _ view: StateView) throws -> Reason? {
         if status.state == .stale {
-            return Reason(
+            let late: Reason = Reason(
                 .waiting, "the next copy has not finished in time",
                 hint: "check the network and the disks of both nodes, or choose a longer interval")
+            return try addingDiskAlert(of: member.record.target, to: late, view)
         }
         if member.record.rule.failover == .auto, let bindMount { return bindMount }
         guard let node = try member.record.target.flatMap(view.node),
@@ -87,7 +88,18 @@ extension StandbyGroup {
                 hint: "start the app from the copy: \(VolumeRecovery.command("failover", member.volume, ""))")
         }
         if member.record.claim == nil, let reason = try automaticObstacle(view, now: now) { return reason }
-        return Reason(.waiting, "failing over as soon as the lease of the lost node has expired")
+        let wait: Reason = Reason(.waiting, "failing over as soon as the lease of the lost node has expired")
+        return try addingDiskAlert(of: member.record.copy?.node, to: wait, view)
+    }
+
+    /// A node without any free space cannot record its own failure.
+    private func addingDiskAlert(of node: NodeID?, to reason: Reason, _ view: StateView) throws -> Reason {
+        let name: String? = try node.flatMap(view.node)?.name
+        let row: AlertRow? = try view.alerts().first {
+            $0.endedAt == nil && $0.alert.rule == AlertRule.diskFilling.rawValue && $0.alert.name == name
+        }
+        guard let row else { return reason }
+        return Reason(reason.code, "\(reason.message); \(row.alert.message)", hint: row.alert.hint)
     }
 }
 

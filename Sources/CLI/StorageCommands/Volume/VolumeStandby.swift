@@ -124,7 +124,12 @@ struct VolumeStandby: AsyncParsableCommand {
         let last: Answer<StandbyView>? = try await output.terminal.untilInterrupted {
             var answer: Answer<StandbyView> = first
             var failures: Int = 0
+            var hasWarned: Bool = false
             while isBusy(answer.value) {
+                if !hasWarned, answer.value.status.state == .stale, let reason = answer.value.status.reason {
+                    output.note("warning: \(reason.message)")
+                    hasWarned = true
+                }
                 try await Task.sleep(for: .milliseconds(failures == 0 ? 200 : 2000))
                 do {
                     answer = try await client.call(StandbyAPI.get, name)

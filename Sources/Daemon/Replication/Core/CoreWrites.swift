@@ -78,9 +78,9 @@ extension CoreOwner {
         guard let text = status.condition else { return nil }
         let isWritable = condition.withLock { $0 } == nil
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }
-        // A full disk is a reason for a failover, so it must not prevent one.
+        // A full disk is a reason for a failover, so it must not prevent one. A standby must be able to report it.
         if isWritable, !comparer.isWrong, case .changeRecords(let records) = change,
-            records.items.contains(where: { $0.kind == ServiceRoles.kind })
+            records.items.contains(where: { $0.kind == ServiceRoles.kind || $0.kind == FeatureRecord.standbyKind })
         {
             return nil
         }
