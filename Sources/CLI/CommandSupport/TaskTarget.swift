@@ -50,23 +50,25 @@ package struct TaskTarget: Hashable, Sendable {
 
     /// All tasks it means, those that run and answer first, the oldest of them first.
     /// - Parameter all: also those that have ended.
+    /// - Parameter isList: apps of this name in all namespaces count, unless the client names one.
     /// - Throws: `notFound` when there are none.
-    package func tasks(_ client: Client, all: Bool = false) async throws -> [TaskView] {
+    package func tasks(_ client: Client, all: Bool = false, isList: Bool = false) async throws -> [TaskView] {
         if service != nil, let name = try await KindName.meant([text], client).first, name != text {
-            return try await TaskTarget(name).tasks(client, all: all)
+            return try await TaskTarget(name).tasks(client, all: all, isList: isList)
         }
         // As it is written in the Compose file here, which may be no name of an app.
         if service == nil, app.contains(where: { $0.isUppercase || $0 == "_" }),
             let own = LocalProject.service(app, .current)
         {
-            return try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all)
+            return try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all, isList: isList)
         }
         let list = try await client.call(TaskAPI.list, query: [("app", app), ("all", all ? "true" : nil)])
-        let found = list.value.items.filter(names)
+        let items: [TaskView] = isList ? list.value.items : try await inOneNamespace(list.value.items, client)
+        let found = items.filter(names)
         if !found.isEmpty { return found.sorted { Self.rank($0) < Self.rank($1) } }
-        if !list.value.items.isEmpty {
-            let known = replica != nil ? list.value.items.compactMap(\.replica).map { "\(app).\($0)" } : []
-            let services = Set(list.value.items.flatMap { $0.containers ?? [$0.service] }).sorted().map {
+        if !items.isEmpty {
+            let known = replica != nil ? items.compactMap(\.replica).map { "\(app).\($0)" } : []
+            let services = Set(items.flatMap { $0.containers ?? [$0.service] }).sorted().map {
                 "\(app)/\($0)"
             }
             throw CLIError(
@@ -75,7 +77,7 @@ package struct TaskTarget: Hashable, Sendable {
         }
         // A service of the Compose file here, as `docker compose` has it. Ids are made by chance: one may begin like it.
         if service == nil, let own = LocalProject.service(app, .current) {
-            let all = try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all)
+            let all = try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all, isList: isList)
             return all
         }
         if service == nil, replica == nil {
@@ -92,7 +94,7 @@ package struct TaskTarget: Hashable, Sendable {
                 database.name == app
             else { throw error }
             let name: String = "\(database.app)/\(database.service)\(replica.map { ".\($0)" } ?? "")"
-            return try await TaskTarget(name).tasks(client, all: all)
+            return try await TaskTarget(name).tasks(client, all: all, isList: isList)
         }
         throw CLIError(
             .notFound, "app `\(view.value.name)` has no running task",
@@ -131,6 +133,22 @@ package struct TaskTarget: Hashable, Sendable {
     package static func name(of task: TaskView) -> String {
         let service = task.service == task.app ? task.app : "\(task.app)/\(task.service)"
         return task.replica.map { "\(service).\($0)" } ?? task.id.raw
+    }
+
+    /// Without a namespace, a name means the app in `default`, or else the only app of that name.
+    private func inOneNamespace(_ tasks: [TaskView], _ client: Client) async throws -> [TaskView] {
+        let namespaces: Set<String> = Set(tasks.map(\.namespace))
+        guard client.namespace == nil, !namespaces.isSubset(of: [ObjectKey.defaultNamespace]) else { return tasks }
+        do {
+            // That app may have no tasks.
+            let namespace: String = try await client.call(AppAPI.get, app).value.namespace
+            return tasks.filter { $0.namespace == namespace }
+        } catch let error as CLIError where error.exit == .notFound {
+            guard namespaces.count > 1 else { return tasks }
+            throw CLIError.usage(
+                "app `\(app)` exists in several namespaces: \(namespaces.sorted().joined(separator: ", "))",
+                hint: "choose one with --namespace")
+        }
     }
 
     /// The standbys of a database are read-only, so sessions prefer its primary.

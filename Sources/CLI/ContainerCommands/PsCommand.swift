@@ -140,7 +140,7 @@ package struct PsCommand: AsyncParsableCommand {
     }
 
     private func tasks(of target: TaskTarget, all: Bool, _ client: Client) async throws -> [TaskView] {
-        do { return try await target.tasks(client, all: all) } catch let error as CLIError
+        do { return try await target.tasks(client, all: all, isList: true) } catch let error as CLIError
             where error.exit == .notFound
         {
             // A service that is stopped has none, and is there all the same.

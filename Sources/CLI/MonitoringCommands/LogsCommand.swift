@@ -118,7 +118,7 @@ package struct LogsCommand: AsyncParsableCommand {
         var narrowed: [String] = []
         for text in targets {
             let target: TaskTarget = try TaskTarget(text)
-            let tasks: [TaskView] = try await target.tasks(client, all: true)
+            let tasks: [TaskView] = try await target.tasks(client, all: true, isList: true)
             if let task = tasks.first(where: { ($0.containers ?? [$0.service]).contains(container) }) {
                 let isID: Bool = task.app != target.app && target.app != "\(task.app)-\(task.service)"
                 let replica: String = (isID ? task.replica : target.replica).map { ".\($0)" } ?? ""
@@ -161,9 +161,9 @@ package struct LogsCommand: AsyncParsableCommand {
 
     private func present(_ target: TaskTarget, _ client: Client) async throws -> [TaskView] {
         do {
-            return try await target.tasks(client, all: previous)
+            return try await target.tasks(client, all: previous, isList: true)
         } catch let error as CLIError where error.exit == .notFound && !previous {
-            let ended = try await target.tasks(client, all: true)
+            let ended = try await target.tasks(client, all: true, isList: true)
             guard follow else { return ended }
             Terminal.current.note(
                 "note: `\(target.text)` has no running task, waiting for one; for earlier logs, run: hivemind logs "

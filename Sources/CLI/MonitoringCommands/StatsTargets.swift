@@ -17,7 +17,7 @@ struct StatsTargets: Sendable {
     func query(_ client: Client) async throws -> [(String, String?)] {
         guard !targets.isEmpty else { return [] }
         var found: [TaskView] = []
-        for target in targets { found += try await target.tasks(client) }
+        for target in targets { found += try await target.tasks(client, isList: true) }
         if targets.count == 1, let text = targets.first?.text, found.allSatisfy({ $0.app == text }) {
             return [("app", text)]
         }
