@@ -22,6 +22,7 @@ package final class SourceController: Service {
     private let api: LocalAPI
     private let workspace: Workspace
     private let disk: NodeDisk
+    private let clock: MedianClock = MedianClock()
     private let schedule = Mutex(SourceSchedule())
     private let tasks = Mutex<[SourceSchedule.Slot: Task<Void, Never>]>([:])
     /// Decoded records by name, because most ticks find no change.
@@ -37,6 +38,7 @@ package final class SourceController: Service {
         self.disk = disk
         backend.calls.register(SourceCall.self) { [self] call, _ in
             switch call {
+            case .sourceClock: return SourceCall.Answer(now: Clock.now())
             case .sourceWebhook(let webhook):
                 try await webhook.verify(store)
                 schedule.withLock { $0.requestCheck(of: webhook.app) }
@@ -75,9 +77,10 @@ package final class SourceController: Service {
             for work in start { tasks[work.slot] = Task { await self.perform(work) } }
         }
         for source in sources where source.deployments.count > 1 {
+            let time: Timestamp = try await clock.now(backend.calls)
             var retired: Source = source
-            retired.retirePreviews(now: Clock.now())
-            if retired != source { try await store.update(source) { $0.retirePreviews(now: Clock.now()) } }
+            retired.retirePreviews(now: time)
+            if retired != source { try await store.update(source) { $0.retirePreviews(now: time) } }
         }
     }
 
@@ -129,11 +132,12 @@ package final class SourceController: Service {
                 return .success(branches)
             }
         } catch { result = .failure(SourceFailure(error: error)) }
+        let now: Timestamp = source.settings.previewDomain == nil ? Clock.now() : try await clock.now(backend.calls)
         try await store.update(source) { current in
             if current.revision == source.revision, current.settings.knownHosts == nil {
                 current.settings.knownHosts = knownHosts
             }
-            current.observe(result, revision: source.revision, now: Clock.now())
+            current.observe(result, revision: source.revision, now: now)
         }
     }
 

@@ -15,8 +15,9 @@ internal import Store
 
 enum SourceCall: NodeCall {
     case sourceWebhook(Webhook)
+    case sourceClock
 
-    struct Answer: Codable, Sendable {}
+    struct Answer: Codable, Sendable { var now: Timestamp? }
 }
 
 /// A notification from a git server. It only causes a check of the repository, and its body is never parsed. A replayed
