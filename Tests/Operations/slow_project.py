@@ -91,6 +91,22 @@ class Projects(NodeTest):
         shop.cli("down")
         self.assertEqual(log.read_text().split(), ["kill", "stop", "stop"])
 
+    def test_a_name_means_the_app_of_one_namespace(self):
+        node = self.node("--min-healthy", "0s")
+
+        def deploy(namespace):
+            node.cli("deploy", "shop", "--image", "web:1", "--namespace", namespace)
+            return [task["id"] for task in node.api("GET", f"/v1/tasks?namespace={namespace}")["items"]]
+
+        kill = ["kill", "shop", "--signal", "CONT"]
+        self.assertEqual(deploy("a"), node.json(*kill))
+        deploy("b")
+        self.assertIn("several namespaces: a, b", node.cli(*kill, code=2).stderr)
+        self.assertEqual(deploy("default"), node.json(*kill))
+        node.cli("stop", "shop")
+        node.cli(*kill, code=6)
+        node.cli("logs", "shop")
+
     def test_backup_to_s3_and_a_schedule_run_on_time(self):
         node = self.real_node()
         keys = [{"accessKey": "id", "secretKey": "key"}]
@@ -101,14 +117,18 @@ class Projects(NodeTest):
         self.serve(node, CACHE / "backup-tools/bin/weed", "server", *flags.split(), "-volume.max=64", *sockets)
         eventually(lambda: node.run("curl", "-sf", "-T", "users.json", "127.0.0.1:8888/buckets/backups/first"))
         eventually(lambda: node.run("curl", "-s", "127.0.0.1:8333"))
-        node.cli("secret", "set", "s3", stdin="aws_access_key_id = id\naws_secret_access_key = key\n")
         node.cli("secret", "set", "word", stdin="one")
 
         shop = Project(node, "shop", IMAGE, volumes=["data:/data"], restart="always", secrets=["word"])
-        shop.file["secrets"] = {"word": {"external": True}}
+        shop.file["secrets"] = {"word": {"external": True}, "s3": {"file": "keys"}}
         shop.extra["schedules"] = {"tick": {"schedule": "* * * * *", "entrypoint": "cat /run/secrets/word"}}
         target = {"to": "s3://backups/shop", "credentials": "s3", "endpoint": "http://127.0.0.1:8333"}
         shop.extra["backups"] = [{"schedule": "* * * * *", "before": "echo dumped >/data/dump", **target}]
+        (shop.path.parent / "keys").write_text("id\nwrong\n")
+        shop.up("--dry-run")
+        self.assertEqual(node.http("GET", "/v1/secrets/shop.s3")[0], 404)
+        shop.up(code=9)
+        (shop.path.parent / "keys").write_text("aws_access_key_id = id\naws_secret_access_key = key\n")
         shop.up()
         eventually(lambda: node.api("GET", "/v1/volumes/shop-data/backups")["files"])
         eventually(lambda: shop.crons()["shop-tick"].get("last_state") == "completed")

@@ -16,6 +16,7 @@ import databases
 from git_servers import GIT_ENV, Repository, SourceTest, compose
 from nodes import CHECKOUT, PROGRAMS, Cluster, eventually, free_port, image_archive, run
 from ssh_server import Machine
+from standbys import restart_ten_minutes_ahead
 
 GITEA = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind/gitea/bin/gitea"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -270,6 +271,47 @@ class Simulated(SourceTest):
                 path = ":".join([*(root / "path").read_text().split(), "/usr/bin"])
                 run("sh", "-ec", script, cwd=self.repo.work, env=env | {"PATH": path, "IMAGE": f"web:{name}"})
             self.assertEqual(self.spec("shop", "shop")["image"], f"web:{name}")
+
+    def test_only_production_needs_the_credentials_of_a_backup(self):
+        backup = {"schedule": "@yearly", "to": "s3://backups", "endpoint": "http://127.0.0.1:1", "credentials": "s3"}
+        top = {"secrets": {"s3": {"environment": "KEYS"}}, "volumes": {"data": {"x-hivemind": {"backup": backup}}}}
+        self.repo.push(compose(top=top, volumes=["data:/data"]))
+        self.repo.push({}, branch="cart")
+        (self.one.directory / "keys.env").write_text("KEYS=invalid\n")
+        self.set("--env-file", "keys.env", "--preview-domain", "keys.example.com", "--no-wait")
+        view = self.until(lambda view: [preview["state"] for preview in view["previews"]] == ["synced"])
+        self.assertEqual(self.one.api("GET", f"/v1/secrets?namespace={view['previews'][0]['namespace']}")["items"], [])
+        eventually(lambda: self.one.api("GET", f"/v1/secrets/{self.app}.s3"), "the secret")
+
+    def test_the_setup_commands_of_the_ci_guides_have_valid_flags(self):
+        for page in ("github-actions", "gitlab-ci"):
+            text = (CHECKOUT / f"docs/how-to/deploy-from-{page}.md").read_text()
+            self.assertTrue(commands := re.findall(r"\$ hivemind ((?:[a-z]+ )+)(.*)", text))
+            for verb, rest in commands:
+                usage = self.one.cli(*verb.split(), "--help").stdout
+                for flag in re.findall(r"--[a-z-]+", rest):
+                    self.assertIn(flag, usage)
+
+
+class WrongClock(SourceTest):
+    def setUp(self):
+        self.nodes = self.cluster(3, "--min-healthy", "100ms")
+        super().setUp()
+
+    def test_a_leader_that_is_ahead_does_not_shorten_the_life_of_a_preview(self):
+        nodes = self.nodes
+        self.one, fast = nodes.followers()
+        self.repo.push(compose())
+        self.repo.push({}, branch="cart")
+        self.set("--preview-domain", "preview.example.com", "--preview-ttl", "9m")
+        self.until(lambda view: [preview["state"] for preview in view["previews"]] == ["synced"])
+        restart_ten_minutes_ahead(fast)
+        nodes.wait_healthy()
+        self.one.cli("cluster", "transfer-leader", fast.name)
+        self.assertEqual(self.deployed(self.repo.push(compose("web:2")))["previews"][0]["state"], "synced")
+        self.assertIs(nodes.leader(), fast)
+        self.source("set", "--preview-ttl", "1s")
+        self.until(lambda view: view["previews"][0]["state"] == "expired")
 
 
 class Real(SourceTest):

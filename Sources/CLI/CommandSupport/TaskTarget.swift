@@ -60,7 +60,8 @@ package struct TaskTarget: Hashable, Sendable {
         if service == nil, app.contains(where: { $0.isUppercase || $0 == "_" }),
             let own = LocalProject.service(app, .current)
         {
-            return try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all, isList: isList)
+            return try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(
+                client, all: all, isList: isList)
         }
         let list = try await client.call(TaskAPI.list, query: [("app", app), ("all", all ? "true" : nil)])
         let items: [TaskView] = isList ? list.value.items : try await inOneNamespace(list.value.items, client)
@@ -77,7 +78,8 @@ package struct TaskTarget: Hashable, Sendable {
         }
         // A service of the Compose file here, as `docker compose` has it. Ids are made by chance: one may begin like it.
         if service == nil, let own = LocalProject.service(app, .current) {
-            let all = try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(client, all: all, isList: isList)
+            let all = try await TaskTarget("\(own)\(replica.map { ".\($0)" } ?? "")").tasks(
+                client, all: all, isList: isList)
             return all
         }
         if service == nil, replica == nil {

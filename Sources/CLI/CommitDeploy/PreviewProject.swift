@@ -14,6 +14,11 @@ extension Project {
             (volumes[index].isExternal, volumes[index].driverOptions) = (false, [:])
             volumes[index].values.put(RouteMapping.key, nil, at: volumes[index].place)
         }
+        // A preview has no backups, and may lack the variables of their credentials.
+        let uses: [Value] = services.flatMap { (service: Service) -> [Value] in
+            (service["secrets"]?.list ?? []) + (service["build"]?["secrets"]?.list ?? [])
+        }
+        secrets.removeAll { secret in !uses.contains { $0["source"]?.text == secret.name } }
         var domains: [String] = []
         var routes: [[Mapping]] = services.map { $0.previewRoutes(domain, replacing: &domains) }
         if domains.isEmpty {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import Compose
-internal import Model
+package import Model
 
 /// Secrets and configs a project declares, by their names in it.
 struct FileSources: Sendable {
@@ -65,5 +65,16 @@ struct FileSources: Sendable {
     /// Those that some service has.
     func used(by services: [ServiceSpec]) -> [ProjectPlan.GivenFile] {
         files.filter { file in services.contains { $0[file.kind].contains { $0.name == file.name } } }
+    }
+
+    func backupCredentials(of services: [ServiceSpec]) -> [ProjectPlan.GivenFile] {
+        files.filter { $0.opensBackups(of: services) }
+    }
+}
+
+extension ProjectPlan.GivenFile {
+    package func opensBackups(of services: [ServiceSpec]) -> Bool {
+        let backups: [DeclaredBackup] = services.flatMap { $0.automation?.backups ?? [] }
+        return kind == .secret && backups.contains { $0.rule.bucket?.credentials == name }
     }
 }

@@ -110,7 +110,8 @@ package struct ProjectPlan: Sendable {
         let automation: AutomationMapping = AutomationMapping(project, app: app, services: services, sources: sources)
         services = automation.services
         findings += automation.findings
-        files += sources.used(by: services)
+        // Credentials come first, because their content must fit into the deploy request.
+        files = sources.backupCredentials(of: services) + files + sources.used(by: services)
         unreadFiles = sources.unread
         var seen: Set<GivenFile> = []
         files = files.filter { seen.insert($0).inserted }
@@ -224,7 +225,9 @@ package struct ProjectPlan: Sendable {
         guard mine.count < services.count else { return part }
         let names = Set(mine.map(\.name)), images = Set(mine.map(\.image))
         let sources = mine.flatMap(\.mounts).map(\.source)
-        part.files.removeAll { file in !mine.contains { $0[file.kind].contains { $0.name == file.name } } }
+        part.files.removeAll { file in
+            !file.opensBackups(of: mine) && !mine.contains { $0[file.kind].contains { $0.name == file.name } }
+        }
         part.builds.removeAll { !images.contains($0.image) }
         part.directories.removeAll { !sources.contains(.bind($0)) }
         part.externalVolumes.removeAll { !sources.contains(.volume($0)) }

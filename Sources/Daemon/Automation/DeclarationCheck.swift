@@ -15,11 +15,11 @@ package enum DeclarationCheck {
     private static let objectsMax: Int = 500
 
     /// - Returns: the spec to deploy; see `ServiceSpec.withoutRepeats`.
-    package static func admit(_ given: AppSpec, _ backend: NodeBackend) async throws -> AppSpec {
+    package static func admit(_ given: AppSpec, files: [FileKey], _ backend: NodeBackend) async throws -> AppSpec {
         guard given.services.contains(where: { $0.automation != nil }) else { return given }
         try await backend.readBarrier(.linearizable)
         let context: RequestContext? = RequestContext.current
-        let (spec, changes): (AppSpec, [Change]) = try await backend.state.read { try check(given, $0, context) }
+        let (spec, changes): (AppSpec, [Change]) = try await backend.state.read { try check(given, files, $0, context) }
         guard !changes.isEmpty else { return spec }
         // Quotas limit the number and size of schedules and backup rules.
         try await backend.core.require(.level6)
@@ -31,7 +31,8 @@ package enum DeclarationCheck {
     }
 
     /// - Returns: the spec, and the changes that its schedules and backups will need.
-    private static func check(_ given: AppSpec, _ view: StateView, _ context: RequestContext?) throws
+    private static func check(_ given: AppSpec, _ files: [FileKey], _ view: StateView, _ context: RequestContext?)
+        throws
         -> (AppSpec, [Change])
     {
         let app: ObjectKey = given.key
@@ -58,6 +59,7 @@ package enum DeclarationCheck {
             }
         }
         let secrets: Set<String> = Set(spec.services.flatMap { $0[.secret] }.map(\.name))
+            .union(files.filter { $0.kind == .secret }.map(\.name))
         guard wanted.count <= objectsMax else {
             throw Problem(
                 .invalidSpec, "app `\(app)` declares \(wanted.count) objects, more than \(objectsMax)",

@@ -20,6 +20,14 @@ package struct DeployFiles: Sendable {
     }
 }
 
+extension PutAppRequest {
+    /// The secrets that only backups use. They are not part of the release: a rollback must not restore old access keys.
+    package var backupSecrets: Set<FileKey> {
+        let names: [String] = services.flatMap { $0.automation?.backups ?? [] }.compactMap(\.rule.bucket?.credentials)
+        return Set(names.map { FileKey(.secret, $0) }).subtracting(services.flatMap(\.fileKeys))
+    }
+}
+
 /// Secrets and configs that are part of a release.
 extension NodeBackend {
     /// Seals the secrets of a deploy, and leaves out content that the cluster has already.
@@ -31,7 +39,8 @@ extension NodeBackend {
         do { try await core.require(.level6) } catch is Problem where isPlan { return result }
         try await catchUp()
         var stored: [ReleaseFile] = []
-        for file in files {
+        let separate: Set<FileKey> = request.backupSecrets
+        for file in files where !separate.contains(file.key) {
             var entry = ReleaseFile(kind: file.kind, name: file.name, staged: file.staged, shared: file.shared)
             if let data = file.data {
                 entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
@@ -43,6 +52,18 @@ extension NodeBackend {
         }
         (result.files, result.skipApps) = (stored, request.skipApps)
         return result
+    }
+
+    package func putBackupSecrets(of request: PutAppRequest, in namespace: String) async throws {
+        let keys: Set<FileKey> = request.backupSecrets
+        for file in request.files ?? [] where keys.contains(file.key) {
+            guard let data = file.data else {
+                throw Problem(
+                    .invalidSpec, "files: the backup credentials `\(file.name)` need `data`",
+                    hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
+            }
+            _ = try await putSecret(ObjectKey(namespace: namespace, name: file.name), data)
+        }
     }
 
     private func isNew(_ file: FileKey, _ mark: String, _ namespace: String) async throws -> Bool {

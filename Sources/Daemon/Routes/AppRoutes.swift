@@ -8,7 +8,7 @@ package import Model
 package enum AppRoutes {
     /// - Parameter admit: lets other features reject or adjust an authorized spec before it is planned or deployed.
     package static func routes(
-        _ backend: NodeBackend, admit: @escaping @Sendable (AppSpec) async throws -> AppSpec
+        _ backend: NodeBackend, admit: @escaping @Sendable (AppSpec, _ files: [FileKey]) async throws -> AppSpec
     ) -> [Route] {
         [
             Route(AppAPI.list, reads: .local) { request in
@@ -33,8 +33,9 @@ package enum AppRoutes {
                 try Authorization.judge(request.caller, spec)
                 let canary = try body.canary.map { try CanaryShare($0) }
                 try request.judgeFiles(of: body, spec)
-                spec = try await admit(spec)
+                spec = try await admit(spec, (body.files ?? []).map(\.key))
                 let files = try await backend.deployFiles(of: body, app: spec.key, isPlan: false)
+                try await backend.putBackupSecrets(of: body, in: spec.key.namespace)
                 let written: Written<AppView>
                 if let plan = request.query["plan"] {
                     guard canary == nil else {
@@ -56,7 +57,7 @@ package enum AppRoutes {
                 var spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
                 try Authorization.judge(request.caller, spec)
                 try request.judgeFiles(of: body, spec)
-                spec = try await admit(spec)
+                spec = try await admit(spec, (body.files ?? []).map(\.key))
                 for (_, route) in body.routes {
                     try request.permit(.write, .route)
                     // The plan reads these secrets to check them.
@@ -185,7 +186,7 @@ extension APIRequest {
     fileprivate func judgeFiles(of body: PutAppRequest, _ spec: AppSpec) throws(Problem) {
         // A plan tells whether a secret has the given content.
         if (body.given ?? [:]).keys.contains(where: { $0.hasPrefix("secret/") }) { try permit(.read, .secret) }
-        var unused = Set(spec.services.flatMap(\.fileKeys))
+        var unused = body.backupSecrets.union(spec.services.flatMap(\.fileKeys))
         for file in body.files ?? [] {
             try file.validate()
             guard unused.remove(file.key) != nil else {

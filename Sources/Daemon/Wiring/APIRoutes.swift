@@ -28,7 +28,7 @@ extension RouteTable {
     static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
         let features: [[Route]] = [
             SourceReports.extending(
-                AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, backend) }, backend),
+                AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, files: $1, backend) }, backend),
             SourceRoutes.routes(backend),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),

@@ -150,6 +150,8 @@ package struct DownCommand: AsyncParsableCommand {
             ProjectPlan.GivenFile(kind: $0.kind, name: $0.name, content: SecretBytes([]))
         }
         for file in plan.files + plan.unreadFiles + dropped where file.name.hasPrefix("\(plan.app).") {
+            // The backups outlive the app, and a restore needs their credentials.
+            if file.opensBackups(of: plan.services + (current?.services ?? [])) { continue }
             _ = try await file.remove(client)
         }
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 extension Completion {
-    /// Leaves the networks, volumes, secrets and configs that a service uses, each with its real name.
+    /// Leaves the networks, volumes, secrets and configs that a service or its backups use, each with its real name.
     func completeResources(_ top: inout Mapping, _ services: Mapping) {
         var used: [String: Set<String>] = [:]
         for (_, service) in services.entries {
@@ -16,6 +16,12 @@ extension Completion {
                 if let source = use["source"]?.text { used["configs", default: []].insert(source) }
             }
             used["models", default: []].formUnion(service["models"]?.map?.keys ?? [])
+        }
+        let backups: [Value] =
+            services.entries.compactMap { $0.value["x-hivemind"]?["backups"] }
+            + (used["volumes"] ?? []).compactMap { top["volumes"]?[$0]?["x-hivemind"]?["backup"] }
+        for backup in backups.flatMap({ $0.list ?? [$0] }) {
+            if let source = backup["credentials"]?.text { used["secrets", default: []].insert(source) }
         }
         let schemas = [
             "networks": Schema.network, "volumes": Schema.volume, "secrets": Schema.secret, "configs": Schema.config,
