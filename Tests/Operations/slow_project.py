@@ -107,6 +107,22 @@ class Projects(NodeTest):
         node.cli(*kill, code=6)
         node.cli("logs", "shop")
 
+    def test_a_rejected_deploy_keeps_the_credentials_of_the_backups(self):
+        node = self.node("--min-healthy", "0s")
+        shop = Project(node, "shop", "web:1", volumes=["data:/data"])
+        shop.file["secrets"] = {"s3": {"file": "keys"}}
+        target = {"to": "s3://backups/shop", "credentials": "s3", "endpoint": "http://127.0.0.1:1"}
+        shop.extra["backups"] = [{"schedule": "@yearly", **target}]
+        (shop.path.parent / "keys").write_text("id\nkey\n")
+        shop.up("--no-wait")
+        before = node.api("GET", "/v1/secrets/shop.s3")["version"]
+        body = {"services": [item["spec"] for item in node.api("GET", "/v1/services")["items"]]}
+        body["files"] = [{"kind": "secret", "name": "shop.s3", "data": "bmV3"}]
+        self.assertEqual(node.http("PUT", "/v1/apps/shop", body, headers={"If-Match": '"1"'})[0], 412)
+        self.assertEqual(node.api("GET", "/v1/secrets/shop.s3")["version"], before)
+        node.api("PUT", "/v1/apps/shop", body)
+        self.assertGreater(node.api("GET", "/v1/secrets/shop.s3")["version"], before)
+
     def test_backup_to_s3_and_a_schedule_run_on_time(self):
         node = self.real_node()
         keys = [{"accessKey": "id", "secretKey": "key"}]

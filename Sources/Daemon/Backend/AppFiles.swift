@@ -54,16 +54,27 @@ extension NodeBackend {
         return result
     }
 
-    package func putBackupSecrets(of request: PutAppRequest, in namespace: String) async throws {
+    /// Creates the missing ones, which the release needs immediately.
+    /// - Returns: the content for existing ones. Write it after the release, so that a rejected deploy keeps working keys.
+    package func createBackupSecrets(of request: PutAppRequest, in namespace: String) async throws -> [ObjectKey:
+        SecretBytes]
+    {
         let keys: Set<FileKey> = request.backupSecrets
+        var updates: [ObjectKey: SecretBytes] = [:]
         for file in request.files ?? [] where keys.contains(file.key) {
             guard let data = file.data else {
                 throw Problem(
                     .invalidSpec, "files: the backup credentials `\(file.name)` need `data`",
                     hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
             }
-            _ = try await putSecret(ObjectKey(namespace: namespace, name: file.name), data)
+            let key: ObjectKey = ObjectKey(namespace: namespace, name: file.name)
+            if try await state.read({ try $0.newestSecret(key) }) == nil {
+                _ = try await putSecret(key, data)
+            } else {
+                updates[key] = data
+            }
         }
+        return updates
     }
 
     private func isNew(_ file: FileKey, _ mark: String, _ namespace: String) async throws -> Bool {

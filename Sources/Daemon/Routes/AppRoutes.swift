@@ -35,7 +35,8 @@ package enum AppRoutes {
                 try request.judgeFiles(of: body, spec)
                 spec = try await admit(spec, (body.files ?? []).map(\.key))
                 let files = try await backend.deployFiles(of: body, app: spec.key, isPlan: false)
-                try await backend.putBackupSecrets(of: body, in: spec.key.namespace)
+                let credentials: [ObjectKey: SecretBytes] = try await backend.createBackupSecrets(
+                    of: body, in: spec.key.namespace)
                 let written: Written<AppView>
                 if let plan = request.query["plan"] {
                     guard canary == nil else {
@@ -50,6 +51,7 @@ package enum AppRoutes {
                         spec, condition, canary: canary, pull: body.pull ?? [:], files: files,
                         exactSize: try request.flag("exact_size"))
                 }
+                for (key, data) in credentials { _ = try await backend.putSecret(key, data) }
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
             Route(AppAPI.plan, reads: .linearizable, isAudited: false) { request in
