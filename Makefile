@@ -111,7 +111,7 @@ package: ## Build .deb packages and archives in out/: for nodes, for the client 
 database-tools: ## Write the image with Patroni and pgBackRest to out/, for nodes that do not run Debian 12
 	@scripts/setup database
 	@mkdir -p out
-	@/usr/bin/python3 -IB Sources/Daemon/Databases/CReplica/replica/assemble.py out/hivemind-postgres-tools.tar
+	@/usr/bin/python3 -IB Sources/Python/replica/assemble.py out/hivemind-postgres-tools.tar
 
 vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm

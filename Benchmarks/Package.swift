@@ -18,22 +18,17 @@ let package = Package(
             name: "Bench", dependencies: ["Model", "ContainerNetwork"], path: "Sources/Bench",
             swiftSettings: [.unsafeFlags(["-warnings-as-errors"])]),
         .target(
-            name: "Model", dependencies: ["ByteText", "JSONTree"], path: "Rooms/Model",
-            exclude: [
-                "API", "BackupFormat", "ByteText", "CCrashReports", "JSONTree", "Programs", "Spelling", "Threads",
-            ],
+            name: "Model", dependencies: ["BaseText"], path: "Rooms/Model", exclude: ["BackupFormat"],
             swiftSettings: strict),
-        .target(name: "ByteText", path: "Rooms/Model/ByteText", swiftSettings: strict),
-        .target(name: "JSONTree", path: "Rooms/Model/JSONTree", swiftSettings: strict),
-        .target(name: "Threads", path: "Rooms/Model/Threads", swiftSettings: strict),
-        .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Model/Programs", swiftSettings: strict),
-        .target(name: "CLinux", path: "Rooms/Network/CLinux"),
+        .target(name: "BaseText", path: "Rooms/Base/Text", swiftSettings: strict),
+        .target(name: "Programs", dependencies: ["CLinux"], path: "Rooms/Base/Programs", swiftSettings: strict),
+        .target(name: "CLinux", path: "Rooms/Base/CLinux"),
         .systemLibrary(name: "CNetlink", path: "Rooms/Network/CNetlink", pkgConfig: "libnl-route-3.0"),
         .systemLibrary(name: "CNftables", path: "Rooms/Network/CNftables", pkgConfig: "libnftables"),
         .target(
             name: "ContainerNetwork",
-            dependencies: ["Model", "ByteText", "JSONTree", "Programs", "Threads", "CLinux", "CNetlink", "CNftables"],
-            path: "Rooms/Network", exclude: ["CLinux", "CNetlink", "CNftables"], swiftSettings: strict),
+            dependencies: ["Model", "Programs", "CNetlink", "CNftables"],
+            path: "Rooms/Network", exclude: ["CNetlink", "CNftables"], swiftSettings: strict),
     ],
     swiftLanguageModes: [.v6]
 )

@@ -2,8 +2,8 @@
 internal import CLinux
 internal import Glibc
 internal import NIOCore
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Answers on one socket of UDP, many questions by one system call.
 ///

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CLinux
 internal import Glibc
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Work on threads of their own. `setns` and `unshare` change the thread they are called on, so they only ever happen on
 /// threads made here.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Runs work that waits for the disk on a thread that ends with it, so that a slow disk holds up nobody else.
 enum BlockingThread {

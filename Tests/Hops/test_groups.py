@@ -23,7 +23,9 @@ class Groups(HopsTest):
         return [json.loads(row)["v"] for (row,) in self.sql("online.sqlite", "SELECT json FROM group_1 ORDER BY key")]
 
     def test_the_version_is_that_of_hivemind(self):
-        version = re.search(r'let version = "(.*)"', (CHECKOUT / "Sources/Model/BuildInfo.swift").read_text())[1]
+        version = re.search(r'let version = "(.*)"', (CHECKOUT / "Sources/Model/Cluster/BuildInfo.swift").read_text())[
+            1
+        ]
         self.assertEqual(self.hops("--version"), f"hops {version}\n")
 
     def test_options_projects_and_tables(self):

@@ -15,7 +15,7 @@ import time
 from databases import BIN, IMAGE, PASSWORD, PORT, DatabaseCluster, Writer, bucket_server
 from nodes import CHECKOUT, NodeTest, eventually, run
 
-sys.path.append(str(CHECKOUT / "Sources/Daemon/Databases/CReplica"))
+sys.path.append(str(CHECKOUT / "Sources/Python"))
 from replica.bucket import Bucket  # noqa: E402
 
 SHIFTED_CLOCK = """

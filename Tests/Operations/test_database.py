@@ -139,7 +139,7 @@ class Databases(NodeTest):
 
     def test_the_safety_rules_of_a_replica(self):
         env = {
-            "PYTHONPATH": str(CHECKOUT / "Sources/Daemon/Databases/CReplica"),
+            "PYTHONPATH": str(CHECKOUT / "Sources/Python"),
             "HIVEMIND_DATABASE_VOLUME": str(self.one.directory / "volume"),
         }
         run("/usr/bin/python3", "-Bm", "unittest", "replica_cases", cwd=Path(__file__).parent, env=env)
@@ -150,11 +150,11 @@ class Databases(NodeTest):
             "ERROR: [056]: unable to find primary cluster - cannot proceed\n"
         )
         script = f"from replica.data import error_in; print(error_in({output!r}))"
-        done = run("/usr/bin/python3", "-Bc", script, cwd=CHECKOUT / "Sources/Daemon/Databases/CReplica")
+        done = run("/usr/bin/python3", "-Bc", script, cwd=CHECKOUT / "Sources/Python")
         self.assertIn("unexpected control version", done.stdout)
 
     def test_the_tools_run_without_any_other_file(self):
-        package = CHECKOUT / "Sources/Daemon/Databases/CReplica/replica"
+        package = CHECKOUT / "Sources/Python/replica"
         for source in package.glob("*.py"):
             self.assertIn(f'#embed "replica/{source.name}"', package.with_suffix(".c").read_text())
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))

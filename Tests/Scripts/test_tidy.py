@@ -6,7 +6,7 @@ import unittest
 import planted
 
 # isort: split
-from checks import architecture, modules, tidy
+from checks import architecture, folders, modules, tidy
 from checks.manifest import Manifest, Module
 from checks.swift_source import SwiftSource
 
@@ -20,15 +20,15 @@ def manifest_of(*listed):
 MANIFEST = manifest_of(
     Module("Model", "Sources/Model"),
     Module("Raft", "Sources/Raft/Consensus"),
-    Module("Store", "Sources/Raft/Store", ["Model", "Raft"], {"GRDB": "GRDB.swift"}),
-    Module("Orchestrator", "Sources/Daemon/Orchestrator", ["Model", "Raft", "Store"]),
-    Module("HTTPClient", "Sources/Runtime/HTTPClient"),
+    Module("Store", "Sources/State", ["Model", "Raft"], {"GRDB": "GRDB.swift"}),
+    Module("Orchestrator", "Sources/Daemon/Core/Orchestrator", ["Model", "Raft", "Store"]),
+    Module("HTTPClient", "Sources/Base/HTTPClient"),
     Module("ContainerRuntime", "Sources/Runtime/ContainerRuntime", ["Model", "HTTPClient"]),
-    Module("LogCapture", "Sources/Runtime/LogCapture"),
+    Module("LogCapture", "Sources/Executables/hivemind-log"),
     Module("ContainerNetwork", "Sources/Network", ["Model"]),
     Module("Volumes", "Sources/Volumes", ["Model"]),
     Module("Discovery", "Sources/Discovery", ["Model"]),
-    Module("Daemon", "Sources/Daemon", ["Volumes"], {"Hummingbird": "hummingbird"}, excluded=["Orchestrator"]),
+    Module("Daemon", "Sources/Daemon", ["Volumes"], {"Hummingbird": "hummingbird"}, excluded=["Core"]),
     Module("CLI", "Sources/CLI", ["Model"], excluded=["Commands/Offline", "Commands/DaemonCommand.swift"]),
     Module("DaemonCommands", "Sources/CLI/Commands", ["Daemon"], sources=["Offline", "DaemonCommand.swift"]),
 )
@@ -51,22 +51,23 @@ class ImportTests(unittest.TestCase):
             ("Sources/Raft/Consensus/A.swift", "internal import Model"),
             ("Sources/Model/A.swift", "public import Foundation"),
             ("Sources/Model/A.swift", "import Glibc"),
-            ("Sources/Raft/Store/A.swift", "internal import Orchestrator"),
-            ("Sources/Daemon/Orchestrator/A.swift", "@testable import NIOCore"),
-            ("Sources/Daemon/Orchestrator/A.swift", "import Volumes"),
+            ("Sources/State/A.swift", "internal import Orchestrator"),
+            ("Sources/Daemon/Core/Orchestrator/A.swift", "@testable import NIOCore"),
+            ("Sources/Daemon/Core/Orchestrator/A.swift", "import Volumes"),
+            ("Sources/Daemon/Core/Orchestrator/A.swift", "import GRDB"),
             ("Sources/Network/A.swift", "private import struct Volumes.Volume"),
             ("Sources/Volumes/A.swift", "@preconcurrency internal import ContainerNetwork"),
             ("Sources/Volumes/A.swift", "@_spi(Testing) import Store"),
             ("Sources/Discovery/A.swift", "import Store"),
             ("Sources/Runtime/ContainerRuntime/A.swift", "internal import GRDB"),
-            ("Sources/Runtime/LogCapture/main.swift", "import FoundationEssentials"),
+            ("Sources/Executables/hivemind-log/main.swift", "import FoundationEssentials"),
             ("Sources/Daemon/A.swift", "internal import ArgumentParser"),
             ("Sources/Daemon/A.swift", "import Dispatch"),
             ("Sources/Daemon/A.swift", "import GRDBSQLite"),
             ("Sources/CLI/A.swift", "import Store"),
             ("Sources/CLI/Commands/App/AppDeploy.swift", "import Daemon"),
             ("Sources/CLI/Commands/Node/DaemonNode.swift", "import Daemon"),
-            ("Tests/ModelTests/A.swift", "import FoundationNetworking"),
+            ("Tests/Model/A.swift", "import FoundationNetworking"),
         ]:
             with self.subTest(path=path, code=code):
                 self.assertEqual(lines(path, code), [2])
@@ -76,8 +77,9 @@ class ImportTests(unittest.TestCase):
 
     def test_an_allowed_import_passes(self):
         for path, code in [
-            ("Sources/Raft/Store/A.swift", "internal import GRDB\npublic import Model\nimport Raft"),
-            ("Sources/Raft/Store/A.swift", "import GRDBSQLite"),
+            ("Sources/State/A.swift", "internal import GRDB\npublic import Model\nimport Raft"),
+            ("Sources/State/A.swift", "import GRDBSQLite"),
+            ("Sources/Daemon/Wiring/Services.swift", "internal import Model"),
             ("Sources/CLI/Commands/DaemonCommand.swift", "internal import Daemon"),
             ("Sources/Daemon/Wiring/Services.swift", "internal import Hummingbird\ninternal import Volumes"),
             ("Sources/CLI/Commands/Offline/ClusterRecover.swift", "internal import Daemon"),
@@ -96,7 +98,7 @@ class TextTests(unittest.TestCase):
     def test_an_effect_that_runs_twice_is_found(self):
         code = "let text = pids.prefix(3).lazy.compactMap { read($0) }.first"
         self.assertEqual(lines("Sources/Runtime/ContainerRuntime/A.swift", code), [2])
-        self.assertEqual(lines("Sources/Daemon/Orchestrator/A.swift", code), [])
+        self.assertEqual(lines("Sources/Daemon/Core/Orchestrator/A.swift", code), [])
 
     def test_an_effect_in_a_pure_module_is_found(self):
         for code in [
@@ -111,9 +113,9 @@ class TextTests(unittest.TestCase):
             *(r'let text = #"\#(f(")")) \#(Date())"#', r'let pair = ("\\", Date())'),
         ]:
             with self.subTest(code=code):
-                for folder in ["Raft/Consensus", "Raft/Store", "Daemon/Orchestrator"]:
+                for folder in ["Raft/Consensus", "State", "Daemon/Core/Orchestrator"]:
                     self.assertEqual(lines(f"Sources/{folder}/A.swift", code), [2], folder)
-                self.assertEqual(lines("Sources/Daemon/Agent/A.swift", code), [])
+                self.assertEqual(lines("Sources/Daemon/Node/Agent/A.swift", code), [])
 
     def test_code_that_only_looks_like_an_effect_passes(self):
         for code in [
@@ -125,38 +127,38 @@ class TextTests(unittest.TestCase):
             r'let s = "\(f(x)) Date()"',
         ]:
             with self.subTest(code=code):
-                self.assertEqual(lines("Sources/Raft/Store/A.swift", code), [])
+                self.assertEqual(lines("Sources/State/A.swift", code), [])
 
-    def test_only_the_log_file_may_have_effects(self):
-        self.assertEqual(lines("Sources/Raft/Store/LogFile.swift", "let m = Mutex(0)"), [])
-        self.assertEqual(lines("Sources/Raft/Store/Log/Segment.swift", "let m = Mutex(0)"), [])
-        self.assertEqual(lines("Sources/Raft/Store/LogicalClock.swift", "let m = Mutex(0)"), [2])
+    def test_only_the_log_and_snapshots_may_have_effects(self):
+        self.assertEqual(lines("Sources/State/Snapshots/SnapshotFile.swift", "let m = Mutex(0)"), [])
+        self.assertEqual(lines("Sources/Raft/Log/Segment.swift", "let m = Mutex(0)"), [])
+        self.assertEqual(lines("Sources/State/LogicalClock.swift", "let m = Mutex(0)"), [2])
 
     def test_a_shortcut_is_found_anywhere(self):
         for code in [
             *("let x = try! f()", 'fatalError("no")', "do { try f() } catch {}", "do { try f() } catch { }"),
             *("// TODO: later", "let x = 1  // FIXME", "final class PeerManager {}", "enum StringUtils {}"),
         ]:
-            for path in ["Sources/Volumes/A.swift", "Tests/VolumesTests/A.swift"]:
+            for path in ["Sources/Volumes/A.swift", "Tests/Volumes/A.swift"]:
                 with self.subTest(path=path, code=code):
                     self.assertEqual(lines(path, code), [2])
 
     def test_a_task_local_closure_is_found(self):
-        for path in ["Sources/CLI/A.swift", "Tests/CLITests/A.swift"]:
+        for path in ["Sources/CLI/A.swift", "Tests/CLI/A.swift"]:
             self.assertEqual(lines(path, "@TaskLocal static var hook: (@Sendable () -> Void)?"), [2])
             self.assertEqual(lines(path, "@TaskLocal static var hook = { true }"), [2])
             self.assertEqual(lines(path, "@TaskLocal static var hook: Hook?"), [])
 
     def test_a_simd_vector_is_found_outside_the_exempt_files(self):
         code = "var slots = SIMD16<Double>()"
-        self.assertEqual(lines("Sources/Daemon/Metrics/MetricTick.swift", code), [2])
-        self.assertEqual(lines("Sources/Daemon/Metrics/MetricFrames.swift", code), [])
+        self.assertEqual(lines("Sources/Daemon/Monitoring/Metrics/MetricTick.swift", code), [2])
+        self.assertEqual(lines("Sources/Daemon/Monitoring/Metrics/MetricFrames.swift", code), [])
 
     def test_comments_and_literals_do_not_shift_the_line(self):
         code = (
             'struct A {\n    /* one\n       two */\n    let text = """\n        x\n        """\n    let d = Date()\n}'
         )
-        self.assertEqual(lines("Sources/Raft/Store/A.swift", code), [8])
+        self.assertEqual(lines("Sources/State/A.swift", code), [8])
 
     def test_a_missing_licence_line_is_found(self):
         found = tidy.check(SwiftSource("Sources/Model/A.swift", "struct A {}\n"))
@@ -205,14 +207,14 @@ class GraphTests(unittest.TestCase):
             client = [Module("CLI", "Sources/CLI", ["Via"]), Module("Via", "Sources/Via", [module.name])]
             return messages(modules.server_code_in_client(manifest_of(*client, module)))
 
-        for folder in ["Sources/Daemon", "Sources/Daemon/Page", "Sources/Raft/Store", "Sources/Network/CNetlink"]:
+        for folder in ["Sources/Daemon", "Sources/Daemon/Server/Page", "Sources/State", "Sources/Network/CNetlink"]:
             self.assertEqual(found(Module("M", folder)), ["`hivemind` must not link M: CLI -> Via -> M"])
         for product, package in [("NIOCore", "swift-nio"), ("GRDB", "GRDB.swift"), ("GRPCCore", "grpc-swift-2")]:
             self.assertEqual(
                 found(Module("M", "Sources/M", products={product: package})),
                 [f"`hivemind` must not link {product}: CLI -> Via -> M -> {product}"],
             )
-        self.assertEqual(found(Module("CLinux", "Sources/Network/CLinux")), [])
+        self.assertEqual(found(Module("CLinux", "Sources/Base/CLinux")), [])
         self.assertEqual(found(Module("M", "Sources/M", products={"Yams": "Yams"})), [])
 
     def test_links_between_hops_and_the_other_programs_are_found(self):
@@ -220,7 +222,7 @@ class GraphTests(unittest.TestCase):
             Module("CLI", "Sources/CLI", ["HopsModel"]),
             Module("HopsModel", "Sources/Hops/Model"),
             Module("Hops", "Sources/Hops/Executable", ["HopsModel", "Logs"]),
-            Module("Logs", "Sources/Daemon/Logs"),
+            Module("Logs", "Sources/Daemon/Monitoring/Logs"),
         ]
         manifest = Manifest({module.name: module for module in listed}, {"hivemind": ["CLI"], "hops": ["Hops"]})
         self.assertEqual(
@@ -229,11 +231,30 @@ class GraphTests(unittest.TestCase):
         )
 
     def test_code_of_the_daemon_in_the_hub_is_found(self):
-        listed = [Module("Hub", "Sources/Fleet/Executable", ["Logs"]), Module("Logs", "Sources/Daemon/Logs")]
+        listed = [
+            Module("Hub", "Sources/Executables/hivemind-fleet", ["Logs"]),
+            Module("Logs", "Sources/Daemon/Monitoring/Logs"),
+        ]
         manifest = Manifest({module.name: module for module in listed}, {"hivemind-fleet": ["Hub"]})
         self.assertEqual(
             messages(modules.daemon_code_in_hub(manifest)), ["`hivemind-fleet` must not link Logs: Hub -> Logs"]
         )
+
+    def test_code_of_the_cli_in_the_daemon_is_found(self):
+        manifest = manifest_of(
+            Module("Routes", "Sources/Daemon/Routes", ["API"]),
+            Module("API", "Sources/API", ["Parse"]),
+            Module("Parse", "Sources/CLI/Parse"),
+        )
+        self.assertEqual(
+            messages(modules.cli_code_in_daemon(manifest)), ["the daemon must not use Parse: Routes -> API -> Parse"]
+        )
+
+    def test_a_folder_that_does_not_fit_on_a_screen_is_found(self):
+        files = {f"Sources/A/{number}/File.swift": "" for number in range(folders.ENTRIES_MAX)}
+        self.assertEqual(list(folders.crowded(planted.tree_of(self, files))), [])
+        found = folders.crowded(planted.tree_of(self, {**files, "Sources/A/File.swift": ""}))
+        self.assertEqual([violation.path for violation in found], ["Sources/A"])
 
     def test_a_module_that_benchmarks_declares_differently_is_found(self):
         manifest = manifest_of(Module("A", "Sources/A", ["B"], excluded=["B"]))

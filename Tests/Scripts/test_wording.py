@@ -24,7 +24,7 @@ class Wording(unittest.TestCase):
     def test_swift_literals_but_not_comments(self):
         text = '// anew\nlet anew = "starts \\(anew) by itself"\nlet help = """\n  one\n  two processors\n  """\n'
         self.assertEqual(self.found("Sources/CLI/A.swift", text), [(2, "by itself"), (5, "processors")])
-        self.assertEqual(self.found("Tests/CLITests/A.swift", text), [])
+        self.assertEqual(self.found("Tests/CLI/A.swift", text), [])
 
     def test_literal_inside_an_interpolation(self):
         self.assertEqual(self.found("Sources/A.swift", 'let a = "\\(b ? "it is well" : "")"'), [(1, "is well")])
@@ -39,4 +39,6 @@ class Wording(unittest.TestCase):
 
     def test_web_ui(self):
         text = "// nobody\nconst a = h('button', 'I look after it');\nconst b = `${nobody} goes on`;\n"
-        self.assertEqual(self.found("Sources/Daemon/Page/Assets/a.js", text), [(2, "look after"), (3, "goes on")])
+        self.assertEqual(
+            self.found("Sources/Daemon/Server/Page/Assets/a.js", text), [(2, "look after"), (3, "goes on")]
+        )

@@ -84,7 +84,7 @@ class BuildCache:
     def _touch_importers(self, changed: set[Path], present: set[Path]) -> None:
         """SwiftPM does not compile a Swift module again when only a C header that it imports has changed."""
         headers = [path for path in changed if path.suffix in (".h", ".modulemap")]
-        # A C module is named like its folder or like its header: PageFiles is in Sources/Daemon/Page.
+        # A C module is named like its folder or like its header: PageFiles is in Sources/Daemon/Server/Page.
         modules = {name for path in headers for name in (*path.parts[1:-1], path.stem)}
         if not modules:
             return

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the commit, the build time and the compiler into a linked program (Sources/CLI/CBuildStamp).
+"""Writes the commit, the build time and the compiler into a linked program (Sources/Base/CBuildStamp).
 
 The stamp depends only on the commit and the toolchain, so two builds of one commit stay identical.
 """

@@ -3,24 +3,20 @@ internal import APIModel
 internal import Automation
 internal import Backend
 internal import Compliance
+internal import Controllers
 internal import CustomResources
 internal import Databases
 internal import FleetLink
+internal import Gateways
 internal import GitSources
-internal import GraphQL
 internal import HTTPAPI
-internal import HelmReleases
-internal import KubernetesAPI
 internal import Model
 internal import NodeDiscovery
 internal import NodeUpgrade
 internal import OIDCLogin
 internal import Profiler
-internal import Realtime
 internal import Routes
-internal import Scanning
 internal import SecretSources
-internal import Sizing
 internal import Standby
 
 extension RouteTable {

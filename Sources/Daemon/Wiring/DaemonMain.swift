@@ -2,13 +2,14 @@
 public import APIModel
 internal import ClusterMembership
 public import DaemonSupport
-internal import DockerSockets
+internal import DockerWriting
 internal import Glibc
 internal import Logging
 internal import Model
 internal import NodeUpgrade
 internal import Orchestrator
 internal import Raft
+internal import RaftLog
 internal import Replication
 internal import Store
 

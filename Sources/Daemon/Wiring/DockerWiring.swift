@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
 internal import DaemonSupport
-internal import DockerHTTP
 internal import DockerReading
-internal import DockerSockets
-internal import DockerStorage
 internal import DockerWriting
 internal import HTTPAPI
 internal import ServiceLifecycle

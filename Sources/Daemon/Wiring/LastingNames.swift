@@ -7,8 +7,8 @@ internal import Logging
 internal import Model
 internal import NIOPosix
 internal import OfflineTools
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// The node's name server, on sockets that outlive the daemon: while none runs, a stand-in (`NameStandIn`) answers on them.
 final class LastingNames: NameService {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import BaseText
 internal import Console
-internal import FleetModel
 internal import FleetProtocol
-internal import FleetStore
-internal import JSONTree
+internal import FleetServer
 internal import Model
 
 struct ListClusters: AsyncParsableCommand {

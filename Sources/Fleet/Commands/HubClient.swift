@@ -2,8 +2,7 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
-internal import FleetModel
-internal import FleetStore
+internal import FleetServer
 internal import FoundationEssentials
 internal import HTTPClient
 internal import Model

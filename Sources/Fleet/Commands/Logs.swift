@@ -2,8 +2,8 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
-internal import FleetModel
 internal import FleetProtocol
+internal import FleetServer
 internal import Model
 
 struct Logs: AsyncParsableCommand {

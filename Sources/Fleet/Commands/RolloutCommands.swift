@@ -2,9 +2,8 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
-internal import FleetModel
 internal import FleetProtocol
-internal import FleetStore
+internal import FleetServer
 internal import Model
 
 /// The options of the commands that start a rollout.

@@ -2,7 +2,7 @@
 internal import APIClient
 internal import ArgumentParser
 internal import Console
-internal import FleetModel
+internal import FleetServer
 internal import Model
 
 /// The options that choose clusters.

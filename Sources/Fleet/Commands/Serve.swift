@@ -4,7 +4,6 @@ internal import ArgumentParser
 internal import Console
 internal import FleetProtocol
 internal import FleetServer
-internal import FleetStore
 internal import Model
 
 struct Serve: AsyncParsableCommand {

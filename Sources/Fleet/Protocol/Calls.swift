@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import JSONTree
+package import BaseText
 package import Model
 
 // The bodies of the calls from a cluster to its hub: docs/reference/fleet-protocol.md.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import JSONTree
+package import BaseText
 package import Model
 
 package enum CommandType: String, Codable, Sendable, CaseIterable {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import AcceptedConnections
 internal import FleetProtocol
-package import FleetStore
 internal import Glibc
 internal import HTTPTypes
 internal import HummingbirdCore

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
-internal import FleetStore
 internal import HTTPTypes
 internal import HummingbirdCore
 internal import Model

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FleetModel
 internal import FleetProtocol
 internal import HTTPTypes
 internal import Model

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FleetModel
 internal import FleetProtocol
-internal import FleetStore
 internal import FoundationEssentials
 internal import HTTPTypes
 internal import HummingbirdCore

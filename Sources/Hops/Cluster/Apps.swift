@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 public import APIModel
-internal import ByteText
+internal import BaseText
 internal import Glibc
 internal import HopsModel
 public import Model

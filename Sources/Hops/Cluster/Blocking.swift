@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import ByteText
+internal import BaseText
 internal import Dispatch
 internal import HTTPClient
 internal import HopsModel

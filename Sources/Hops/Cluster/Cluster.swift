@@ -2,7 +2,6 @@
 public import APIClient
 public import APIModel
 internal import HopsModel
-internal import SSHClient
 
 /// A synchronous client of Hivemind's API. Its errors are `HopsError`s.
 public struct Cluster: Sendable {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Archive
-internal import ByteText
+internal import BaseText
 internal import Glibc
 internal import HopsFiles
 internal import HopsModel

@@ -7,8 +7,8 @@ public import HTTPClient
 internal import HopsFiles
 public import HopsModel
 internal import Model
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 extension Cluster {
     /// Forwards local connections to a port of an app, through sessions that Hivemind authorises and records.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import HopsFiles
 internal import HopsModel
 

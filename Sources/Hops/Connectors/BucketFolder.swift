@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Glibc
+internal import HopsDrivers
 internal import HopsFiles
 internal import HopsModel
-internal import HopsS3
 internal import HopsStorage
 
 /// A folder, or one object, in an S3 bucket. Objects are downloaded once and kept in a cache.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
-internal import HopsDatabases
+internal import BaseText
+internal import HopsDrivers
 internal import HopsModel
 public import HopsStorage
 

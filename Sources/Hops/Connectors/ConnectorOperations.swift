@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-public import HopsInput
 public import HopsModel
+public import HopsStorage
 
 public enum ConnectorOperations {
     public static let list = Operation<Empty, [Connector]>(.get, "/v1/connectors", "List connectors")

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
-internal import HopsDatabases
+internal import BaseText
+internal import HopsDrivers
 internal import HopsFiles
 internal import HopsModel
-internal import HopsMySQL
-internal import HopsPostgres
 internal import HopsStorage
 
 /// Reads from PostgreSQL or MySQL. The database runs the query.

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsFiles
-internal import HopsInput
 public import HopsModel
 public import HopsStorage
 

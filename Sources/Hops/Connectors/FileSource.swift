@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Glibc
-internal import HopsDatabases
+internal import HopsDrivers
 internal import HopsFiles
-internal import HopsInput
 internal import HopsModel
 internal import HopsStorage
-internal import HopsURLs
 
 /// Reads tables from files. DuckDB runs the query, and can open only the files of the tables that the query names.
 struct FileSource: Source {

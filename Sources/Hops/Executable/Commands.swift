@@ -1,23 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import HopsConnectorCommands
-internal import HopsDataServiceCommands
-internal import HopsDeploymentCommands
-internal import HopsGroupCommands
-internal import HopsInsightCommands
-internal import HopsKafkaCommands
-internal import HopsMetricsCommands
 internal import HopsPlatformCommands
-internal import HopsRegistryCommands
-internal import HopsRonDBCommands
-internal import HopsServerCommands
-internal import HopsSetup
-internal import HopsShell
-internal import HopsSparkCommands
+internal import HopsStoreCommands
 internal import HopsTerminal
-internal import HopsTool
-internal import HopsTransformationCommands
-internal import HopsViewCommands
 
 struct RootCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

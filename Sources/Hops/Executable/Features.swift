@@ -1,26 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HopsCluster
 internal import HopsConnectors
-internal import HopsDataServices
-internal import HopsDatasets
-internal import HopsDeployments
-internal import HopsFileSystems
+internal import HopsDrivers
+internal import HopsFeatures
 internal import HopsFiles
-internal import HopsGroups
-internal import HopsInsights
-internal import HopsKafkaCommands
-internal import HopsMaterialization
 internal import HopsModel
-internal import HopsOnlineTables
 internal import HopsPlatform
-internal import HopsRegistry
-internal import HopsRemote
-internal import HopsRonDBCommands
-internal import HopsServerCommands
-internal import HopsSpark
+internal import HopsPlatformCommands
 internal import HopsStorage
+internal import HopsStoreCommands
 internal import HopsTerminal
-internal import HopsTransformations
-internal import HopsValkey
 internal import HopsViews
 
 /// The handlers of all operations, one feature per line.

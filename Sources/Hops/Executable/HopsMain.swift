@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import CCrashReports
 internal import Glibc
 internal import HopsModel
-internal import HopsSparkCommands
+internal import HopsPlatformCommands
 internal import HopsTerminal
 
 @main

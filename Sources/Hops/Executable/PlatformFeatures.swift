@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import HopsCluster
 internal import HopsModel
 internal import HopsPlatform
 internal import HopsPlatformCommands
-internal import HopsRemote
 internal import HopsServer
 internal import HopsStorage
+internal import HopsStoreCommands
 internal import HopsTerminal
-internal import HopsTool
 
 extension AllFeatures: PlatformFeatures, GapCheck {
     static var probes: [ServiceKind: ServiceProbe] { serviceProbes }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// A named, typed column, or a member of a struct.
 public struct Field: Codable, Hashable, Sendable {

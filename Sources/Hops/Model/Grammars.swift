@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// `NAME[:VERSION]`. It is also the request of operations on one object.
 public struct Reference: Codable, Hashable, Sendable, CustomStringConvertible {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Spelling
+internal import BaseText
 
 /// The version of `hops`. A test compares it with the version of `hivemind`.
 public let hopsVersion = "0.3.0"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 extension FeatureType {
     /// The usual form of a value of this type that was read from JSON. The engine prints decimals as text and floats

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
+internal import BaseText
 
 /// A JSON value that keeps the order of keys and the digits of numbers.
 ///

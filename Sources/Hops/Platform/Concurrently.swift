@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Dispatch
 internal import HopsFiles
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Runs blocking work for each item on a thread of its own.
 /// - Returns: the results in order; nil for work that is still running at the deadline. It is left running.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import APIModel
-internal import ByteText
+internal import BaseText
 internal import HopsCluster
 internal import HopsModel
 internal import HopsTerminal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
-internal import ByteText
+internal import BaseText
 internal import HopsModel
 
 /// The options of a verb that talks to a data service.

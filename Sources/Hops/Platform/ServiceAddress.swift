@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 public import HopsCluster
 internal import HopsFiles
 public import HopsModel
-internal import HopsURLs
 internal import Synchronization
 
 /// A service that was found: where it is, how it was found, and its credentials.

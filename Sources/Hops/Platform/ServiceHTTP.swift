@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import FoundationEssentials
 public import HTTPClient
 internal import HopsCluster
 internal import HopsFiles
 public import HopsModel
-internal import HopsURLs
 
 /// A synchronous HTTP client of one service. Each failure becomes one clear error. Redirects are not followed.
 public struct ServiceHTTP: Sendable {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// A kind of data service, and the conventions by which it is found. The raw value is that of the label `hops.service`.
 public enum ServiceKind: String, CaseIterable, Codable, Sendable {

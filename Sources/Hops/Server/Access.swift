@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Glibc
-internal import HopsHTTPServer
 internal import HopsModel
 
 /// The keys of a listener. Without keys, it serves only the programs of this machine.

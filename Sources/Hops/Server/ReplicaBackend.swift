@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+public import HopsCluster
 internal import HopsFiles
 public import HopsModel
-public import HopsRemote
 public import HopsStorage
 internal import Synchronization
 

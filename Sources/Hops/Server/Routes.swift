@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
-internal import HopsHTTPServer
+internal import BaseText
 internal import HopsModel
-internal import HopsOpenAPI
 
 /// Maps HTTP requests to an operation.
 struct Route: Sendable {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Dispatch
+internal import HopsCluster
 internal import HopsFiles
-internal import HopsHTTPServer
 internal import HopsModel
-internal import HopsRemote
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Operations that outlast their request. Their replies are kept in memory for an hour.
 final class Runs: Sendable {

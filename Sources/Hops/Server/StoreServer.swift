@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Glibc
+internal import HopsCluster
 internal import HopsFiles
-internal import HopsHTTPServer
 public import HopsModel
-internal import HopsOpenAPI
-internal import HopsRemote
 public import HopsStorage
 internal import Model
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Serves the operations of a store over HTTP.
 public final class StoreServer: Sendable {

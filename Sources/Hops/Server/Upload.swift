@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import HopsFiles
-internal import HopsHTTPServer
 internal import HopsModel
 
 /// Writes the body of a request to a file. An incomplete file is removed.

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import CStorePage
-internal import HopsHTTPServer
 
 /// The files of the web UI. They contain no data of the store, so they need no key.
 enum WebUI {

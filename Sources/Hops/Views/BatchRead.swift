@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsFiles
-internal import HopsInput
-internal import HopsJoins
 internal import HopsModel
 internal import HopsStorage
-internal import HopsTransformations
 
 /// Reads a view from the offline store, for the rows of its first group or for a table of entities.
 func readView(_ request: ReadViewRequest, with runner: JoinRunner, in context: StoreContext) throws -> ViewRows {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsFiles
-public import HopsJoins
 public import HopsModel
 public import HopsStorage
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-public import HopsJoins
 public import HopsModel
 public import HopsStorage
-public import HopsTransformations
 
 /// The features of a model: a join of feature groups, with labels and transformations. It holds no rows.
 public struct FeatureView: StoredRecord {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HopsJoins
 internal import HopsModel
 internal import HopsStorage
-internal import HopsTransformations
 
 private let entriesMax = 10000
 

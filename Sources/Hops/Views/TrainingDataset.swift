@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-public import HopsJoins
 public import HopsModel
 public import HopsStorage
-public import HopsTransformations
 
 /// The rows of a feature view at recorded commits. The record has all that is needed to compute the same rows again.
 public struct TrainingDataset: StoredRecord {

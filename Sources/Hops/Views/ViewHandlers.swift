@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import HopsJoins
 internal import HopsModel
 public import HopsStorage
-internal import HopsTransformations
 
 public func viewHandlers(spark: JoinEngine?) -> [Handler] {
     let runner = JoinRunner(spark: spark)

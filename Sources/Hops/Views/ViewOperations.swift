@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-public import HopsInput
-public import HopsJoins
 public import HopsModel
+public import HopsStorage
 
 public enum ViewOperations {
     public static let list = Operation<Empty, [FeatureView]>(.get, "/v1/views", "List feature views")

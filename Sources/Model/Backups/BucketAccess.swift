@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// How a bucket is reached, at Amazon or whoever speaks as S3 does.
 public struct BucketAccess: Hashable, Codable, Sendable {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// `restic:` and a repository as restic spells it: `restic:/mnt/backup`, `restic:s3:https://host/bucket`,
 /// `restic:rest:https://host/` or `restic:sftp:user@host:/path`.

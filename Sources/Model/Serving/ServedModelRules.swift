@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 extension ServedModelDefinition {
     /// All that it has wrong by itself; what only a cluster knows is not judged here.

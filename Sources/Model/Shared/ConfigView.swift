@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
+internal import BaseText
 
 public struct ConfigView: Hashable, Codable, Sendable {
     public var name: String

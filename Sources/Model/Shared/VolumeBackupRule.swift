@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// When all files of a volume are written to a file or into a bucket, and where that is.
 public struct VolumeBackupRule: Hashable, Codable, Sendable {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// A file of a model, as its hub lists it.
 public struct WeightsFile: Hashable, Codable, Sendable {

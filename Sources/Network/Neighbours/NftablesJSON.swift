@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import JSONTree
+internal import BaseText
 internal import Model
 
 /// Reads rules as libnftables writes them (libnftables-json(5)). Pure.

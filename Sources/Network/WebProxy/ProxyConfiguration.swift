@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Model
 
 /// A web table as HAProxy (2.4 and newer) reads it. Pure: files by their names in the proxy's directory.

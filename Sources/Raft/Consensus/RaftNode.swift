@@ -43,7 +43,7 @@
 /// ```
 ///
 /// A write is answered when the entry that `accepted` names is applied, a read when its index is. `ConsensusOwner` in the
-/// daemon is this loop on threads, `Member` in `Tests/Simulation` the same in one thread with a simulated disk.
+/// daemon is this loop on threads, `Member` in `Tests/Simulation/Cluster` the same in one thread with a simulated disk.
 ///
 /// The rules the core stands on:
 /// - what depends on a term, a vote or an entry leaves only when that is durable (`Write.unlocks`); a leader sends entries

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Compares the table of modules in architecture.md with Package.swift."""
+"""Compares the table of modules in modules.md with Package.swift."""
 
 import re
 from collections.abc import Iterator
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from .manifest import Manifest, Module
 from .tree import Violation
 
-DOCUMENT = "docs/explanation/architecture.md"
+DOCUMENT = "docs/reference/modules.md"
 HEADING = "## Modules"
 # | `Module` | `folder` | job | must not know | `Dependency`, `Dependency` |
 ROW = re.compile(r"\| `(?P<name>\w+)` \|(?P<folder>[^|]*)\|(?P<prose>.*)\|(?P<dependencies>[^|]*)\|")

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from .tree import CheckError, Tree
 
 DOCUMENT = "docs/reference/cli.md"
-GOLDEN = "Tests/CLITests/Golden/help"
+GOLDEN = "Tests/CLI/Golden/help"
 BEGIN, END = "<!-- generated: begin -->", "<!-- generated: end -->"
 # HelpTests wraps the help at this width, and ArgumentParser starts descriptions in this column.
 WIDTH, DESCRIPTION_COLUMN = 100, 26

@@ -2,7 +2,7 @@
 """Rules for imports and dependencies.
 
 The compiler accepts the import of any module that happens to be built already, so these rules hold each file below
-Sources to the dependencies that Package.swift declares.
+Sources to the dependencies that Package.swift declares for its module, directly or through them.
 """
 
 from collections.abc import Iterator
@@ -16,20 +16,22 @@ USUAL = {"FoundationEssentials", "Glibc", "Synchronization"}
 SYSTEM_MODULES: dict[str, set[str]] = {
     "Sources/": USUAL,
     "Sources/Model/": {"FoundationEssentials"},
-    "Sources/Model/JSONTree/": set(),
-    "Sources/Model/Spelling/": set(),
-    "Sources/Model/Threads/": {"Glibc"},
-    "Sources/Model/Programs/": {"Glibc"},
+    "Sources/API/Core/": {"FoundationEssentials"},
+    "Sources/API/Client/": USUAL | {"Dispatch"},
+    "Sources/Base/Text/": set(),
+    "Sources/Base/Text/Bytes/": {"FoundationEssentials"},
+    "Sources/Base/Programs/": {"Glibc"},
     "Sources/Raft/Consensus/": set(),
-    "Sources/Daemon/Orchestrator/": {"FoundationEssentials"},
-    "Sources/Runtime/Archive/": {"Glibc", "Synchronization"},
+    "Sources/Daemon/Core/Orchestrator/": {"FoundationEssentials"},
+    "Sources/Base/Archive/": {"Glibc", "Synchronization"},
     "Sources/Runtime/ContainerdAPI/": {"Foundation", "FoundationEssentials"},
     # gRPC loads CoreFoundation anyway, which declares C structs. Dispatch runs a bounded pool of threads for file trees.
     "Sources/Runtime/ContainerRuntime/": USUAL | {"CoreFoundation", "Dispatch"},
-    "Sources/Runtime/LogCapture/": {"Glibc"},
+    "Sources/Executables/hivemind-log/": {"Glibc"},
     # Dispatch delivers Ctrl-C as an event, because a signal handler may not call our code.
     "Sources/CLI/": USUAL | {"Dispatch"},
-    "Sources/CLI/Compose/": set(),
+    "Sources/Executables/": USUAL | {"Dispatch"},
+    "Sources/CLI/Formats/Compose/": set(),
     "Sources/Hops/": USUAL | {"Dispatch"},
     "Sources/Hops/Model/": set(),
 }
@@ -41,15 +43,15 @@ COMPANIONS = {
     "NIOWebSocket": {"NIOHTTP1"},
     "X509": {"SwiftASN1"},
 }
+# Libraries that stay behind one module's interface. A module that imports one must declare it itself.
+NOT_INHERITED = ("GRDB", "GRPC", "Hummingbird", "JWTKit", "SwiftProtobuf", "Yams")
 
 CLIENT = "hivemind"
-SERVER_FOLDERS = ("Sources/Daemon/", "Sources/Raft/", "Sources/Network/")
+SERVER_FOLDERS = ("Sources/Daemon/", "Sources/Raft/", "Sources/State/", "Sources/Network/")
 SERVER_PACKAGES = ("swift-nio", "hummingbird", "grdb", "grpc")
 HOPS = "hops"
 HOPS_FOLDER = "Sources/Hops/"
 HUB = "hivemind-fleet"
-# Wraps system calls and links no library.
-C_SHIM = "CLinux"
 
 
 def undeclared_imports(file: SwiftSource, manifest: Manifest) -> Iterator[Violation]:
@@ -60,7 +62,10 @@ def undeclared_imports(file: SwiftSource, manifest: Manifest) -> Iterator[Violat
         yield Violation(file.path, 1, "this file belongs to no module; add its folder to Package.swift")
         return
     system = SYSTEM_MODULES[max(filter(file.path.startswith, SYSTEM_MODULES), key=len)]
-    allowed = system.union(module.dependencies, module.products, *(COMPANIONS.get(p, ()) for p in module.products))
+    below = manifest.chains_from([module.name])
+    inherited = {p for name in below for p in manifest.modules[name].products if not p.startswith(NOT_INHERITED)}
+    products = inherited.union(module.products)
+    allowed = system.union(below, products, *(COMPANIONS.get(p, ()) for p in products))
     for line, name in file.imports:
         if name not in allowed:
             yield Violation(
@@ -89,7 +94,7 @@ def server_code_in_client(manifest: Manifest) -> Iterator[Violation]:
     for name, chain in manifest.chains_from(manifest.programs[CLIENT]).items():
         module = manifest.modules[name]
         links = [[*chain, p] for p, package in module.products.items() if package.lower().startswith(SERVER_PACKAGES)]
-        if name != C_SHIM and f"{module.folder}/".startswith(SERVER_FOLDERS):
+        if f"{module.folder}/".startswith(SERVER_FOLDERS):
             links = [chain]
         for link in links:
             yield Violation("Package.swift", 1, f"`{CLIENT}` must not link {link[-1]}: {' -> '.join(link)}")
@@ -100,15 +105,24 @@ def feature_store_links(manifest: Manifest) -> Iterator[Violation]:
     for program, roots in manifest.programs.items():
         forbidden = SERVER_FOLDERS if program == HOPS else (HOPS_FOLDER,)
         for name, chain in manifest.chains_from(roots).items():
-            if name != C_SHIM and f"{manifest.modules[name].folder}/".startswith(forbidden):
+            if f"{manifest.modules[name].folder}/".startswith(forbidden):
                 yield Violation("Package.swift", 1, f"`{program}` must not link {name}: {' -> '.join(chain)}")
 
 
 def daemon_code_in_hub(manifest: Manifest) -> Iterator[Violation]:
     """The hub knows clusters only through the fleet protocol."""
     for name, chain in manifest.chains_from(manifest.programs.get(HUB, [])).items():
-        if name != C_SHIM and f"{manifest.modules[name].folder}/".startswith(SERVER_FOLDERS):
+        if f"{manifest.modules[name].folder}/".startswith(SERVER_FOLDERS):
             yield Violation("Package.swift", 1, f"`{HUB}` must not link {name}: {' -> '.join(chain)}")
+
+
+def cli_code_in_daemon(manifest: Manifest) -> Iterator[Violation]:
+    """What the daemon and the CLI share belongs in Sources/API."""
+    for module in manifest.shipped:
+        if module.folder.startswith("Sources/Daemon/"):
+            for name, chain in manifest.chains_from([module.name]).items():
+                if manifest.modules[name].folder.startswith("Sources/CLI/"):
+                    yield Violation("Package.swift", 1, f"the daemon must not use {name}: {' -> '.join(chain)}")
 
 
 def outdated_copies(benchmarks: Manifest, manifest: Manifest) -> Iterator[Violation]:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from .tree import CheckError, Tree, Violation
 
-FOLDER = "Sources/Daemon/Page"
+FOLDER = "Sources/Daemon/Server/Page"
 
 
 def unembedded_assets(tree: Tree) -> Iterator[Violation]:

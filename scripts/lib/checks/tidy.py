@@ -9,22 +9,22 @@ from .swift_source import SwiftSource
 from .tree import SPDX, Violation, is_generated
 
 PURE = (
-    "Sources/CLI/JSONSchema/",
-    "Sources/Daemon/Orchestrator/",
-    "Sources/Daemon/ResourcePlan/",
-    "Sources/Daemon/AutomationPlan/",
-    "Sources/Daemon/Databases/Plan/",
-    "Sources/Daemon/SizingPlan/",
-    "Sources/Daemon/SourcePlan/",
-    "Sources/Daemon/StandbyPlan/",
-    "Sources/Fleet/LinkPlan/",
+    "Sources/API/Resources/JSONSchema/",
+    "Sources/Daemon/Core/Orchestrator/",
+    "Sources/Daemon/Apps/Resources/Plan/",
+    "Sources/Daemon/Apps/Automation/Plan/",
+    "Sources/Daemon/Data/Databases/Plan/",
+    "Sources/Daemon/Apps/Scaling/Plan/",
+    "Sources/Daemon/Apps/GitSources/Plan/",
+    "Sources/Daemon/Data/Standby/Plan/",
+    "Sources/Fleet/Protocol/LinkPlan/",
     "Sources/Raft/Consensus/",
-    "Sources/Raft/Store/",
+    "Sources/State/",
 )
-# The log file and the snapshots work on disk. The three single files decide nothing: they answer queries or cache.
+# Snapshots work on disk. The three single files decide nothing: they answer queries or cache.
 NOT_PURE = tuple(
-    f"Sources/Raft/Store/{name}"
-    for name in ("LogFile", "Log/", "Snapshots/", "DecodedSpecs.swift", "Readers.swift", "SQLQuery.swift")
+    f"Sources/State/{name}"
+    for name in ("Snapshots/", "Reading/DecodedSpecs.swift", "Reading/Readers.swift", "Reading/SQLQuery.swift")
 )
 VAGUE_NAMES = ("Manager", "Managers", "Helper", "Helpers", "Util", "Utils", "Placeholder")
 RANDOM_CALL = re.compile(r"\.(random|randomElement|shuffled|shuffle)\s*\(([^()]*(?:\([^()]*\)[^()]*)*)\)")
@@ -39,7 +39,7 @@ def is_pure(path: str) -> bool:
 
 
 def has_effects(path: str) -> bool:
-    return path.startswith(("Sources/Runtime/", "Sources/Network/", "Sources/Volumes/", "Sources/Discovery/"))
+    return path.startswith(tuple(f"Sources/{name}/" for name in ("Base", "Runtime", "Network", "Volumes", "Discovery")))
 
 
 def may_hold_vectors_across_await(path: str) -> bool:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import Model
-internal import Threads
+internal import Programs
 
 /// Runs blocking work on a thread that gets other namespaces first, and is gone with them when the work is done.
 enum ChangedThread {

@@ -3,8 +3,8 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// Mounts exports for containers, from the network of the node.
 ///

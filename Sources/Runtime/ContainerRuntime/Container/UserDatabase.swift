@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 internal import Model
 
 /// An image's /etc/passwd and /etc/group, and Docker's rules for finding a user in them. Lines that make no sense are

@@ -2,7 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
-internal import Threads
+internal import Programs
 
 /// Hears which clients in a network namespace send frames of WebSockets (RFC 6455, 5.2). Between two messages nothing else tells such
 /// a connection from one that is merely kept.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import ByteText
+internal import BaseText
 
 /// Where a registry wants the bytes of an upload, from its `Location`. Pure.
 struct UploadPlace: Hashable, Sendable {

@@ -2,8 +2,8 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
-internal import Threads
 
 /// A session over descriptors: the pipes of a program, or a socket. What would block does so on a thread of its own.
 ///

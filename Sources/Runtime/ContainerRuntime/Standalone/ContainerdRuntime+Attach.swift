@@ -3,7 +3,6 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 public import Model
 internal import Programs
-internal import Threads
 
 // The standard streams of standalone containers. Any number of clients come and go, and the container outlives the daemon.
 extension ContainerdRuntime {

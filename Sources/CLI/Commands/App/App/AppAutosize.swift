@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+struct AppAutosize: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "autosize", abstract: "Configure vertical autoscaling of an app's CPU and memory.",
+        discussion: """
+            Applies the sizes of `hivemind app recommend` within your bounds, without
+            restarting containers. Only a resource with a bound is changed. A size is
+            raised within seconds, and lowered at the earliest five minutes after the last
+            resize or deploy. If a node is too full, a rollout moves the tasks. Without
+            flags, shows the current settings. With flags, changes only those settings.
+
+            A resource that `hivemind app autoscale` targets keeps its size, except after
+            an OOM kill. Quotas limit every resize. A deploy that repeats your earlier
+            limits keeps the automatic size; a deploy with other limits replaces it.
+
+            Examples:
+              hivemind app autosize web --max-cpu 2 --min-memory 64m --max-memory 1g
+              hivemind app autosize web --window 1h
+              hivemind app autosize web --off
+            """)
+
+    @OptionGroup var app: AppNameArgument
+    @Option(help: ArgumentHelp("Lowest CPU limit per replica (default: 0.05).", valueName: "cores"))
+    var minCpu: String?
+    @Option(help: ArgumentHelp("Highest CPU limit per replica (default: the largest node).", valueName: "cores"))
+    var maxCpu: String?
+    @Option(help: ArgumentHelp("Lowest memory limit per replica (default: 32m).", valueName: "size"))
+    var minMemory: String?
+    @Option(help: ArgumentHelp("Highest memory limit per replica (default: the largest node).", valueName: "size"))
+    var maxMemory: String?
+    @Option(help: ArgumentHelp("How far back metrics count, from 1m to 30d (default: 24h).", valueName: "time"))
+    var window: String?
+    @Flag(help: "Turn off vertical autoscaling and keep the current size.")
+    var off: Bool = false
+    @Option(
+        help: ArgumentHelp(
+            "Service to size (default: the only service, or the one with the app's name).", valueName: "name"))
+    var service: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name: String = try app.required()
+        let output: Output = try global.result(namespace: scope.namespace)
+        let client: Client = global.client(namespace: scope.namespace)
+        let given: AutosizeRule = try flags()
+        let isChange: Bool = given != AutosizeRule()
+        if off {
+            guard !isChange else {
+                throw CLIError.usage("--off cannot be combined with bounds or --window", hint: "remove one of them")
+            }
+            let reply = try await client.send(SizingAPI.delete, name, query: [("service", service)])
+            return try output.show(json: reply.body, names: [name]) { _ in
+                "vertical autoscaling of `\(name)` is off; the size is unchanged\n"
+            }
+        }
+        let present: Answer<ItemList<AutosizeView>> = try await client.call(SizingAPI.list, name)
+        let views: [AutosizeView] = present.value.items
+        guard isChange else { return try show(present, of: name, output) }
+        let services: [String] = try await client.call(AppAPI.get, name).value.services.map(\.name)
+        let target: String = service ?? (services.count == 1 ? services[0] : name)
+        let old: AutosizeView? = views.first { $0.service == target }
+        var rule: AutosizeRule = AutosizeRule(service: service)
+        for resource in SizedResource.allCases {
+            rule[min: resource] = given[min: resource] ?? old?.rule[min: resource]
+            rule[max: resource] = given[max: resource] ?? old?.rule[max: resource]
+        }
+        rule.windowSeconds = given.windowSeconds ?? old?.rule.windowSeconds
+        do throws(Problem) { try rule.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        let answer: Answer<AutosizeView> = try await client.call(SizingAPI.put, name, body: rule)
+        try output.show(json: answer.body, names: [name]) { _ in
+            "`\(target == name ? name : "\(name)/\(target)")` is sized automatically: \(answer.value.rule.summary)\n"
+        }
+        Self.tell(answer.value, output)
+        output.next("app recommend \(name)", "app autosize \(name)")
+    }
+
+    static func windowSeconds(_ text: String) throws -> Int64 {
+        let seconds: Int64 = try DurationParser.milliseconds(text, flag: "--window") / 1000
+        do throws(Problem) { try AutosizeRule.validate(window: seconds) } catch {
+            throw CLIError.usage(error.detail, hint: error.hint)
+        }
+        return seconds
+    }
+
+    private func flags() throws -> AutosizeRule {
+        var rule: AutosizeRule = AutosizeRule()
+        rule.minCpuMillis = try minCpu.map { Int64(try SizeParser.cpuMillis($0, flag: "--min-cpu")) }
+        rule.maxCpuMillis = try maxCpu.map { Int64(try SizeParser.cpuMillis($0, flag: "--max-cpu")) }
+        rule.minMemoryBytes = try minMemory.map { try SizeParser.bytes($0, flag: "--min-memory") }
+        rule.maxMemoryBytes = try maxMemory.map { try SizeParser.bytes($0, flag: "--max-memory") }
+        rule.windowSeconds = try window.map(Self.windowSeconds)
+        return rule
+    }
+
+    private func show(_ answer: Answer<ItemList<AutosizeView>>, of name: String, _ output: Output) throws {
+        let views: [AutosizeView] = answer.value.items.filter { service == nil || $0.service == service }
+        let table: Table = Table(
+            ["SERVICE", "CPU", "MEMORY", "BOUNDS", "WINDOW", "LAST RESIZE"],
+            views.map { (view: AutosizeView) -> [Cell] in
+                let sizes: [Cell] = SizedResource.allCases.map { Cell($0.size(in: view.resources).map($0.text)) }
+                let rest: [Cell] = [
+                    Cell(view.rule.summary), Cell(Format.duration(seconds: view.rule.window)),
+                    Cell(view.resizedAt?.description),
+                ]
+                return [Cell(view.service)] + sizes + rest
+            })
+        try output.show(json: answer.body, names: views.map(\.service)) { table.rendered($0) }
+        for view in views { Self.tell(view, output) }
+        if views.isEmpty { output.next("app autosize \(name) --max-cpu 2 --max-memory 1g") }
+    }
+
+    private static func tell(_ view: AutosizeView, _ output: Output) {
+        for resource in view.horizontal {
+            output.note(
+                "note: horizontal autoscaling targets the \(resource.title) of `\(view.service)`, so its size stays"
+                    + (resource == .memory ? " except after an OOM kill" : ""))
+        }
+        if let obstacle = view.obstacle { output.note("note: service `\(view.service)`: \(obstacle)") }
+    }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import BaseText
+internal import CommandSupport
+internal import Compose
+internal import Console
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Model
+internal import Projects
+
+/// Deploys a checked-out commit as `hivemind up` would. The leader runs it as a child process.
+package enum CommitProgram {
+    /// - Returns: the exit code, or nil if the arguments are those of an ordinary command.
+    package static func run(_ arguments: [String]) async -> Int32? {
+        guard arguments.count == 2, arguments[0] == CommitJob.verb else { return nil }
+        do {
+            let job: CommitJob = try JSON.decodeExact(
+                CommitJob.self, from: Data(try LocalFiles.real.read(arguments[1])))
+            do { try await deploy(job) } catch let error as CLIError {
+                try JSON.encodeExact(failure(error, job)).write(to: URL(filePath: job.failureFile))
+                return error.exit.rawValue
+            }
+            return 0
+        } catch { return Terminal.current.report(CLIError(.general, "\(error)")) }
+    }
+
+    private static func deploy(_ job: CommitJob) async throws {
+        let checkout = try Checkout(job)
+        var project: Project = try checkout.load()
+        // The leader enforces the deadline.
+        let up: UpCommand = try UpCommand.parse(["--yes", "--no-build", "--timeout", "2d"])
+        let running: [ServiceSpec] = try await CurrentApp.find(job.app.name, up.global.client())?.services ?? []
+        try checkout.checkMounts(of: project, running: running)
+        if job.isFirst == true { try checkout.checkVariables(of: project, running: running) }
+        if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
+        let builder = CommitBuilder(job: job)
+        let builds: [ImageBuild] = try checkout.nameImages(in: &project)
+        // Another node may have built the images that already run. Building them again would restart their services.
+        let reused: [ImageBuild] = builds.filter { build in running.contains { $0.image == build.image } }
+        try await builder.ensure(builds.filter { !reused.contains($0) })
+        try await LocalFiles.$current.withValue(checkout.files) { [project] in
+            do { try await up.run(loaded: project) } catch let error as CLIError
+                where error.code == Problem.Code.imageNotFound.rawValue
+                && reused.contains(where: { error.message.contains($0.image) })
+            {
+                try await builder.ensure(reused)
+                try await up.run(loaded: project)
+            }
+        }
+    }
+
+    private static func failure(_ error: CLIError, _ job: CommitJob) -> SourceFailure {
+        func relative(_ text: String) -> String {
+            text.replacingBytes("\(job.checkout)/", with: "").replacingBytes(job.checkout, with: ".")
+        }
+        // An error with a code is a rejection by the API, which changed nothing and may end, as when an image is pushed later.
+        let isPermanent: Bool =
+            error.code == nil && [.usage, .permission, .conflict, .rolledBack, .deployFailed].contains(error.exit)
+        var hint: String? = error.hint.map(relative)
+        // The usual advice, `secret set`, would overwrite the secret of production.
+        if job.previewDomain != nil, error.message.hasPrefix("no secret ") {
+            hint = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
+        }
+        return SourceFailure(relative(error.message), hint: hint, permanent: isPermanent)
+    }
+}

@@ -1,0 +1,237 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Kubernetes
+internal import Model
+internal import NetworkCommands
+internal import Projects
+
+/// Who comes to apps, whom they call, and how many replicas that takes. What is there already is left alone.
+struct KubeWays: Sendable {
+    let output: Output
+    let client: @Sendable (_ namespace: String?) -> Client
+
+    private static let othersMax = 10
+
+    private func tell(_ text: String) { if !output.format.isForPrograms { output.terminal.print(text.printable) } }
+
+    /// Before anything is written.
+    /// - Throws: `CLIError` of conflict for a domain that leads to an app that was not imported.
+    func check(_ plan: KubePlan, yes: Bool) async throws {
+        for namespace in Set(plan.routes.map(\.namespace)) {
+            let known = try await routes(namespace, plan)
+            for route in plan.routes where route.namespace == namespace {
+                guard let other = known.first(where: { $0.address == route.address })?.spec.app,
+                    other != route.spec.app,
+                    !plan.apps.contains(where: { $0.namespace == namespace && $0.name == other })
+                else { continue }
+                let app = try await CurrentApp.find(other, client(namespace))
+                if let app, app.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
+                    throw DeployedRoutes.conflict(route.address, other)
+                }
+            }
+        }
+        var others: [String] = []
+        for namespace in Set(plan.policies.map(\.namespace)) {
+            let known = try await policies(namespace, plan)
+            others += plan.policies.filter { policy in
+                policy.namespace == namespace && known.contains { $0.name == policy.name && !Self.isSame($0, policy) }
+            }.map { "`\($0.name)`" }
+        }
+        guard !others.isEmpty else { return }
+        try output.terminal.confirm(
+            "replace network \(others.count == 1 ? "policy" : "policies") \(others.joined(separator: ", ")), which "
+                + "\(others.count == 1 ? "has" : "have") different rules", yes: yes)
+    }
+
+    // MARK: - Routes
+
+    /// Without a namespace, a client is told of all.
+    private func routes(_ namespace: String?, _ plan: KubePlan) async throws -> [WebRouteView] {
+        let there = try await client(namespace).call(RouteAPI.list)
+        return there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
+    }
+
+    func putRoutes(_ plan: KubePlan) async throws {
+        for namespace in Set(plan.routes.map(\.namespace)).sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
+            let known = try await routes(namespace, plan), wanted = plan.routes.filter { $0.namespace == namespace }
+            for route in wanted {
+                let old = known.first { $0.address == route.address }
+                var spec = route.spec
+                // One that it was given by hand stays where the files have none.
+                if spec.certificate == nil { spec.certificate = old?.spec.certificate }
+                guard old?.spec != spec else {
+                    tell("route `\(route.address)` is up to date")
+                    continue
+                }
+                let answer: Answer<WebRouteView>
+                do {
+                    answer = try await client(namespace).call(RouteAPI.put, route.address, body: spec)
+                } catch var error as CLIError {
+                    error.message = "cannot route `\(route.address)` to `\(spec.app)`: \(error.message)"
+                    throw error
+                }
+                tell("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
+                if let reason = answer.value.reason { output.note("note: \(reason.message)") }
+            }
+            // One that was taken out of the files may also have been made by hand.
+            let addresses = Set(wanted.map(\.address)), apps = Set(wanted.map(\.spec.app))
+            for other in known.filter({ apps.contains($0.spec.app) && !addresses.contains($0.address) })
+                .prefix(Self.othersMax)
+            {
+                output.note(
+                    "note: `\(other.address)` also routes to `\(other.spec.app)`; to delete that route: hivemind "
+                        + "route rm \(other.address)")
+            }
+        }
+    }
+
+    // MARK: - Autoscalers
+
+    func putAutoscalers(_ plan: KubePlan) async throws {
+        for scaler in plan.autoscalers {
+            let answer = try await client(scaler.namespace).call(AppAPI.putAutoscale, scaler.app, body: scaler.rule)
+            tell(
+                "`\(scaler.app)` autoscales between \(answer.value.min) and "
+                    + "\(plural(answer.value.max, "replica"))")
+        }
+        for sizer in plan.autosizers {
+            _ = try await client(sizer.namespace).call(SizingAPI.put, sizer.app, body: sizer.rule)
+            tell("`\(sizer.app)` is sized automatically: \(sizer.rule.summary)")
+        }
+    }
+
+    // MARK: - Policies
+
+    private func policies(_ namespace: String?, _ plan: KubePlan) async throws -> [NetworkPolicyView] {
+        let there = try await client(namespace).call(NetworkPolicyAPI.list)
+        return there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
+    }
+
+    private static func isSame(_ known: NetworkPolicyView, _ policy: KubePlan.Policy) -> Bool {
+        known.to == policy.spec.to.description && known.from == policy.spec.from.map(\.description)
+    }
+
+    func putPolicies(_ plan: KubePlan) async throws {
+        for namespace in Set(plan.policies.map(\.namespace)).sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
+            let known = try await policies(namespace, plan), wanted = plan.policies.filter { $0.namespace == namespace }
+            let names = Set((known.map(\.name)) + wanted.map(\.name))
+            for policy in wanted {
+                guard let old = known.first(where: { $0.name == policy.name }) else {
+                    try await put(policy, as: policy.name)
+                    tell("network policy `\(policy.name)` created")
+                    continue
+                }
+                guard !Self.isSame(old, policy) else {
+                    tell("network policy `\(policy.name)` is up to date")
+                    continue
+                }
+                // Its name is free only once it is gone: another one keeps the app guarded meanwhile.
+                let keeper = ObjectName.make("\(policy.name)-next", besides: names)
+                try await put(policy, as: keeper)
+                try await remove(policy.name, namespace)
+                try await put(policy, as: policy.name)
+                try await remove(keeper, namespace)
+                tell("network policy `\(policy.name)` updated")
+            }
+            let apps = Set(wanted.map(\.spec.to.app))
+            for other in known.filter({ other in
+                !wanted.contains { $0.name == other.name }
+                    && apps.contains(String(other.to.prefix { $0 != "/" && $0 != ":" }))
+            }).prefix(Self.othersMax) {
+                output.note(
+                    "note: policy `\(other.name)` also allows connections to `\(other.to)`; to delete that policy: "
+                        + "hivemind security network-policy delete \(other.name)")
+            }
+        }
+        for namespace in plan.closed {
+            _ = try await client(namespace).call(
+                NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny))
+            tell(
+                "namespace `\(namespace ?? plan.namespace)` denies incoming connections unless a policy allows "
+                    + "them")
+        }
+    }
+
+    /// Whom apps may call.
+    func putLimits(_ plan: KubePlan) async throws {
+        for namespace in Set(plan.limits.map(\.namespace)).sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
+            let there = try await client(namespace).call(NetworkPolicyAPI.listEgress)
+            let known = there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
+            let wanted = plan.limits.filter { $0.namespace == namespace }
+            let names = Set(known.map(\.name) + wanted.map(\.name))
+            for limit in wanted {
+                guard let old = known.first(where: { $0.name == limit.name }) else {
+                    try await put(limit, as: limit.name)
+                    tell("network policy `\(limit.name)` created")
+                    continue
+                }
+                guard old.from != limit.spec.from.description || old.to != limit.spec.to.map(\.description) else {
+                    tell("network policy `\(limit.name)` is up to date")
+                    continue
+                }
+                // As with those for callers.
+                let keeper = ObjectName.make("\(limit.name)-next", besides: names)
+                try await put(limit, as: keeper)
+                try await remove(limit.name, namespace)
+                try await put(limit, as: limit.name)
+                try await remove(keeper, namespace)
+                tell("network policy `\(limit.name)` updated")
+            }
+        }
+        for namespace in plan.egressClosed {
+            _ = try await client(namespace).call(
+                NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: .deny, egress: true))
+            tell(
+                "namespace `\(namespace ?? plan.namespace)` denies outgoing connections unless a policy allows "
+                    + "them")
+        }
+    }
+
+    /// Lifts a default deny where the files allow everything for the whole namespace.
+    func open(_ plan: KubePlan) async throws {
+        for (namespaces, isEgress) in [(plan.opened, false), (plan.egressOpened, true)] {
+            for namespace in namespaces {
+                let name = namespace ?? plan.namespace
+                let matrix = try await client(namespace).call(NetworkPolicyAPI.matrix).value
+                guard (isEgress ? matrix.egressClosedNamespaces ?? [] : matrix.closedNamespaces).contains(name) else {
+                    continue
+                }
+                _ = try await client(namespace).call(
+                    NetworkPolicyAPI.putDefault,
+                    body: NetworkDefaultRequest(default: .allow, egress: isEgress ? true : nil))
+                tell("namespace `\(name)` allows \(isEgress ? "egress" : "ingress") by default")
+            }
+        }
+    }
+
+    // MARK: - Names of what is outside
+
+    func putExternals(_ plan: KubePlan) async throws {
+        for external in plan.externals {
+            let answer = try await client(external.namespace).call(
+                ExternalServiceAPI.put, external.name,
+                body: ExternalServiceRequest(external: external.place.description))
+            tell("`\(external.name)` points to \(answer.value.external)")
+        }
+    }
+
+    private func put(_ policy: KubePlan.Policy, as name: String) async throws {
+        _ = try await client(policy.namespace).call(
+            NetworkPolicyAPI.put, name,
+            body: NetworkPolicyRequest(to: policy.spec.to.description, from: policy.spec.from.map(\.description)))
+    }
+
+    private func put(_ policy: KubePlan.Limit, as name: String) async throws {
+        _ = try await client(policy.namespace).call(
+            NetworkPolicyAPI.putEgress, name,
+            body: EgressPolicyRequest(from: policy.spec.from.description, to: policy.spec.to.map(\.description)))
+    }
+
+    private func remove(_ name: String, _ namespace: String?) async throws {
+        _ = try await client(namespace).send(NetworkPolicyAPI.delete, name)
+    }
+}

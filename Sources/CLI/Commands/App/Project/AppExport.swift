@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import BaseText
+internal import CommandSupport
+internal import Console
+internal import Kubernetes
+internal import Model
+internal import Projects
+
+struct AppExport: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export", abstract: "Export an app as Compose or Kubernetes YAML.",
+        discussion: """
+            `hivemind up` recreates the app from the Compose file, and
+            `hivemind import kube` from the manifests. Secret values are never exported.
+            Config contents are exported only to a Compose file. Settings that cannot be
+            exported are reported on standard error.
+
+            Examples:
+              hivemind app export web > compose.yaml
+              hivemind app export web --as kube > web.yaml
+            """)
+
+    enum Form: String, CaseIterable, ExpressibleByArgument { case compose, kube }
+
+    @OptionGroup var app: AppNameArgument
+    /// As in `export kube web`.
+    @Argument(help: .hidden) var second: String?
+    @Option(name: .customLong("as"), help: "Export format (default: compose).")
+    var form: Form?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    /// The form may stand before the name; alone, the word is an app's name.
+    private func chosen() throws -> (name: String, form: Form) {
+        guard let second = second ?? app.nameOption, let first = app.name, first != second else {
+            return (try app.required(), form ?? .compose)
+        }
+        guard let word = Form(rawValue: first), form == nil || form == word else {
+            throw CLIError.usage(
+                "cannot export both `\(first)` and `\(second)`: specify one app",
+                hint: "to choose the format, run `hivemind app export \(second) --as kube`"
+            )
+        }
+        return (second, word)
+    }
+
+    func run() async throws {
+        let (name, form) = try chosen()
+        let output = try global.result(namespace: scope.namespace)
+        let view = try await global.client(namespace: scope.namespace).call(AppAPI.get, name)
+        let services = CurrentApp.specs(of: view.value)
+        switch form {
+        case .compose:
+            let client = global.client(namespace: scope.namespace)
+            let routes = try await Self.routes(of: view.value, client)
+            let configs = try await Self.configs(of: services, client)
+            let manual: ManualAutomation = try await ManualAutomation(of: view.value, services: services, client)
+            let export = ComposeExport(app: name, manual.services, routes: routes, configs: configs)
+            for loss in export.losses + manual.losses {
+                output.terminal.note("note: not exported (no Compose equivalent): \(loss)")
+            }
+            if !export.secretFiles.isEmpty {
+                let list = export.secretFiles.joined(separator: ", ")
+                output.terminal.note(
+                    "note: secret values are not exported: Docker needs them in \(list); `hivemind up` uses the "
+                        + "cluster's secrets")
+            }
+            let yaml = try JSONText.yaml(export.file)
+            try output.show(json: Array(export.file.plainText.utf8), names: [name]) { _ in yaml }
+        case .kube:
+            let routes = try await Self.routes(of: view.value, global.client(namespace: scope.namespace))
+            let export = KubeExport(app: name, services, routes: routes)
+            for loss in export.losses { output.terminal.note("note: \(loss.printable)") }
+            let yaml = try export.objects.map { try JSONText.yaml($0) }.joined(separator: "---\n")
+            try output.show(json: Array(export.list.plainText.utf8), names: [name]) { _ in yaml }
+        }
+    }
+
+    /// What they say, by name.
+    private static func configs(of services: [ServiceSpec], _ client: Client) async throws -> [String: String] {
+        var texts: [String: String] = [:]
+        for name in Set(services.flatMap { $0[.config].map(\.name) }).sorted() {
+            do {
+                let config = try await client.call(ConfigAPI.get, name)
+                texts[name] = config.value.data
+            } catch let error as CLIError where error.exit == .notFound {}  // It was deleted meanwhile.
+        }
+        return texts
+    }
+
+    private static func routes(of app: AppView, _ client: Client) async throws -> [ProjectRoute] {
+        do {
+            let all = try await client.call(RouteAPI.list)
+            return all.value.items.filter { $0.namespace == app.namespace && $0.spec.app == app.name }
+                .map { ProjectRoute(address: $0.address, spec: $0.spec) }
+        } catch let error as CLIError where error.exit == .notFound {
+            // A daemon of 0.1.0 has none.
+            return []
+        }
+    }
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+package struct SourceCommand: ParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "source", abstract: "Deploy apps from git repositories.",
+        subcommands: [SourceSet.self, SourceList.self, SourceInfo.self, SourceSync.self, SourceDelete.self])
+
+    package init() {}
+}
+
+struct SourceList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List the apps that are deployed from git.",
+        discussion: "Example:\n  hivemind app source ls", aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let answer: Answer<ItemList<SourceView>> = try await global.client(namespace: scope.namespace).call(
+            SourceAPI.list, query: read.query)
+        let items: [SourceView] = answer.value.items
+        try output.show(json: answer.body, names: items.map(\.app)) { SourceText.table(items).rendered($0) }
+        output.next(
+            items.first.map { "app source info \($0.app)" } ?? "app source set NAME --git URL", afterReading: true)
+    }
+}
+
+struct SourceInfo: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "info", abstract: "Show an app's deployed commit, drift, errors and previews.",
+        discussion: "Example:\n  hivemind app source info shop", aliases: ["status", "show"])
+
+    @OptionGroup var app: AppNameArgument
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name: String = try app.required()
+        let output: Output = try global.result(namespace: scope.namespace)
+        let answer: Answer<SourceView> = try await global.client(namespace: scope.namespace).call(
+            SourceAPI.get, name, query: read.query)
+        try output.show(json: answer.body, names: [name]) { SourceText.details(answer.value, $0) }
+        output.next("app history \(name)", "app source sync \(name)", afterReading: true)
+    }
+}
+
+struct SourceSync: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "sync", abstract: "Deploy the newest commit now.",
+        discussion: """
+            This also undoes drift, retries a failed commit and brings back an app that
+            was stopped or deleted.
+
+            Example:
+              hivemind app source sync shop
+            """)
+
+    @OptionGroup var app: AppNameArgument
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let watch = try SourceWatch(app, global, scope, wait)
+        try await watch.finish(try await watch.client.call(SourceAPI.sync, watch.name))
+    }
+}
+
+struct SourceDelete: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Stop deploying an app from git.",
+        discussion: """
+            The app keeps running. Its previews are deleted with their data.
+
+            Example:
+              hivemind app source rm shop
+            """, aliases: ["rm"])
+
+    @OptionGroup var app: AppNameArgument
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before deleting previews.")
+    var yes: Bool = false
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let watch = try SourceWatch(app, global, scope, wait)
+        let previews: Int = try await watch.client.call(SourceAPI.get, watch.name).value.previews.count {
+            $0.state != .expired
+        }
+        if previews > 0 {
+            try watch.output.terminal.confirm(
+                "delete \(plural(previews, "preview")) of `\(watch.name)` with all data", yes: yes)
+        }
+        let reply: APIReply = try await watch.client.send(SourceAPI.delete, watch.name)
+        do {
+            if !wait.isNotWaiting, !dry.dryRun { _ = try await watch.poll { $0.state != .deleting } }
+        } catch let error as CLIError where error.exit == .notFound {
+            // The source disappears with its last preview.
+        }
+        try watch.output.show(json: reply.body, names: [watch.name]) { _ in
+            "app `\(watch.name)` is no longer deployed from git\n"
+        }
+        watch.output.next("app source ls")
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+struct SourceSet: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Deploy an app from a git repository, now and after each push.",
+        discussion: """
+            The cluster builds and deploys the repository's Compose file with your
+            permissions. If a commit fails, the previous release keeps running.
+
+            Settings stay until you change them, and an empty value removes one. With
+            --git, --branch and --path default to those of the last successful deploy.
+
+            Examples:
+              hivemind app source set shop --git https://git.example.com/team/shop.git
+              hivemind app source set shop --git git@git.example.com:team/shop.git \\
+                --branch production --path deploy --credentials deploy-key
+              hivemind app source set shop --preview-domain preview.example.com
+            """)
+
+    @OptionGroup var app: AppNameArgument
+    @Option(
+        help: ArgumentHelp(
+            "URL of the repository (https, http, ssh or git), or its path on the node.", valueName: "url"))
+    var git: String?
+    @Option(help: ArgumentHelp("Branch to deploy (default: the repository's default branch).", valueName: "name"))
+    var branch: String?
+    @Option(help: ArgumentHelp("Compose file or its directory in the repository.", valueName: "path"))
+    var path: String?
+    @Option(
+        help: ArgumentHelp("Local file with variables to add to .env; stored encrypted.", valueName: "file"),
+        completion: .file())
+    var envFile: String?
+    @Option(help: ArgumentHelp("Time between two polls (default: 15s).", valueName: "duration"))
+    var interval: String?
+    @Option(help: ArgumentHelp("Accept webhooks that are signed with the secret of this name.", valueName: "secret"))
+    var webhookSecret: String?
+    @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
+    var credentials: String?
+    @Option(
+        help: ArgumentHelp("The server's SSH host keys (default: trust the first key).", valueName: "file"),
+        completion: .file())
+    var knownHosts: String?
+    @Option(
+        help: ArgumentHelp("PEM file with the git server's CA certificate.", valueName: "file"), completion: .file())
+    var gitCa: String?
+    @Option(help: ArgumentHelp("Time limit for building and deploying a commit (default: 30m).", valueName: "duration"))
+    var deployTimeout: String?
+    @Option(help: ArgumentHelp("Memory limit of a build (default: 2g).", valueName: "size"))
+    var buildMemory: String?
+    @Option(help: ArgumentHelp("Deploy other branches as previews at BRANCH.DOMAIN.", valueName: "domain"))
+    var previewDomain: String?
+    @Option(help: ArgumentHelp("Preview only these branches, such as 'feature/*'; repeatable.", valueName: "pattern"))
+    var previewBranch: [String] = []
+    @Option(help: ArgumentHelp("Delete a preview this long after its last push (default: 7d).", valueName: "duration"))
+    var previewTtl: String?
+    @Option(help: ArgumentHelp("Give previews a copy of a secret; repeatable.", valueName: "name[=secret]"))
+    var previewSecret: [String] = []
+    @Option(help: ArgumentHelp("Like --env-file, for previews.", valueName: "file"), completion: .file())
+    var previewEnvFile: String?
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let watch = try SourceWatch(app, global, scope, wait)
+        func text(_ file: String?) throws -> String? {
+            guard let file, !file.isEmpty else { return file }
+            return String(
+                decoding: try watch.output.terminal.readFile(file == "-" ? .standardInput : .file(file)), as: UTF8.self)
+        }
+        func list(_ values: [String]) -> [String]? { values.isEmpty ? nil : values.filter { !$0.isEmpty } }
+        var body = SourceSettings(git: git)
+        if let git, git.hasPrefix(".") { body.git = watch.output.terminal.absolutePath(git) }
+        (body.branch, body.path, body.interval, body.deployTimeout) = (branch, path, interval, deployTimeout)
+        (body.credentials, body.webhookSecret) = (credentials, webhookSecret)
+        (body.knownHosts, body.ca) = (try text(knownHosts), try text(gitCa))
+        (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
+        (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
+        body.env = try text(envFile).map { Secret($0) }
+        body.previewEnv = try text(previewEnvFile).map { Secret($0) }
+        body.buildMemoryBytes = try buildMemory.map { try SizeParser.bytes($0, flag: "--build-memory") }
+        let answer: Answer<SourceView> = try await watch.client.call(SourceAPI.set, watch.name, body: body)
+        watch.output.note("saved the source of app `\(watch.name)`")
+        if answer.value.settings.credentials != nil, answer.value.settings.git?.hasPrefix("http://") == true {
+            watch.output.note("warning: the repository uses plain HTTP, so the credentials are sent unencrypted")
+        }
+        try await watch.finish(answer)
+    }
+}

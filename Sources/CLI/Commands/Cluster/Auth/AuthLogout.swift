@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct AuthLogout: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "logout", abstract: "End your single sign-on session.",
+        discussion: """
+            The context is kept, so `hivemind login --sso` can use its addresses again.
+
+            Example:
+              hivemind auth logout --context prod
+            """)
+
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let client: Client = global.client()
+        let who: Answer<IdentityView> = try await client.call(TokenAPI.whoAmI)
+        _ = try await client.send(OIDCAPI.logOut)
+        try output.show(json: who.body, names: [who.value.name]) { _ in "logged out `\(who.value.name)`\n" }
+    }
+}

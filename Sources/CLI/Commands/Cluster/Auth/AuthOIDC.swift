@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+struct AuthOIDCCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "oidc", abstract: "Set up single sign-on with OpenID Connect.",
+        subcommands: [AuthOIDCSet.self, AuthOIDCShow.self, AuthOIDCRemove.self, AuthTrustCommand.self])
+}
+
+/// The flags that name an OIDC issuer.
+struct IssuerOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("Issuer URL, as in the `iss` claim of its tokens.", valueName: "url")) var issuer: String
+    @Option(
+        help: ArgumentHelp("CA certificate to trust for the issuer, in PEM format.", valueName: "file"),
+        completion: .file())
+    var ca: String?
+    @Flag(help: "Accept an http:// issuer on another machine. Only for a trusted network.") var allowHttp = false
+
+    func authorities(_ terminal: Terminal) throws -> String? {
+        try ca.map { try TextFile.text(try terminal.readFile(.file($0)), name: $0) }
+    }
+
+    static func role(_ text: some StringProtocol) throws(CLIError) -> APIRole {
+        guard let role = APIRole(rawValue: String(text)) else {
+            throw .usage("unknown role \(Validation.shown(String(text)))", hint: "use viewer, operator or admin")
+        }
+        return role
+    }
+}
+
+struct AuthOIDCSet: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Set the identity provider through which people log in.",
+        discussion: """
+            The cluster reads the provider's discovery document and keys first, and changes
+            nothing if that fails. The command replaces all settings except the secret of
+            the same client. A change ends the current sessions.
+
+            At the provider, allow the device flow and the authorization code flow, with
+            the redirect URI https://NODE:4483/oidc/callback.
+
+            Example:
+              hivemind auth oidc set --issuer https://login.example.com --client-id hivemind \\
+                --group platform=admin --group shop-team=operator:shop --group staff=viewer
+            """)
+
+    @OptionGroup var source: IssuerOptions
+    @Option(help: ArgumentHelp("ID of the client at the provider.", valueName: "id")) var clientId: String
+    @Flag(help: "Read the client secret from standard input.") var clientSecretStdin = false
+    @Flag(help: "Remove the stored client secret.") var noClientSecret = false
+    @Option(
+        help: ArgumentHelp(
+            "Give the members of a group a role, optionally in one namespace. Can be repeated.",
+            valueName: "group=role[:ns]"))
+    var group: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Scope to request besides openid. Can be repeated (default profile and email).", valueName: "scope"))
+    var scope: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Claim with the user's name (default preferred_username, else email, name or sub).", valueName: "claim"))
+    var usernameClaim: String?
+    @Option(help: ArgumentHelp("Claim with the user's groups (default groups).", valueName: "claim"))
+    var groupsClaim: String?
+    @Option(help: ArgumentHelp("Lifetime of a session, at most 24h (default 8h).", valueName: "duration"))
+    var ttl: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let mappings: [GroupMapping] = try group.map { try Self.mapping($0) }
+        var provider = OIDCProvider(issuer: source.issuer, clientId: clientId, mappings: mappings)
+        provider.clientSecret = try secret(output.terminal)
+        provider.ca = try source.authorities(output.terminal)
+        provider.allowHttp = source.allowHttp ? true : nil
+        let scopes: [String] = scope.flatMap { $0.split { $0 == "," || $0 == " " } }.map { String($0) }
+        provider.scopes = scopes.isEmpty ? nil : scopes
+        (provider.usernameClaim, provider.groupsClaim, provider.ttl) = (usernameClaim, groupsClaim, ttl)
+        let answer: Answer<OIDCProvider> = try await global.client().call(OIDCAPI.put, body: provider)
+        try AuthOIDCShow.show(answer, output)
+        output.note("people can now log in with: hivemind login --sso --address HOST:4483")
+    }
+
+    /// The name of a group may contain `=`, as those from LDAP do.
+    private static func mapping(_ text: String) throws(CLIError) -> GroupMapping {
+        guard let sign: String.Index = text.lastIndex(of: "=") else {
+            throw .usage(
+                "invalid --group \(Validation.shown(text))",
+                hint: "write GROUP=ROLE or GROUP=ROLE:NAMESPACE, such as shop-team=operator:shop")
+        }
+        let parts: [Substring] = text[sign...].dropFirst()
+            .split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
+        return GroupMapping(
+            group: String(text[..<sign]), role: try IssuerOptions.role(parts[0]),
+            namespace: parts.count == 2 ? String(parts[1]) : nil)
+    }
+
+    private func secret(_ terminal: Terminal) throws -> Secret? {
+        guard clientSecretStdin else { return noClientSecret ? Secret("") : nil }
+        guard !noClientSecret else {
+            throw CLIError.usage(
+                "cannot use both --client-secret-stdin and --no-client-secret", hint: "specify only one of them")
+        }
+        let text: String
+        if terminal.canAsk {
+            terminal.writeError(Array("client secret: ".utf8))
+            text = terminal.readSecret() ?? ""
+        } else {
+            text = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input")
+        }
+        guard !text.trimmed.isEmpty else {
+            throw CLIError.usage("the client secret is empty", hint: "for a public client, omit --client-secret-stdin")
+        }
+        return Secret(text.trimmed)
+    }
+}
+
+struct AuthOIDCShow: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show", abstract: "Show the identity provider and its group mappings.",
+        discussion: "Example:\n  hivemind auth oidc show", aliases: ["info"])
+
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        try Self.show(try await global.client().call(OIDCAPI.get), output)
+        output.next("auth token ls", afterReading: true)
+    }
+
+    static func show(_ answer: Answer<OIDCProvider>, _ output: Output) throws {
+        let provider: OIDCProvider = answer.value
+        var block = Block()
+        block.add("Issuer", provider.issuer)
+        block.add("Client ID", provider.clientId)
+        block.add("Client secret", provider.hasSecret == true ? "stored" : "none")
+        block.add("CA", provider.ca == nil ? "system" : "custom")
+        block.add("Scopes", provider.scopes?.joined(separator: " "))
+        block.add("Username claim", provider.usernameClaim ?? "preferred_username, email, name or sub")
+        block.add("Groups claim", provider.groupsClaim)
+        block.add("Session lifetime", provider.ttl)
+        let rows: [[Cell]] = provider.mappings.map {
+            [Cell($0.group), Cell($0.role.rawValue), Cell($0.namespace ?? "all")]
+        }
+        block.add("Groups", Table(["GROUP", "ROLE", "NAMESPACE"], rows))
+        try output.show(json: answer.body, names: [provider.issuer]) { block.rendered($0) }
+    }
+}
+
+struct AuthOIDCRemove: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rm", abstract: "Remove the identity provider and end its sessions.",
+        discussion: """
+            API tokens and trust rules are not affected. On a terminal, the command prompts
+            for confirmation.
+
+            Example:
+              hivemind auth oidc rm
+            """, aliases: ["delete", "remove"])
+
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let client: Client = global.client()
+        let before: Answer<OIDCProvider> = try await client.call(OIDCAPI.get)
+        let issuer: String = before.value.issuer
+        try output.terminal.confirm("remove \(issuer) and end its sessions", yes: yes || !output.terminal.canAsk)
+        _ = try await client.send(OIDCAPI.delete)
+        try output.show(json: before.body, names: [issuer]) { _ in
+            "identity provider \(issuer) removed; its sessions have ended\n"
+        }
+    }
+}

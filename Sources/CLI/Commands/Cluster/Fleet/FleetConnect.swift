@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+struct FleetConnect: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "connect", abstract: "Connect this cluster to a fleet hub.",
+        discussion: """
+            The leader registers with the hub, reports the cluster's status and fetches
+            commands. It makes only outbound calls, so the cluster can be behind NAT. If
+            the registration fails, nothing is changed. Run the command again to change
+            the hub, the token or the role.
+
+            A viewer hub can read the status, the logs and the configuration of apps. An
+            operator hub can also deploy, which without --namespace amounts to root access
+            on the nodes.
+
+            Examples:
+              hivemind fleet connect https://hub.example --name prod --token-stdin <token
+              hivemind fleet connect https://hub.example --name edge-1 --token-stdin \\
+                --role operator --namespace shop --label env=prod <token
+            """)
+
+    enum Role: String, CaseIterable, ExpressibleByArgument { case viewer, `operator` }
+
+    @Argument(help: "URL of the hub. It must be https://, except for a loopback address.") var url: String
+    @Option(help: ArgumentHelp("Name of this cluster in the hub.", valueName: "name")) var name: String
+    @Flag(help: "Read the hub's token for this cluster from standard input.") var tokenStdin = false
+    @Option(help: ArgumentHelp("Role that the hub's commands run with.", valueName: "role")) var role: Role = .viewer
+    @Option(help: ArgumentHelp("Limit the hub to this namespace.", valueName: "ns")) var namespace: String?
+    @Option(help: ArgumentHelp("Label of this cluster in the hub. Can be repeated.", valueName: "key=value"))
+    var label: [String] = []
+    @Option(help: ArgumentHelp("CA certificate to trust for the hub, in PEM format.", valueName: "file"))
+    var ca: String?
+    @Flag(help: "Accept an http:// URL of another machine. Only for a trusted network.") var allowHttp = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let request: FleetRequest = try request(output.terminal)
+        let before: Answer<FleetView>? = try? await global.client().silent.call(FleetAPI.get, timeout: .seconds(5))
+        let answer: Answer<FleetView>
+        do {
+            answer = try await global.client().call(FleetAPI.put, body: request)
+        } catch var error as CLIError {
+            if error.message.hasPrefix(HubFault.denied) { error.exit = .authentication }
+            if error.message.hasPrefix(HubFault.unreachable), error.exit != .timeout { error.exit = .connection }
+            throw error
+        }
+        try output.show(json: answer.body, names: [name]) { style in
+            FleetStatus.block(answer.value, now: output.terminal.now()).rendered(style)
+        }
+        if before?.value.role == .operator, role == .viewer {
+            output.note("warning: the hub was an operator and is now a viewer; to let it deploy, add --role operator")
+        }
+        if let limit = before?.value.namespace, namespace == nil {
+            output.note("warning: the hub is no longer limited to a namespace; to limit it, add --namespace \(limit)")
+        }
+        if allowHttp, url.hasPrefix("http:") {
+            output.note("warning: with plain HTTP, anyone on the network path can read the token and act as the hub")
+        }
+        output.next("fleet status")
+    }
+
+    private func request(_ terminal: Terminal) throws -> FleetRequest {
+        var request = FleetRequest(url: url, name: name, token: try token(terminal))
+        request.role = role == .viewer ? .viewer : .operator
+        request.namespace = namespace
+        request.allowHttp = allowHttp ? true : nil
+        request.labels = label.isEmpty ? nil : try labels()
+        if let ca { request.ca = try TextFile.text(try terminal.readFile(.file(ca)), name: ca) }
+        do throws(Problem) { try request.validate() } catch { throw CLIError.usage(error.detail, hint: error.hint) }
+        return request
+    }
+
+    private func labels() throws(CLIError) -> [String: String] {
+        var labels: [String: String] = [:]
+        for text in label {
+            let parts: [Substring] = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2, !parts[0].isEmpty else {
+                throw .usage("invalid --label \(Validation.shown(text))", hint: "write KEY=VALUE")
+            }
+            labels[String(parts[0])] = String(parts[1])
+        }
+        return labels
+    }
+
+    private func token(_ terminal: Terminal) throws -> Secret {
+        let text: String
+        if terminal.canAsk {
+            terminal.writeError(Array("token: ".utf8))
+            text = terminal.readSecret() ?? ""
+        } else if tokenStdin {
+            text = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input")
+        } else {
+            throw CLIError.usage(
+                "no token specified, and cannot prompt for one without a terminal", hint: "add --token-stdin <FILE")
+        }
+        return Secret(text.split(whereSeparator: \.isWhitespace).joined(separator: " "))
+    }
+}

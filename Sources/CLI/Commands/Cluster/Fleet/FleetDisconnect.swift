@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct FleetDisconnect: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "disconnect", abstract: "Disconnect this cluster from its fleet hub.",
+        discussion: """
+            The cluster deletes the hub's token and stops calling the hub. Apps keep
+            running. On a terminal, the command prompts for confirmation.
+
+            Example:
+              hivemind fleet disconnect
+            """)
+
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let client: Client = global.client()
+        let before: FleetView = try await client.call(FleetAPI.get).value
+        if let url = before.url {
+            try output.terminal.confirm("disconnect from \(url)", yes: yes || !output.terminal.canAsk)
+            _ = try await client.send(FleetAPI.delete)
+        }
+        try output.show(json: Array(try JSON.encode(FleetView(.disconnected))), names: before.name.map { [$0] } ?? []) {
+            _ in before.url.map { "disconnected from \($0)\n" } ?? "this cluster is not connected to a hub\n"
+        }
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+package import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+package struct ClusterUpgrade: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "upgrade", abstract: "Upgrade all nodes, one at a time, without downtime.",
+        discussion: """
+            Tests the package on every node and saves a snapshot. Then restarts each
+            daemon, the leader last, and waits until it is healthy. A node that fails rolls
+            back, and the upgrade stops. Containers keep running. Run the command again to
+            continue an upgrade that stopped.
+
+            Examples:
+              hivemind cluster upgrade hivemind_0.3.1_amd64.deb
+              hivemind cluster upgrade hivemind-0.3.1-linux-x86_64.tar.gz --dry-run
+              hivemind cluster upgrade hivemind_0.3.1_amd64.deb hivemind_0.3.1_arm64.deb
+            """)
+
+    @Argument(
+        help: ArgumentHelp("A .deb or .tar.gz file or URL; one per architecture.", valueName: "package"),
+        completion: .file())
+    var packages: [String]
+    @Option(
+        name: [.customLong("sha256"), .customLong("checksum")],
+        help: ArgumentHelp(
+            "Expected SHA-256 checksum; one per package (default: from PACKAGE.sha256 or SHA256SUMS).",
+            valueName: "hex"))
+    var checksums: [String] = []
+    @Option(help: ArgumentHelp("Time for each new daemon to become healthy.", valueName: "duration"))
+    var timeout: String = "30s"
+    @Flag(help: "Test the package on every node, without upgrading.")
+    var dryRun: Bool = false
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    var yes: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    package init() {}
+
+    package func run() async throws {
+        let output: Output = try global.result()
+        let milliseconds: Int64 = try DurationParser.milliseconds(timeout, flag: "--timeout")
+        guard UpgradeLock.timeoutRange.contains(milliseconds) else {
+            throw CLIError.usage("--timeout must be between 1s and 10m", hint: "for example --timeout 2m")
+        }
+        guard packages.count <= UpgradePackage.countMax else {
+            throw CLIError.usage(
+                "an upgrade can have at most \(UpgradePackage.countMax) packages", hint: "pass one per architecture")
+        }
+        guard checksums.isEmpty || checksums.count == packages.count else {
+            throw CLIError.usage(
+                "got \(plural(checksums.count, "checksum")) for \(plural(packages.count, "package"))",
+                hint: "pass --sha256 once for each package, in the same order")
+        }
+        // An upgrade deletes nothing, so a script needs no --yes.
+        if !dryRun, output.terminal.canAsk { try output.terminal.confirm("upgrade all nodes", yes: yes) }
+        let lock = UpgradeLock(
+            id: String(UInt64.random(in: 0...UInt64.max), radix: 36), timeoutMilliseconds: milliseconds)
+        let run = UpgradeRun(client: global.client().silent, output: output, lock: lock, isDryRun: dryRun)
+        let (sources, checksums) = (packages, checksums)
+        let result: UpgradeResult? = try await output.terminal.untilInterrupted {
+            var files: [PackageFile] = []
+            defer { for file in files { file.deleteDownload() } }
+            for (index, source) in sources.enumerated() {
+                files.append(
+                    try await PackageFile(source, checksum: checksums.isEmpty ? nil : checksums[index], output))
+            }
+            return try await run.perform(files)
+        }
+        guard let result else {
+            throw CLIError(
+                .interrupted, "the upgrade was interrupted; a node that is restarting still finishes or rolls back",
+                hint: "run the command again to continue")
+        }
+        try output.show(json: Array(try JSON.encode(result)), names: result.nodes.map(\.name)) { _ in result.text }
+        if dryRun { output.note("dry run: nothing was changed") } else { output.next("node ls") }
+    }
+}
+
+/// The output of `cluster upgrade`.
+struct UpgradeResult: Encodable, Sendable {
+    struct Node: Encodable, Sendable {
+        enum Status: String, Encodable { case planned, upgraded, unchanged }
+
+        var name: String
+        var previousVersion: String
+        var version: String
+        var status: Status
+    }
+
+    var dryRun: Bool
+    var featureLevel: Int
+    /// The snapshot's path on the node that the client talks to.
+    var snapshot: String?
+    /// In the order of the upgrade.
+    var nodes: [Node]
+
+    var text: String {
+        let lines: [String] = nodes.map { (node: Node) -> String in
+            let change: String = "`\(node.name)` from \(node.previousVersion) to \(node.version)\n"
+            return switch node.status {
+            case .planned: "would upgrade " + change
+            case .upgraded: "upgraded " + change
+            case .unchanged: "`\(node.name)` already runs this package (\(node.version))\n"
+            }
+        }
+        return lines.joined() + (dryRun ? "" : "the feature level is \(featureLevel)\n")
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+package import ArgumentParser
+internal import CommandSupport
+package import Console
+internal import Model
+internal import Parse
+
+package struct ExecCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "exec", abstract: "Run a command in a running container.",
+        discussion: """
+            The target is APP, APP/SERVICE, APP.N (replica N) or a task ID. If it matches
+            several containers, the first one that responds is used. Exits with the
+            command's exit code, or 127 if the command is not found. Without -d, the
+            command is terminated when the CLI exits.
+
+            Examples:
+              hivemind exec web -- ls -l /srv
+              hivemind exec -it db.1 -- psql -U postgres
+              hivemind exec -i db -- psql -U postgres < dump.sql
+            """)
+
+    @Flag(name: [.customShort("i"), .long], help: "Pass standard input to the command.")
+    var interactive = false
+    @Flag(name: [.customShort("t"), .long], help: "Allocate a terminal (TTY).")
+    var tty = false
+    @Flag(name: [.customShort("d"), .long], help: "Run the command in the background, without input or output.")
+    var detach = false
+    @Option(
+        name: [.customShort("e"), .long],
+        help: ArgumentHelp(
+            "Set an environment variable; NAME alone uses your shell's value; repeatable.", valueName: "name[=value]"))
+    var env: [String] = []
+    @Option(
+        name: [.customShort("u"), .long], help: ArgumentHelp("User to run the command as.", valueName: "user[:group]"))
+    var user: String?
+    @Option(
+        name: [.customShort("w"), .long], help: ArgumentHelp("Working directory in the container.", valueName: "path"))
+    var workdir: String?
+    /// Of `docker compose exec`, which gives a program the input, and a terminal where there is one, unless told not to.
+    @Flag(name: [.customShort("T"), .customLong("no-tty"), .customLong("no-TTY")], help: .hidden) var noTerminal = false
+    @OptionGroup(title: "Common") package var global: GlobalOptions
+    @OptionGroup(title: "Common") package var scope: NamespaceOption
+    @Argument(
+        parsing: .captureForPassthrough, help: ArgumentHelp("The target, followed by the command and its arguments."),
+        completion: .custom(completeTargets))
+    package var words: [String] = []
+
+    package init() {}
+
+    package func run() async throws {
+        let terminal = Terminal.current
+        if CommandWords.asksForHelp(words) { throw CleanExit.helpRequest(self) }
+        if let words = CommandWords.inOrder(words, terminal.arguments) { return try await Self.asyncParse(words).run() }
+        let (subject, command) = CommandWords.split(words)
+        guard let target = subject, target != "--" else {
+            throw CLIError.usage("no app specified", hint: "use `hivemind exec APP -- PROGRAM`")
+        }
+        // A flag that is none of this verb's is taken for its first word.
+        guard !target.hasPrefix("-") else {
+            throw CLIError.usage("unknown option `\(target)`", hint: "see `hivemind exec --help`")
+        }
+        guard !command.isEmpty else {
+            throw CLIError.usage(
+                "no command specified",
+                hint: "add a command, such as `hivemind exec \(target) -- ls`, or run `hivemind shell \(target)`")
+        }
+        let client = global.client(namespace: scope.namespace)
+        let task = try await TaskTarget.named(target).container(client, terminal)
+        let isOfCompose = terminal.project != nil
+        let hasInput = !detach && (interactive || isOfCompose || noTerminal)
+        let wantsTerminal = tty || isOfCompose && !noTerminal && terminal.isInputTTY
+        let run = ProgramRun(
+            client: client, terminal: terminal, isInteractive: hasInput,
+            wantsTerminal: wantsTerminal && !detach)
+        let variables = try env.map {
+            try EnvironmentParser.variable($0, flag: "--env", environment: terminal.environment)
+        }
+        let program = ProgramSpec(
+            command: command, terminal: run.size, hasInput: hasInput,
+            environment: run.environment.merging(variables) { $1 }, user: user, workingDirectory: workdir,
+            isDetached: detach ? true : nil)
+        try await run.run(.run(program), in: task.id).asExitCode()
+    }
+}

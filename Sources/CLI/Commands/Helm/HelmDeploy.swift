@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import AppCommands
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Kubernetes
+internal import Model
+internal import Synchronization
+
+/// The flags that install, upgrade and rollback share.
+struct DeployOptions: ParsableArguments {
+    @Flag(help: "Show what would be created and deleted, without changing anything.")
+    var dryRun: Bool = false
+    @Flag(help: "Do not run hooks.")
+    var noHooks: Bool = false
+    @Flag(help: "After a failure, leave the objects as they are, for debugging.")
+    var noRollback: Bool = false
+    @Flag(help: "Also wait for the chart's jobs to complete.")
+    var waitForJobs: Bool = false
+    @Flag(help: "Replace and manage objects that exist outside the release.")
+    var takeOwnership: Bool = false
+    @Option(help: ArgumentHelp("Number of revisions to keep, at most 25; 0 means 25.", valueName: "n"))
+    var historyMax: UInt8 = 10
+    @Option(help: ArgumentHelp("Description of the revision in the history.", valueName: "text"))
+    var description: String?
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask before using a revision that a limited token stored.")
+    var yes: Bool = false
+    /// Flags of Helm that ask for what happens anyway.
+    @Flag(
+        name: [
+            .customLong("wait"), .customLong("atomic"), .customLong("rollback-on-failure"),
+            .customLong("cleanup-on-fail"), .customLong("create-namespace"), .customLong("replace"),
+        ], help: .hidden)
+    var implied: Int
+}
+
+/// Applies a revision under the release's lock, prunes what it no longer has, and undoes it if it fails.
+struct HelmDeploy: Sendable {
+    private final class Progress: Sendable {
+        /// The pre hooks have passed, and the release's objects may have changed.
+        let hasChanged: Mutex<Bool> = Mutex(false)
+    }
+
+    let cluster: HelmCluster
+    /// Without a history for a new release.
+    let release: HelmRelease
+    let action: HelmRelease.Action
+    let target: HelmManifest
+    /// The deployed revision, to which a failure returns.
+    let current: HelmManifest?
+    let summary: String
+    let options: DeployOptions
+    var wait: WaitOptions
+    var showsAll: Bool = false
+
+    private var output: Output { cluster.output }
+    private var name: String { cluster.key.name }
+
+    func run() async throws {
+        let (objects, created, reclaimed): ([HelmObject], [HelmObject], [String]) = try await claim()
+        if options.dryRun {
+            try KubeText.show(target.plan, all: showsAll, output)
+            for object in release.objects.without(objects) where !object.keep {
+                output.note("would delete \(HelmCluster.text(object))")
+            }
+            return output.note("dry run: nothing was changed")
+        }
+        let volumes: Set<ObjectKey> = try await cluster.volumes(of: release.objects)
+        let abandoned: KubePlan? = try await HelmManifest.abandoned(by: release, cluster)
+        let lock: HelmLock = HelmLock(cluster: cluster), progress: Progress = Progress()
+        var first: HelmBegin = request(lock, action, target, after: release.revision, summary, objects)
+        first.reclaimed = options.takeOwnership ? nil : reclaimed
+        try await lock.begin(first)
+        try await lock.holding {
+            let owned: [HelmObject]
+            do {
+                let result: [HelmObject]? = try await cluster.terminal.untilInterrupted {
+                    if let abandoned {
+                        try await KubeJobRuns.cancelHooks(of: abandoned, cluster.client, cluster.terminal)
+                    }
+                    return try await apply(target, action, objects, replacing: release.objects, progress)
+                }
+                guard let result else { throw CLIError(.interrupted, "interrupted") }
+                owned = result
+            } catch {
+                // The lock is lost, so the release is another command's now.
+                try Task.checkCancellation()
+                let cause: CLIError = error as? CLIError ?? CLIError(.general, "\(error)")
+                throw await recover(from: cause, lock, created, progress.hasChanged.withLock { $0 })
+            }
+            try await lock.end(HelmEnd(id: lock.id, objects: owned))
+        }
+        cluster.reportKept(volumes.subtracting(try await cluster.volumes(of: objects)))
+        try HelmText.show(try await cluster.release(), notes: target.content.notes, output)
+        output.next("ps", "helm history \(name)")
+    }
+
+    /// Checks that the revision replaces nothing of others.
+    /// - Returns: its objects, those that do not exist yet, and the IDs of those that it may have left behind earlier.
+    private func claim() async throws -> (all: [HelmObject], created: [HelmObject], reclaimed: [String]) {
+        var all: [HelmObject] = [], created: [HelmObject] = [], reclaimed: [String] = [], foreign: [String] = []
+        let owners: [String: String] = try await cluster.owners(near: target.inventory.objects)
+        for var object in target.inventory.objects {
+            if let owned: HelmObject = release.objects.first(where: { $0.id == object.id }) {
+                if object.kind == .networkDefault, owned.keep { object.keep = true }
+            } else if try await !cluster.exists(object) {
+                created.append(object)
+            } else if object.kind == .networkDefault {
+                // Releases share a namespace's default, and one that an admin has set stays.
+                if owners[object.id] == nil { object.keep = true }
+            } else if let owner: String = owners[object.id] {
+                foreign.append("\(HelmCluster.text(object)) belongs to release `\(owner)`")
+            } else if object.keep {
+                reclaimed.append(object.id)
+            } else {
+                foreign.append("\(HelmCluster.text(object)) exists and is not part of release `\(name)`")
+            }
+            all.append(object)
+        }
+        guard foreign.isEmpty || options.takeOwnership else {
+            throw CLIError(
+                .conflict, "nothing was changed: \(foreign.prefix(10).joined(separator: "\n"))",
+                hint: "use another release name or namespace, or add --take-ownership to replace these objects")
+        }
+        return (all, created, reclaimed)
+    }
+
+    private func request(
+        _ lock: HelmLock, _ action: HelmRelease.Action, _ manifest: HelmManifest, after: Int, _ summary: String,
+        _ objects: [HelmObject]
+    ) -> HelmBegin {
+        var request: HelmBegin = HelmBegin(id: lock.id, action: action, after: after)
+        request.chart = manifest.chart
+        request.content = manifest.content
+        request.objects = objects
+        request.spansNamespaces = manifest.plan.jobs.contains {
+            ($0.namespace ?? release.namespace) != release.namespace
+        }
+        request.description = summary
+        request.historyMax = options.historyMax == 0 ? HelmRelease.historyMax : Int(options.historyMax)
+        return request
+    }
+
+    /// - Parameter action: nil runs no hooks.
+    /// - Returns: the objects that the release owns afterwards.
+    private func apply(
+        _ manifest: HelmManifest, _ action: HelmRelease.Action?, _ objects: [HelmObject], replacing old: [HelmObject],
+        _ progress: Progress = Progress()
+    ) async throws -> [HelmObject] {
+        let timeout: Duration = try wait.deadline()
+        let stale: [HelmObject] = old.without(objects)
+        // A hook may still read a file, so files go last.
+        let files: [HelmObject] = stale.filter { $0.kind == .config || $0.kind == .secret }
+        let leaving: [HelmObject] = stale.filter { $0.kind == .app && !$0.keep }
+        let steps: KubeReleaseSteps = KubeReleaseSteps(
+            action: options.noHooks ? nil : action.flatMap { KubeHook.Action(rawValue: $0.rawValue) },
+            leaving: leaving.map(\.name),
+            beforeChanges: { (blocking: Set<String>) in
+                progress.hasChanged.withLock { $0 = true }
+                _ = try await cluster.remove(leaving.filter { blocking.contains($0.name) }, timeout: timeout)
+            },
+            beforeLastHooks: {
+                if options.waitForJobs { try await waitForJobs(manifest.plan, timeout) }
+                _ = try await cluster.remove(stale.without(files), timeout: wait.isNotWaiting ? nil : timeout)
+            })
+        try await KubeWriter(output: output, wait: wait, release: steps, client: cluster.client).write(manifest.plan)
+        let temporary: [HelmObject] = manifest.inventory.temporary
+        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: timeout))
+    }
+
+    private func waitForJobs(_ plan: KubePlan, _ timeout: Duration) async throws {
+        for job in plan.jobs where job.hook == nil {
+            let client: Client = cluster.client(job.namespace ?? plan.namespace)
+            guard let id: String = try await KubeJobRuns(job, client).all().first?.id else {
+                continue
+            }
+            let ended: JobView = try await RolloutWatch(
+                client: client, app: id, terminal: cluster.terminal, timeout: timeout,
+                started: cluster.terminal.elapsed()
+            ).job(id)
+            guard ended.state != .completed else { continue }
+            await KubeJobRuns.showLog(of: id, client, cluster.terminal)
+            throw CLIError(.deployFailed, "job `\(id)` failed: \(ended.reason?.message ?? ended.state.rawValue)")
+        }
+    }
+
+    /// Undoes the failed revision and unlocks the release.
+    /// - Returns: the error to report.
+    private func recover(
+        from cause: CLIError, _ lock: HelmLock, _ created: [HelmObject], _ hasChanged: Bool
+    ) async -> CLIError {
+        let reason: String = cause.exit == .interrupted ? "it was interrupted" : cause.message
+        let failure: String = "The \(action.rawValue) failed: \(reason)"
+        var error: CLIError = cause
+        var outcome: String = "its objects are left as they are", isRestored: Bool = false
+        if cause.exit == .interrupted || cause.exit == .timeout {
+            error.hint = cause.exit == .timeout ? "allow more time with --timeout" : nil
+        }
+        do {
+            if options.noRollback {
+                try await lock.end(HelmEnd(id: lock.id, failure: failure))
+            } else {
+                output.note("the \(action.rawValue) failed; undoing its changes")
+                let patient: HelmDeploy = try withTimeToUndo()
+                let done: String? = try await cluster.terminal.untilInterrupted {
+                    try await patient.undo(failure, lock, created, hasChanged)
+                }
+                guard let done else { throw CLIError(.interrupted, "interrupted") }
+                (outcome, isRestored) = (done, current != nil)
+                // Such a hint points to an app that has just been deleted or replaced.
+                if cause.hint?.contains("hivemind app ") == true,
+                    cause.exit == .rolledBack || cause.exit == .deployFailed
+                {
+                    error.hint = "fix the cause and try again; --no-rollback keeps the failed apps for debugging"
+                }
+            }
+        } catch let second {
+            outcome = "undoing it failed too: \((second as? CLIError)?.message ?? "\(second)")"
+            error.hint = "run `hivemind helm \(current == nil ? "uninstall" : "rollback") \(name)\(output.context)`"
+            // If this fails as well, the lock expires.
+            try? await lock.end(HelmEnd(id: lock.id, failure: "\(failure); \(outcome)"))
+        }
+        if cause.exit == .rolledBack || cause.exit == .deployFailed {
+            error.exit = isRestored ? .rolledBack : .deployFailed
+        }
+        error.message = "the \(action.rawValue) of release `\(name)` failed: \(reason); \(outcome)"
+        return error
+    }
+
+    /// A timeout that was too short for the change would cut its undoing short as well.
+    private func withTimeToUndo() throws -> HelmDeploy {
+        var copy: HelmDeploy = self
+        if try wait.deadline() < .seconds(120) { copy.wait.timeout = "2m" }
+        return copy
+    }
+
+    /// - Returns: the outcome, in words.
+    private func undo(
+        _ failure: String, _ lock: HelmLock, _ created: [HelmObject], _ hasChanged: Bool
+    ) async throws -> String {
+        let timeout: Duration = try wait.deadline()
+        try await KubeJobRuns.cancelHooks(of: target.plan, cluster.client, cluster.terminal)
+        let fresh: [HelmObject] = created.map { HelmObject($0.kind, $0.namespace, $0.name) }
+        let volumes: Set<ObjectKey> = try await cluster.volumes(of: fresh)
+        guard hasChanged, let current, let number: Int = release.deployed?.revision else {
+            let owned: [HelmObject] = release.objects + (try await cluster.remove(fresh, timeout: timeout))
+            cluster.reportKept(volumes)
+            try await lock.end(
+                HelmEnd(id: lock.id, failure: failure, objects: owned, purge: release.history.isEmpty && owned.isEmpty))
+            if let deployed = release.deployed { return "revision \(deployed.revision) keeps running" }
+            return owned.isEmpty
+                ? "its objects were removed"
+                : "objects of an earlier attempt remain, which `hivemind helm uninstall \(name)` removes"
+        }
+        let objects: [HelmObject] = current.inventory.objects.map { object in
+            release.objects.first { $0.id == object.id } ?? object
+        }
+        var next: HelmBegin = request(
+            lock, .rollback, current, after: release.revision + 1, "Rollback to \(number)", objects)
+        next.failure = failure
+        try await lock.begin(next)
+        let old: [HelmObject] = release.objects + fresh
+        var owned: [HelmObject] = []
+        do {
+            owned = try await apply(current, .rollback, objects, replacing: old)
+        } catch let error as CLIError
+            where error.exit != .interrupted && current.plan.jobs.contains(where: \.isRollbackHook)
+        {
+            cluster.terminal.note("warning: \(error.message.printable); rolling back without hooks")
+            try await KubeJobRuns.cancelHooks(of: current.plan, cluster.client, cluster.terminal)
+            owned = try await apply(current, nil, objects, replacing: old)
+        }
+        cluster.reportKept(volumes)
+        try await lock.end(HelmEnd(id: lock.id, objects: owned))
+        return "the release was rolled back to revision \(number)"
+    }
+}
+
+extension KubePlan.Job {
+    fileprivate var isRollbackHook: Bool {
+        hook.map { $0.runs(before: .rollback) || $0.runs(after: .rollback) } ?? false
+    }
+}

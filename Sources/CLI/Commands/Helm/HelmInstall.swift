@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import AppCommands
+internal import ArgumentParser
+internal import CommandSupport
+internal import Compose
+internal import Console
+internal import FeatureAPI
+internal import Kubernetes
+internal import Model
+
+struct HelmInstall: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "install", abstract: "Install a chart as a new release.",
+        discussion: """
+            Renders the chart with `helm`, which must be in PATH, runs its hooks, and
+            waits until its apps are ready. If that fails, the objects are removed again.
+
+            Examples:
+              hivemind helm install shop ./chart -f values.yaml
+              hivemind helm install cache redis --repo https://charts.example.com
+            """)
+
+    @OptionGroup var arguments: ChartArguments
+
+    func run() async throws {
+        let cluster: HelmCluster = try await arguments.cluster()
+        let release: HelmRelease? = try await cluster.unlockedRelease()
+        guard release?.deployed == nil else {
+            throw CLIError(
+                .conflict, "release `\(arguments.name)` is already installed",
+                hint: "run `hivemind helm upgrade \(arguments.name) CHART\(cluster.output.context)` to change it")
+        }
+        try await arguments.deploy(release, cluster, reusing: .nothing)
+    }
+}
+
+struct HelmUpgrade: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "upgrade", abstract: "Upgrade a release to another chart or other values.",
+        discussion: """
+            Deletes the objects that the chart no longer has, but never volumes. If the
+            upgrade fails, the release is rolled back. Without -f or --set, the previous
+            values are used again. Secrets that the chart generates keep their values.
+
+            Examples:
+              hivemind helm upgrade shop ./chart --reuse-values --set replicas=3
+              hivemind helm upgrade --install shop ./chart -f values.yaml
+            """)
+
+    @Flag(name: [.customShort("i"), .long], help: "Install the release if it does not exist.")
+    var install: Bool = false
+    @Flag(help: "Start from the previous values and the previous chart's defaults.")
+    var reuseValues: Bool = false
+    @Flag(help: "Start from the chart's defaults only.")
+    var resetValues: Bool = false
+    @Flag(help: "Start from the previous values and the new chart's defaults.")
+    var resetThenReuseValues: Bool = false
+    @Flag(help: "Let secrets that the chart generates at random get new values.")
+    var regenerateSecrets: Bool = false
+    @OptionGroup var arguments: ChartArguments
+
+    func run() async throws {
+        let cluster: HelmCluster = try await arguments.cluster()
+        let release: HelmRelease? = try await cluster.unlockedRelease()
+        guard install || release != nil && release?.status != .uninstalled else {
+            throw CLIError(
+                .notFound, "release `\(arguments.name)` is not installed", hint: "add --install to install it")
+        }
+        var reuse: ChartArguments.Reuse = resetThenReuseValues || !arguments.chartOptions.hasValues ? .values : .nothing
+        if reuseValues { reuse = .valuesAndDefaults }
+        if resetValues || release?.status == .uninstalled { reuse = .nothing }
+        try await arguments.deploy(release, cluster, reusing: reuse, keepsSecrets: !regenerateSecrets)
+    }
+}
+
+/// The arguments of install and upgrade, and the steps from a chart to a revision.
+struct ChartArguments: ParsableArguments {
+    enum Reuse { case nothing, values, valuesAndDefaults }
+
+    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    var name: String
+    @Argument(help: "Directory, archive, REPOSITORY/NAME, URL or oci:// reference of the chart.", completion: .file())
+    var chart: String
+    @Flag(help: "Skip unsupported parts of the chart and deploy the rest.")
+    var partly: Bool = false
+    @Flag(help: "Also show differences from Kubernetes that need no action.")
+    var all: Bool = false
+    @OptionGroup var options: DeployOptions
+    @OptionGroup(title: "Chart and values") var chartOptions: ChartOptions
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func cluster() async throws -> HelmCluster {
+        _ = try wait.deadline()
+        return try await HelmCluster(name, global, scope).resolved()
+    }
+
+    func deploy(_ found: HelmRelease?, _ cluster: HelmCluster, reusing reuse: Reuse, keepsSecrets: Bool = true)
+        async throws
+    {
+        let release: HelmRelease = found ?? HelmRelease(cluster.key), terminal: Terminal = cluster.terminal
+        let isUpgrade: Bool = release.deployed != nil
+        // An install that was interrupted may have given its passwords to volumes already.
+        let base: HelmRelease.Revision? = release.deployed ?? release.history.last
+        var previous: HelmManifest?
+        if let base { previous = try await HelmManifest(stored: base, cluster) }
+        let renderer: ChartRenderer = ChartRenderer(
+            key: cluster.key, chart: chart, options: chartOptions, revision: release.revision + 1, isUpgrade: isUpgrade,
+            defaults: reuse == .valuesAndDefaults ? previous?.content.allValues : nil,
+            reused: reuse == .nothing ? nil : previous?.content.values, previous: previous?.documents ?? [])
+        guard let rendered = try await terminal.untilInterrupted({ try await renderer.render(terminal) }) else {
+            throw CLIError(.interrupted, "interrupted; nothing was changed")
+        }
+        let content: HelmContent = try await keepingSecrets(rendered, previous, keepsSecrets, cluster)
+        let target: HelmManifest = try await HelmManifest(rendered.chart, content, cluster)
+        if !options.dryRun {
+            try KubeText.report(target.plan, all: all, partly: partly, cluster.output, refusal: "nothing was changed")
+        }
+        if let base, !options.dryRun {
+            if isUpgrade { try await previous?.confirmPrivileges(from: base, yes: options.yes, cluster) }
+            if reuse != .nothing { try await target.confirmPrivileges(from: base, yes: options.yes, cluster) }
+        }
+        try await HelmDeploy(
+            cluster: cluster, release: release, action: isUpgrade ? .upgrade : .install, target: target,
+            current: isUpgrade ? previous : nil,
+            summary: options.description ?? (isUpgrade ? "Upgrade complete" : "Install complete"), options: options,
+            wait: wait, showsAll: all
+        ).run()
+        if options.dryRun, !partly, !target.plan.refused.isEmpty { throw ExitCode(CLIExitStatus.usage.rawValue) }
+    }
+
+    /// A new random password would lock an app out of its own database.
+    private func keepingSecrets(
+        _ rendered: ChartRenderer.Result, _ previous: HelmManifest?, _ keeps: Bool, _ cluster: HelmCluster
+    ) async throws -> HelmContent {
+        var content: HelmContent = rendered.content
+        let random: HelmRandomValues = HelmRandomValues(
+            try HelmManifest.read(content.manifest.text), try HelmManifest.read(rendered.twin),
+            previous: previous?.documents ?? [], namespace: cluster.key.namespace, keeps: keeps)
+        content.manifest = Secret(random.restore(in: content.manifest.text))
+        content.notes = Secret(random.restore(in: content.notes.text))
+        var kept: [HelmRandomValues.Key] = random.kept, preserved: [String] = []
+        // A secret that outlived its release has a value that no stored manifest knows.
+        for key in random.added where keeps {
+            let object: HelmObject = HelmObject(.secret, key.namespace, KubeData.name(.secret, key.secret, key.key))
+            guard try await cluster.exists(object) else { continue }
+            kept.append(key)
+            preserved.append("\(object.namespace)/\(object.name)")
+        }
+        if keeps, let previous, let earlier: [String] = previous.content.preserved {
+            // It stays so until the manifest has another value for it.
+            let files = Set(try await HelmManifest(rendered.chart, content, cluster).plan.files)
+            var whole: HelmContent = previous.content
+            whole.preserved = nil
+            let before: KubePlan = try await HelmManifest(previous.chart, whole, cluster).plan
+            let same: [HelmObject] = before.files.filter(files.contains).map { HelmInventory.object($0, before) }
+            preserved += same.map { "\($0.namespace)/\($0.name)" }.filter(earlier.contains)
+        }
+        if previous == nil, random.added.count > kept.count {
+            let plan: KubePlan = try await HelmManifest(rendered.chart, content, cluster).plan
+            let mounts: [MountSpec] = plan.apps.flatMap(\.services).flatMap(\.containers).flatMap(\.mounts)
+            for volume in try await cluster.client(cluster.key.namespace).call(VolumeAPI.list).value.items {
+                let isMounted: Bool = mounts.contains { mount in
+                    if case .volume(let name) = mount.source {
+                        ReplicaVolumes.stands(name, for: volume.name)
+                    } else {
+                        false
+                    }
+                }
+                guard isMounted else { continue }
+                cluster.terminal.note(
+                    "warning: volume `\(volume.name)` exists already, but the chart generates new secrets; if its data "
+                        + "needs the earlier passwords, set them in the chart's values")
+            }
+        }
+        content.preserved = preserved.isEmpty ? nil : preserved
+        if !kept.isEmpty {
+            cluster.terminal.note(
+                "note: the chart generates these secrets at random, and they keep their previous values: "
+                    + "\(kept.map(\.text).joined(separator: ", ").printable); upgrade with --regenerate-secrets to change them"
+            )
+        }
+        for place in random.changed {
+            cluster.terminal.note(
+                "warning: \(place.printable) is random, and gets a new value; to keep it, set it in the chart's values")
+        }
+        return content
+    }
+}

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct HelmRollback: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "rollback", abstract: "Roll a release back to an earlier revision.",
+        discussion: """
+            Applies the manifest that the cluster has stored, so it needs neither the
+            chart nor `helm`.
+
+            Example:
+              hivemind helm rollback shop 2
+            """)
+
+    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    var name: String
+    @Argument(help: "Revision to return to (default: the last successful one before the latest).")
+    var revision: Int?
+    @OptionGroup var options: DeployOptions
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        _ = try wait.deadline()
+        let cluster: HelmCluster = try await HelmCluster(name, global, scope).resolved()
+        guard let release: HelmRelease = try await cluster.unlockedRelease() else {
+            throw CLIError(HelmRelease.unknown(name))
+        }
+        guard let number: Int = revision == 0 || revision == nil ? release.previous?.revision : revision else {
+            throw CLIError(
+                .notFound, "release `\(name)` has no earlier successful revision",
+                hint: "run `hivemind helm history \(name)\(cluster.output.context)` to see its revisions")
+        }
+        func load(_ revision: HelmRelease.Revision) async throws -> HelmManifest {
+            let manifest: HelmManifest = try await HelmManifest(stored: revision, cluster)
+            try await manifest.confirmPrivileges(from: revision, yes: options.yes || options.dryRun, cluster)
+            return manifest
+        }
+        let target: HelmManifest = try await load(try cluster.revision(number, of: release))
+        var current: HelmManifest?
+        if let deployed = release.deployed { current = deployed.revision == number ? target : try await load(deployed) }
+        try await HelmDeploy(
+            cluster: cluster, release: release, action: .rollback, target: target, current: current,
+            summary: options.description ?? "Rollback to \(number)", options: options, wait: wait
+        ).run()
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import AppCommands
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Kubernetes
+internal import Model
+internal import Parse
+
+struct HelmUninstall: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "uninstall", abstract: "Delete a release and its objects, but keep its volumes.",
+        discussion: """
+            Objects with the annotation `helm.sh/resource-policy: keep` remain too. As
+            with Helm, a script needs no --yes.
+
+            Example:
+              hivemind helm uninstall shop
+            """, aliases: ["delete", "rm"])
+
+    @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
+    var name: String
+    @Flag(help: "Keep the history, so that the release can be rolled back.")
+    var keepHistory: Bool = false
+    @Flag(help: "Do not run hooks.")
+    var noHooks: Bool = false
+    @Flag(help: "Succeed if the release does not exist.")
+    var ignoreNotFound: Bool = false
+    @Flag(help: "Show what would be deleted, without deleting it.")
+    var dryRun: Bool = false
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    var yes: Bool = false
+    /// Helm's flag for what happens anyway.
+    @Flag(name: .customLong("wait"), help: .hidden) var isWaiting: Bool = false
+    @Option(help: ArgumentHelp("Time that each hook and each app may take.", valueName: "duration"))
+    var timeout: String = "5m"
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let limit: Duration = .milliseconds(try DurationParser.milliseconds(timeout, flag: "--timeout"))
+        let cluster: HelmCluster = try await HelmCluster(name, global, scope).resolved()
+        let output: Output = cluster.output, terminal: Terminal = cluster.terminal
+        guard var release: HelmRelease = try await cluster.unlockedRelease() else {
+            guard ignoreNotFound else { throw CLIError(HelmRelease.unknown(name)) }
+            return output.note("release `\(name)` is not installed")
+        }
+        if dryRun {
+            let going: [HelmObject] = release.objects.filter { !$0.keep }
+            try output.show(json: Array(try JSON.encode(["objects": going])), names: going.map(\.id)) { _ in
+                going.map { "would delete \(HelmCluster.text($0))\n" }.joined()
+            }
+            return output.note("dry run: nothing was changed")
+        }
+        if terminal.canAsk { try terminal.confirm("uninstall release `\(name)`", yes: yes) }
+        var manifest: HelmManifest?
+        if !noHooks, release.status != .uninstalled, let revision = release.deployed ?? release.history.last {
+            manifest = try await HelmManifest(stored: revision, cluster)
+            try await manifest?.confirmPrivileges(from: revision, yes: yes, cluster)
+        }
+        let abandoned: KubePlan? = try await HelmManifest.abandoned(by: release, cluster)
+        let lock: HelmLock = HelmLock(cluster: cluster)
+        try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: release.revision))
+        try await lock.holding { [manifest, release] in
+            if let abandoned { try await KubeJobRuns.cancelHooks(of: abandoned, cluster.client, terminal) }
+            try await remove(release.objects, manifest, lock, cluster, limit)
+        }
+        (release.status, release.objects) = (.uninstalled, [])
+        try output.show(json: Array(try JSON.encode(release)), names: [name]) { _ in "release `\(name)` uninstalled\n" }
+        output.next("helm list")
+    }
+
+    private func remove(
+        _ objects: [HelmObject], _ manifest: HelmManifest?, _ lock: HelmLock, _ cluster: HelmCluster, _ limit: Duration
+    ) async throws {
+        var hooks: KubeHookRunner?
+        // Hooks may read the release's configs and secrets, so those go last.
+        let files: [HelmObject] = objects.filter { $0.kind == .config || $0.kind == .secret }
+        var end: HelmEnd = HelmEnd(id: lock.id), failure: CLIError?
+        do {
+            if let manifest {
+                hooks = try await KubeHookRunner(
+                    manifest.plan, release: .delete, output: cluster.output, timeout: limit, client: cluster.client)
+            }
+            try await hooks?.runBefore()
+            let volumes: Set<ObjectKey> = try await cluster.volumes(of: objects.filter { !$0.keep })
+            end.objects = objects
+            _ = try await cluster.remove(objects.without(files), timeout: limit)
+            cluster.reportKept(volumes)
+            do { try await hooks?.runAfter() } catch let error as CLIError {
+                failure = CLIError(
+                    error.exit, "release `\(name)` is uninstalled, but \(error.message)", hint: error.hint)
+            }
+            if let manifest { try await KubeJobRuns.cancelHooks(of: manifest.plan, cluster.client, cluster.terminal) }
+            _ = try await cluster.remove(files + (manifest?.inventory.temporary ?? []).without(files), timeout: limit)
+            (end.objects, end.purge) = ([], !keepHistory)
+        } catch let error as CLIError {
+            try Task.checkCancellation()
+            let isUntouched: Bool = end.objects == nil
+            if isUntouched, let manifest {
+                try await KubeJobRuns.cancelHooks(of: manifest.plan, cluster.client, cluster.terminal)
+            }
+            end.failure = "The uninstall failed: \(error.message)"
+            failure = CLIError(
+                error.exit,
+                "cannot uninstall release `\(name)`: \(error.message)\(isUntouched ? "; nothing was deleted" : "")",
+                hint: isUntouched ? "fix the cause, or add --no-hooks" : "run the command again to delete the rest")
+        }
+        try await lock.end(end)
+        if let failure { throw failure }
+    }
+}

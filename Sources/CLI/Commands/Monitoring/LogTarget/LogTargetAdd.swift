@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Parse
+
+struct LogTargetAdd: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add", abstract: "Forward container logs to a log server.",
+        discussion: """
+            Each node forwards the new log lines of its own containers, in order. After an
+            outage of the target, it resumes where it stopped. The URL starts with
+            syslog://, syslog+udp://, syslog+tls://, loki+http://, loki+https://,
+            otlp+http:// or otlp+https://. It can contain a user name and password, and is
+            stored as a secret; use - to read it from standard input.
+
+            A test line is sent first, and the target is not added if that fails.
+
+            With --audit, the leader sends each new audit log entry as a line of JSON.
+            After a restart or a change of leader, it resumes without losing entries.
+
+            Examples:
+              hivemind log-target add syslog --to syslog+tls://logs.example.com
+              hivemind log-target add loki --to loki+http://10.0.0.9:3100 --app shop --app db
+              hivemind log-target add cloud --to otlp+https://otlp.example.com --headers token.txt
+              hivemind log-target add siem --audit --to syslog+tls://siem.example.com
+            """)
+
+    @Argument(help: "Name of the log target.")
+    var name: String
+    @Option(help: ArgumentHelp("URL of the log server, or - to read it from standard input.", valueName: "address"))
+    var to: String
+    @Option(
+        name: .customLong("app"),
+        help: ArgumentHelp("Forward only the logs of this app (repeatable).", valueName: "name"),
+        completion: .custom(completeAppNames))
+    var apps: [String] = []
+    @Option(
+        name: [.customShort("n"), .customLong("namespace")],
+        help: ArgumentHelp("Forward only the logs of this namespace (repeatable).", valueName: "name"))
+    var namespaces: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "File with HTTP headers to send, such as a token or tenant, one `Name: value` per line; - for standard "
+                + "input.",
+            valueName: "path"),
+        completion: .file())
+    var headers: String?
+    @Flag(help: "Send traces of routes, API requests and deploys instead of logs (OTLP only).") var traces = false
+    @Flag(help: "Send the audit log instead of container logs.") var audit: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output = try global.result()
+        guard to != "-" || headers != "-" else {
+            throw CLIError.usage(
+                "cannot read both the URL and the headers from standard input", hint: "put the headers in a file")
+        }
+        let address = to == "-" ? try lines(of: "-", output.terminal).first ?? "" : to
+        if to != "-", to.contains("@") {
+            output.terminal.note(
+                "warning: other users of this machine can see a password in command arguments; use --to -")
+        }
+        var request = LogTargetRequest(
+            url: Secret(address), headers: try headers.map { try lines(of: $0, output.terminal).map { Secret($0) } },
+            apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
+            traces: traces ? true : nil)
+        request.audit = audit ? true : nil
+        if audit { try await requireAuditSupport() }
+        let target = try await global.client().call(LogTargetAPI.put, name, body: request)
+        try output.show(json: target.body, names: [name]) { _ in
+            "\(traces ? "traces" : audit ? "audit log entries" : "logs") are now sent to `\(name)` at "
+                + "\(target.value.host)\n"
+        }
+        if audit, target.value.kind == .syslogUDP {
+            output.terminal.note("warning: UDP can lose entries without notice; use syslog+tls:// or syslog://")
+        }
+        output.next("log-target ls", "log-target rm \(name)")
+    }
+
+    /// A node of version 0.2.0 would ignore `audit`, and send container logs to the target.
+    private func requireAuditSupport() async throws {
+        do { _ = try await global.client().call(ComplianceAPI.auditRetention) } catch let error as CLIError
+            where error.exit == .notFound
+        {
+            throw CLIError(.conflict, "this node cannot forward the audit log", hint: "upgrade it to 0.3.0 or later")
+        }
+    }
+
+    /// Without those that are empty.
+    private func lines(of path: String, _ terminal: Terminal) throws -> [String] {
+        let source: InputSource = path == "-" ? .standardInput : .file(path)
+        return try TextFile.text(try terminal.readFile(source), name: source.name)
+            .split(whereSeparator: \.isNewline).map { $0.trimmingSpaces() }.filter { !$0.isEmpty }
+    }
+}
+
+extension Substring {
+    fileprivate func trimmingSpaces() -> String {
+        var text = drop { $0 == " " || $0 == "\t" }
+        while let last = text.last, last == " " || last == "\t" { text.removeLast() }
+        return String(text)
+    }
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Admission
+package import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+internal import Projects
+
+package struct PolicyCommand: ParsableCommand {
+    package static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "policy", abstract: "Limit the models and images that may be installed and deployed.",
+        discussion: "For network policies, see `hivemind security network-policy`.",
+        subcommands: [PolicyApply.self, PolicyList.self, PolicyInfo.self, PolicyDelete.self])
+
+    package init() {}
+}
+
+struct PolicyApply: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "apply", abstract: "Create or replace policies from a file.",
+        discussion: """
+            The cluster rejects every installation, deploy and activation that breaks a
+            policy. Running workloads are reported but not stopped. Requires the admin
+            role. A file has one policy per YAML document, with any of these rules:
+
+              name: approved
+              namespaces: [ai]
+              models: {allow: [Qwen/*, google/gemma-*], deny: ["*-uncensored*"]}
+              hubs: {allow: [huggingface.co]}
+              licenses: {allow: [apache-2.0, mit]}
+              runtimes: {deny: [custom]}
+              images: {allow: [ghcr.io, vllm/*]}
+              max_size: 40g
+              max_gpus: 2
+              registries: {allow: [ghcr.io, "*.example.com"]}
+              require_digest: true
+              privileges: {deny: [privileged, host_path]}
+              vulnerabilities: {fail_on: high, ignore_unfixed: true, unscanned: deny}
+              mode: warn
+
+            With `mode: warn`, a deploy that breaks the policy succeeds with a warning.
+            The privileges are privileged, capabilities, devices, unconfined,
+            host_network, host_pid and host_path; `allow: []` permits none of them.
+            `unscanned` (deny, warn or allow; default deny) applies to images without a
+            scan or with an outdated one; see `hivemind image scan`.
+
+            Examples:
+              hivemind policy apply -f policy.yaml --dry-run
+              hivemind policy apply -f policy.yaml
+            """)
+
+    @Option(
+        name: [.customShort("f"), .long],
+        help: ArgumentHelp("Policy file, or - for standard input.", valueName: "file"),
+        completion: .file(extensions: ["yaml", "yml", "json"]))
+    var file: String
+    @Option(help: ArgumentHelp("Limit the policies to this namespace (default: as in the file).", valueName: "ns"))
+    var namespace: String?
+    @Flag(help: "Show what would change and which objects break the policies, without changing anything.")
+    var dryRun: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    private struct Changes: Encodable {
+        var dryRun: Bool
+        var items: [AdmissionChange]
+    }
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let client: Client = global.client()
+        let policies: [AdmissionPolicy] = try read(output.terminal)
+        // All are checked before the first one is stored.
+        var changes: [AdmissionChange] = []
+        for policy in policies {
+            changes.append(try await client.call(AdmissionAPI.plan, policy.name ?? "", body: policy).value)
+        }
+        for (index, policy) in policies.enumerated() where !dryRun && changes[index].change != "unchanged" {
+            changes[index] = try await client.call(AdmissionAPI.put, policy.name ?? "", body: policy).value
+        }
+        let json: [UInt8] = Array(try JSON.encode(Changes(dryRun: dryRun, items: changes)))
+        try output.show(json: json, names: changes.map(\.name)) { _ in
+            changes.map { "policy `\($0.name)` \(dryRun ? "would be " : "")\($0.change)\n" }.joined()
+        }
+        for change in changes {
+            for item in change.violations {
+                let key: ObjectKey = ObjectKey(namespace: item.namespace, name: item.name)
+                output.note("warning: \(item.kind) `\(key)` breaks policy `\(change.name)`: \(item.message.printable)")
+            }
+        }
+        if dryRun { output.note("dry run: nothing was changed") }
+    }
+
+    private func read(_ terminal: Terminal) throws -> [AdmissionPolicy] {
+        let source: InputSource = file == "-" ? .standardInput : .file(file)
+        var policies: [AdmissionPolicy] = try PolicyFile.read(try terminal.readFile(source), file: source.name)
+        guard let namespace else { return policies }
+        for index in policies.indices {
+            guard policies[index].namespaces ?? [namespace] == [namespace] else {
+                throw CLIError.usage(
+                    "policy `\(policies[index].name ?? "")` lists other namespaces than `\(namespace)`",
+                    hint: "remove --namespace")
+            }
+            policies[index].namespaces = [namespace]
+        }
+        return policies
+    }
+}
+
+struct PolicyList: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "ls", abstract: "List policies.", discussion: "Example:\n  hivemind policy ls", aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let list: Answer<ItemList<AdmissionPolicy>> = try await global.client(namespace: scope.namespace)
+            .call(AdmissionAPI.list, query: read.query)
+        let rows: [[Cell]] = list.value.items.map {
+            [Cell($0.name), Cell($0.scope), Cell($0.rules.map { "\($0.key) \($0.text)" }.joined(separator: "; "))]
+        }
+        try output.show(json: list.body, names: list.value.items.compactMap(\.name)) {
+            Table(["NAME", "NAMESPACES", "RULES"], rows).rendered($0)
+        }
+        if rows.isEmpty { output.next("policy apply -f policy.yaml", afterReading: true) }
+    }
+}
+
+struct PolicyInfo: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "get", abstract: "Show the rules of a policy.",
+        discussion: "Example:\n  hivemind policy get approved -o yaml > policy.yaml", aliases: ["info"])
+
+    @OptionGroup var policy: NameArgument
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name: String = try policy.required("policy")
+        let found: Answer<AdmissionPolicy> = try await global.client(namespace: scope.namespace)
+            .call(AdmissionAPI.get, name)
+        var block: Block = Block()
+        block.add("name", name)
+        block.add("namespaces", found.value.scope)
+        for rule in found.value.rules { block.add(rule.key, rule.text) }
+        try global.result(namespace: scope.namespace).show(json: found.body, names: [name]) { block.rendered($0) }
+    }
+}
+
+struct PolicyDelete: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "delete", abstract: "Delete policies.",
+        discussion: "Example:\n  hivemind policy rm approved --yes",
+        aliases: ["rm"])
+
+    @OptionGroup var policies: NamesArgument
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    var yes: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let names: [String] = try policies.required("policy")
+        try output.terminal.confirm(
+            "delete \(names.count == 1 ? "policy" : "policies") \(EachOf.list(names))", yes: yes)
+        try await EachOf.run(names) { name in
+            let reply: APIReply = try await global.client().send(AdmissionAPI.delete, name)
+            try output.show(json: reply.body, names: [name]) { _ in "policy `\(name)` deleted\n" }
+        }
+    }
+}
+
+extension AdmissionPolicy {
+    fileprivate var scope: String { namespaces?.joined(separator: ", ") ?? "all" }
+
+    fileprivate var rules: [(key: String, text: String)] {
+        var rules: [(key: String, text: String)] = patterns.map { key, rule in
+            let lists: [String?] = [("allow", rule.allow), ("deny", rule.deny)].map { verb, list in
+                list.map { "\(verb) [\($0.joined(separator: ", "))]" }
+            }
+            return (key, lists.compactMap { $0 }.joined(separator: ", "))
+        }
+        if let maxSizeBytes { rules.append(("max_size", Format.bytes(maxSizeBytes))) }
+        if let maxGpus { rules.append(("max_gpus", "\(maxGpus)")) }
+        if let requireDigest { rules.append(("require_digest", "\(requireDigest)")) }
+        if let rule = vulnerabilities {
+            let unfixed: String = rule.ignoreUnfixed == true ? ", ignore_unfixed" : ""
+            let unscanned: String = rule.unscanned?.rawValue ?? "deny"
+            rules.append(("vulnerabilities", "fail_on \(rule.failOn.rawValue)\(unfixed), unscanned \(unscanned)"))
+        }
+        if let mode { rules.append(("mode", mode.rawValue)) }
+        return rules
+    }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Model
+internal import Parse
+
+struct DatabaseBackup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup", abstract: "Back up a database to S3, now and continuously.",
+        discussion: """
+            Makes a full backup. From then on, the database archives every change and
+            repeats the backup, so you can restore it to any later time. The destination
+            is remembered. `hivemind database info` lists the backups.
+
+            Examples:
+              hivemind database backup db --to s3://backups/shop --credentials s3-keys
+              hivemind database backup db
+              hivemind database backup db --off
+            """)
+
+    @OptionGroup var name: NameArgument
+    @Option(help: ArgumentHelp("Destination of the backups.", valueName: "s3://bucket/prefix")) var to: String?
+    @Option(help: ArgumentHelp("Time between full backups (default: 24h).", valueName: "duration")) var every: String?
+    @Option(help: ArgumentHelp("Number of full backups to keep (default: 7).", valueName: "count")) var keep: Int?
+    @Flag(help: "Turn off backups and archiving. The files stay in the bucket.") var off: Bool = false
+    @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name: String = try name.database()
+        let watch: DatabaseWatch = try DatabaseWatch(global, scope, wait)
+        let request: DatabaseBackupRequest = DatabaseBackupRequest(
+            repository: try await bucket.repository(to, flag: "--to", of: name, watch.client),
+            everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1_000 }, keep: keep)
+        if off {
+            guard to == nil, every == nil, keep == nil else {
+                throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
+            }
+            let reply: APIReply = try await watch.client.send(DatabaseAPI.endBackups, name)
+            return try watch.output.show(json: reply.body, names: [name]) { _ in
+                "backups of database `\(name)` are off\n"
+            }
+        }
+        let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.backUp, name, body: request)
+        try await watch.follow(first, "backup") {
+            try DatabaseWatch.hasFinished(
+                first.value, in: $0, hint: "check the bucket, its endpoint and its credentials")
+        } text: { view, _ in
+            "database `\(view.name)` is backed up to \(view.backup?.repository.url ?? "")\n"
+        }
+        watch.output.next("database restore \(name) --to-time TIME")
+    }
+}
+
+struct RepositoryOptions: ParsableArguments {
+    @Option(help: ArgumentHelp("Secret that contains the bucket's access keys.", valueName: "secret")) var credentials:
+        String?
+    @Option(help: ArgumentHelp("URL of an S3-compatible service (default: Amazon S3).", valueName: "URL")) var endpoint:
+        String?
+    @Option(help: "Region of the bucket (default: us-east-1).") var region: String?
+    @Option(
+        help: ArgumentHelp("CA certificate of the endpoint, if it is not a public one.", valueName: "file"),
+        completion: .file())
+    var caFile: String?
+
+    /// Nil for the database's current repository.
+    func repository(_ url: String?, flag: String, of name: String, _ client: Client) async throws -> DatabaseRepository?
+    {
+        if [credentials, endpoint, region, caFile].allSatisfy({ $0 == nil }) {
+            guard let url else { return nil }
+            if try await client.call(DatabaseAPI.get, name).value.backup?.repository.url == url { return nil }
+        }
+        guard let url, url.hasPrefix(BucketPlace.scheme), let credentials else {
+            throw CLIError.usage(
+                "a bucket requires \(flag) s3://BUCKET/PREFIX and --credentials",
+                hint: "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
+        }
+        let authority: String? = try caFile.map { path in
+            guard let data = FileManager.default.contents(atPath: path) else {
+                throw CLIError.usage("cannot read `\(path)`", hint: "check the path of --ca-file")
+            }
+            return String(decoding: data, as: UTF8.self)
+        }
+        return DatabaseRepository(
+            url: url, bucket: BucketAccess(credentials: credentials, endpoint: endpoint, region: region),
+            authority: authority)
+    }
+}

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct DatabaseList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List databases.", discussion: "Example:\n  hivemind database ls",
+        aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let list: Answer<ItemList<DatabaseView>> = try await global.client(namespace: scope.namespace).call(
+            DatabaseAPI.list)
+        let rows: [[Cell]] = list.value.items.map { view in
+            let ready: Int = view.members.count { $0.role == .primary || $0.state == "streaming" }
+            return [
+                Cell(view.name), Cell(view.namespace), Cell(view.engine), Cell(view.status.rawValue, view.paint),
+                Cell("\(ready)/\(view.replicas)"), Cell(view.primary), Cell(view.primaryNode),
+                Cell(Format.age(view.backups.last?.finishedAt, now: output.terminal.now())), Cell(view.image),
+            ]
+        }
+        let table: Table = Table(
+            ["NAME", "NAMESPACE", "ENGINE", "STATUS", "READY", "PRIMARY", "NODE", "BACKUP", .wide("IMAGE")], rows)
+        try output.show(json: list.body, names: list.value.items.map(\.name)) { table.rendered($0) }
+        output.next(
+            list.value.items.first.map { "database info \($0.name)" } ?? "database create NAME", afterReading: true)
+    }
+}
+
+struct DatabaseInfo: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "info", abstract: "Show the replicas and backups of a database.",
+        discussion: "Example:\n  hivemind database info db", aliases: ["inspect"])
+
+    @OptionGroup var name: NameArgument
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let answer: Answer<DatabaseView> = try await global.client(namespace: scope.namespace).call(
+            DatabaseAPI.get, try name.database())
+        try output.show(json: answer.body, names: [answer.value.name]) { Self.text(answer.value, $0) }
+    }
+
+    static func text(_ view: DatabaseView, _ style: Style) -> String {
+        var block: Block = Block()
+        block.add("name", view.name)
+        block.add("status", view.status.rawValue, view.paint)
+        block.add("image", view.image)
+        block.add("replication", view.replicas < 2 ? "none" : view.synchronous ? "synchronous" : "asynchronous")
+        block.add("primary", "\(view.host):\(view.port)")
+        block.add("readers", "\(view.readerHost):\(view.port)")
+        block.add("user", view.user)
+        block.add("database", view.database)
+        block.add("secrets", [view.secret, view.passwordSecret].compactMap { $0 }.joined(separator: ", "))
+        let schedule: String? = view.backup.map {
+            "\($0.repository.url), every \(Format.duration(seconds: $0.everySeconds)), keeping \($0.keep)"
+        }
+        block.add("backups", schedule ?? "off")
+        block.add("switchover to", view.switchoverTo)
+        if let job = view.job {
+            block.add("last \(job.kind.rawValue)", job.running ? "in progress" : job.error.map { "failed: \($0)" })
+        }
+        for problem in view.problems {
+            block.add("warning", problem.message, .bad)
+            block.add("hint", problem.hint)
+        }
+        let members: [[Cell]] = view.members.map {
+            [
+                Cell($0.name), Cell($0.node), Cell($0.role.rawValue), Cell($0.state),
+                Cell($0.lagBytes.map(Format.bytes)), Cell($0.volume),
+            ]
+        }
+        block.add("Replicas", Table(["NAME", "NODE", "ROLE", "STATE", "LAG", "VOLUME"], members))
+        let backups: [[Cell]] = view.backups.map {
+            [Cell($0.finishedAt.description), Cell($0.type), Cell(Format.bytes($0.sizeBytes))]
+        }
+        block.add("Backups", Table(["FINISHED", "TYPE", "SIZE"], backups))
+        return block.rendered(style)
+    }
+}
+
+extension DatabaseView {
+    fileprivate var paint: Paint {
+        status == .healthy ? .good : status == .unavailable ? .bad : .state(status.rawValue)
+    }
+}

@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct DatabaseShell: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "shell", abstract: "Run psql on the primary of a database.",
+        discussion: """
+            Arguments after -- go to psql. Exits with the exit code of psql.
+
+            Examples:
+              hivemind database shell db
+              hivemind database shell db -- -At -c 'select count(*) from orders'
+              hivemind database shell db < dump.sql
+            """)
+
+    @OptionGroup var name: NameArgument
+    @Option(
+        name: [.customShort("c"), .long], help: ArgumentHelp("Run this SQL and exit; repeatable.", valueName: "sql"))
+    var command: [String] = []
+    @Option(help: "Connect to this replica (name, number or node) instead.") var replica: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @Argument(parsing: .postTerminator, help: "Arguments for psql.") var arguments: [String] = []
+
+    func run() async throws {
+        let terminal: Terminal = Terminal.current
+        let client: Client = global.client(namespace: scope.namespace)
+        let view: DatabaseView = try await client.call(DatabaseAPI.get, try name.database()).value
+        var task: TaskID?
+        if let word = replica ?? view.primary {
+            do throws(Problem) { task = try view.member(word).task } catch {
+                throw CLIError(.notFound, error.detail, hint: error.hint)
+            }
+        }
+        guard let task else {
+            throw CLIError(
+                .conflict,
+                replica == nil ? "database `\(view.name)` has no reachable primary" : "that replica is not running",
+                hint: "run `hivemind why \(view.app)`")
+        }
+        let run: ProgramRun = ProgramRun(
+            client: client, terminal: terminal, isInteractive: true,
+            wantsTerminal: terminal.isInputTTY && terminal.isOutputTTY)
+        let words: [String] = DatabaseService.program + ["psql"] + command.flatMap { ["-c", $0] } + arguments
+        try await run.run(
+            .run(ProgramSpec(command: words, terminal: run.size, hasInput: true, environment: run.environment)),
+            in: task
+        ).asExitCode()
+    }
+}

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Admission
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+internal import Parse
+
+struct ImageSBOM: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "sbom", abstract: "Print the software bill of materials (SBOM) of an image.",
+        discussion: """
+            Runs Trivy as a job, and prints the packages of the image as JSON. Set it up
+            once with `hivemind image scanner set`.
+
+            Examples:
+              hivemind image sbom app:1.2 > app.cdx.json
+              hivemind image sbom app:1.2 --format spdx-json > app.spdx.json
+            """)
+
+    @Argument(help: "Name of the image.") var image: String
+    @Option(
+        help: ArgumentHelp("Format of the SBOM: cyclonedx or spdx-json.", valueName: "format"),
+        completion: .list(SBOMRequest.Format.allCases.map(\.rawValue)))
+    var format: String = "cyclonedx"
+    @Option(help: ArgumentHelp("When to look up the tag in its registry (default: always).", valueName: "policy"))
+    var pull: PullPolicy?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        // These are the names in Syft and Docker Scout.
+        let name: String = ["cyclonedx-json": "cyclonedx", "spdx": "spdx-json"][format] ?? format
+        guard let chosen = SBOMRequest.Format(rawValue: name) else {
+            throw CLIError.usage("invalid --format `\(format)`", hint: "use cyclonedx or spdx-json")
+        }
+        let client: Client = global.client(namespace: scope.namespace)
+        let request: SBOMRequest = SBOMRequest(image: image, pull: pull, format: chosen)
+        let reply: APIReply = try await LoginHandover(client: client, terminal: output.terminal).retrying {
+            try await client.send(ScanAPI.sbom, body: request, timeout: .seconds(1_830))
+        }
+        try output.show(json: reply.body, names: [image]) { _ in String(decoding: reply.body, as: UTF8.self) }
+    }
+}

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import Admission
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+internal import Parse
+
+struct ImageScanner: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "scanner", abstract: "Set up the vulnerability scanner.",
+        subcommands: [ImageScannerSet.self, ImageScannerInfo.self, ImageScannerDelete.self])
+}
+
+struct ImageScannerSet: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "set", abstract: "Turn image scanning on, or change its settings.",
+        discussion: """
+            Settings that you omit keep their values, and an empty value restores the
+            default. Requires the admin role. The database is one of:
+
+              REPOSITORY   an OCI repository, such as registry.example/trivy-db:2
+              volume:NAME  a volume in the namespace hivemind-scan (offline)
+              /PATH        a directory of the scanner image (offline)
+
+            An offline database is a directory with trivy.db and metadata.json, or a
+            copy of Trivy's cache directory with db and java-db.
+
+            Examples:
+              hivemind image scanner set --every 24h
+              hivemind image scanner set --image trivy:local --database volume:trivy-db
+            """)
+
+    @Option(
+        help: ArgumentHelp(
+            "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultImage)).", valueName: "image"))
+    var image: String?
+    @Option(
+        help: ArgumentHelp("Vulnerability database (default: Trivy's public repositories).", valueName: "source"))
+    var database: String?
+    @Option(
+        help: ArgumentHelp("OCI repository of Trivy's Java index, for use with --database.", valueName: "repository"))
+    var javaDatabase: String?
+    @Option(help: ArgumentHelp("A scan with an older database is outdated (default: 7d).", valueName: "duration"))
+    var maxDatabaseAge: String?
+    @Option(
+        help: ArgumentHelp("Scan the images in use at this interval, or `off` (default: off).", valueName: "duration"))
+    var every: String?
+    @Option(help: ArgumentHelp("Lowest severity that raises an alert (default: high).", valueName: "severity"))
+    var alertOn: String?
+    @Option(help: ArgumentHelp("Timeout of one scan (default: 10m).", valueName: "duration"))
+    var timeout: String?
+    @Option(help: ArgumentHelp("Memory limit of the scanner (default: 2g).", valueName: "size"))
+    var memory: String?
+    @Option(
+        name: [.customShort("e"), .long],
+        help: ArgumentHelp("Environment variable of the scanner; replaces the earlier ones.", valueName: "NAME=VALUE"))
+    var env: [String] = []
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let client: Client = global.client()
+        var settings: ScannerSettings = ScannerSettings()
+        do { settings = try await client.call(ScanAPI.scanner).value } catch let error as CLIError
+            where error.exit == .notFound
+        {
+            // The first call starts from the defaults.
+        }
+        let texts: [(WritableKeyPath<ScannerSettings, String?>, String?)] = [
+            (\.image, image), (\.database, database), (\.javaDatabase, javaDatabase), (\.timeout, timeout),
+            (\.maxDatabaseAge, maxDatabaseAge), (\.every, every == "off" ? "" : every),
+        ]
+        for case (let field, let text?) in texts { settings[keyPath: field] = text.isEmpty ? nil : text }
+        if let alertOn {
+            settings.alertOn = alertOn.isEmpty ? nil : try ScanSeverity(argument: alertOn, of: "--alert-on")
+        }
+        if let memory { settings.memoryBytes = memory.isEmpty ? nil : try SizeParser.bytes(memory, flag: "--memory") }
+        if !env.isEmpty { settings.environment = env == [""] ? nil : env }
+        try show(try await client.call(ScanAPI.setScanner, body: settings), output)
+        output.next("image scan IMAGE")
+    }
+}
+
+struct ImageScannerInfo: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "get", abstract: "Show the scanner's settings.",
+        discussion: "Example:\n  hivemind image scanner get", aliases: ["info"])
+
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws { try show(try await global.client().call(ScanAPI.scanner), try global.result()) }
+}
+
+struct ImageScannerDelete: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "delete", abstract: "Turn image scanning off, and delete its results.",
+        discussion: """
+            Policies then treat every image as not scanned. The volumes in the namespace
+            hivemind-scan are kept.
+
+            Example:
+              hivemind image scanner rm --yes
+            """, aliases: ["rm"])
+
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let output: Output = try global.result()
+        try output.terminal.confirm("turn image scanning off and delete its results", yes: yes)
+        let reply: APIReply = try await global.client().send(ScanAPI.deleteScanner)
+        try output.show(json: reply.body, names: []) { _ in "image scanning is off\n" }
+    }
+}
+
+private func show(_ answer: Answer<ScannerSettings>, _ output: Output) throws {
+    let settings: ScannerSettings = answer.value
+    var block: Block = Block()
+    block.add("image", settings.image)
+    block.add("database", settings.database ?? "Trivy's public repositories")
+    if let repository = settings.javaDatabase { block.add("java database", repository) }
+    block.add("max database age", settings.maxDatabaseAge)
+    block.add("every", settings.every ?? "off")
+    block.add("alert on", settings.alertOn?.rawValue)
+    block.add("timeout", settings.timeout)
+    block.add("memory", settings.memoryBytes.map { Format.bytes($0) })
+    if let variables = settings.environment {
+        block.add("environment", variables.map { $0.prefix { $0 != "=" } }.joined(separator: ", "))
+    }
+    try output.show(json: answer.body, names: [settings.image ?? ""]) { block.rendered($0) }
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+
+struct ImageTag: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "tag", abstract: "Add a name (tag) to an image on this node.",
+        discussion: """
+            The new name refers to this image in the whole cluster. As with an imported
+            image, the name is not looked up in a registry.
+
+            Example:
+              hivemind image tag app:1.2 registry:5000/team/app:1.2
+            """)
+
+    @Argument(help: "Existing name of the image.", completion: .custom(completeNames)) var source: String
+    @Argument(help: "New name for the image.") var target: String
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var owner: ImageOwnerOption
+
+    func run() async throws {
+        let output = try global.result()
+        let image = try await owner.client(global).call(
+            ImageAPI.tag, body: TagImageRequest(image: source, target: target))
+        try output.show(json: image.body, names: [image.value.name]) { _ in
+            "tagged `\(source.printable)` as `\(image.value.name.printable)`\n"
+        }
+        output.next(PushWay(target) == .registry ? "image push \(target)" : "app deploy NAME --image \(target)")
+    }
+}

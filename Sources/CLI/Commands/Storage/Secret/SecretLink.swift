@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct SecretLink: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "link", abstract: "Keep a secret up to date from an external store.",
+        discussion: """
+            The cluster reads the value immediately and on a schedule, from Vault, OpenBao,
+            AWS Secrets Manager or a URL. Apps get a new value as after `secret set`. If
+            the store fails, the secret keeps its value and an alert fires.
+
+            --credentials-file has a Vault token, AWS credentials or a bearer token. The
+            cluster stores it encrypted. Run the command again to replace it.
+
+            Examples:
+              hivemind secret link db --vault secret/db --field password \\
+                  --store-address https://vault.example.com:8200 --credentials-file token
+              hivemind secret link db --aws prod/db --region eu-west-1 --credentials-file -
+              hivemind secret link key --url https://keys.example.com/web --refresh 1h
+            """)
+
+    @OptionGroup var secret: NameArgument
+    @Option(help: ArgumentHelp("Read this path of a KV engine in Vault or OpenBao.", valueName: "path"))
+    var vault: String?
+    @Option(help: ArgumentHelp("Read this name or ARN in AWS Secrets Manager.", valueName: "id"))
+    var aws: String?
+    @Option(help: ArgumentHelp("Read the body of a GET request to this URL.", valueName: "url"))
+    var url: String?
+    @Option(help: ArgumentHelp("Use this field of the secret's JSON. Required with --vault.", valueName: "name"))
+    var field: String?
+    @Option(help: ArgumentHelp("URL of the Vault server (VAULT_ADDR), or another AWS endpoint.", valueName: "url"))
+    var storeAddress: String?
+    @Option(help: ArgumentHelp("AWS region (AWS_REGION).", valueName: "name"))
+    var region: String?
+    @Option(
+        help: ArgumentHelp("File with the store's credentials; - for standard input.", valueName: "path"),
+        completion: .file())
+    var credentialsFile: String?
+    @Option(help: ArgumentHelp("PEM file with the store's CA certificate.", valueName: "path"), completion: .file())
+    var storeCa: String?
+    @Option(help: ArgumentHelp("Time between two refreshes (default: 5m).", valueName: "duration"))
+    var refresh: String?
+    @OptionGroup(title: "Waiting") var wait: WaitOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name: String = try secret.required("secret")
+        let output: Output = try global.result(namespace: scope.namespace)
+        let client: Client = global.client(namespace: scope.namespace)
+        let update = try SecretUpdate(client, output, wait)
+        let answer: Answer<SecretView> = try await client.call(
+            SecretSourceAPI.link, name, body: try request(output.terminal))
+        if let address: String = answer.value.source?.url, address.hasPrefix("http://"),
+            !RegistryName.isLoopback(String(address.dropFirst("http://".count).prefix { $0 != "/" }))
+        {
+            output.note("warning: the store uses plain HTTP, so the secret crosses the network unencrypted")
+        }
+        try await update.follow(answer.value)
+        try output.show(json: answer.body, names: [name]) { _ in
+            "secret `\(name)` linked: it is refreshed every \(answer.value.source?.refresh.printable ?? "")\n"
+        }
+        output.next("secret info \(name)", "secret refresh \(name)")
+    }
+
+    private func request(_ terminal: Terminal) throws -> SecretSourceRequest {
+        func require(_ value: String?, _ flag: String, for kind: String) throws -> String {
+            guard let value else {
+                throw CLIError.usage("\(kind) needs \(flag)", hint: "see the examples in `hivemind secret link --help`")
+            }
+            return value
+        }
+        func text(of path: String) throws -> String {
+            String(decoding: try terminal.readFile(path == "-" ? .standardInput : .file(path)), as: UTF8.self)
+        }
+        var request: SecretSourceRequest
+        switch (vault, aws, url) {
+        case (let path?, nil, nil):
+            let address: String? = storeAddress ?? terminal.setting("VAULT_ADDR") ?? terminal.setting("BAO_ADDR")
+            request = SecretSourceRequest(
+                kind: .vault, url: try require(address, "--store-address", for: "--vault"), path: path)
+            _ = try require(field, "--field", for: "--vault")
+            _ = try require(credentialsFile, "--credentials-file", for: "--vault")
+            request.region = region
+        case (nil, let id?, nil):
+            request = SecretSourceRequest(kind: .aws, url: storeAddress, path: id)
+            request.region = try require(region ?? terminal.setting("AWS_REGION"), "--region", for: "--aws")
+            _ = try require(credentialsFile, "--credentials-file", for: "--aws")
+        case (nil, nil, let address?):
+            guard storeAddress == nil else {
+                throw CLIError.usage("cannot use --store-address with --url", hint: "give the whole URL in --url")
+            }
+            request = SecretSourceRequest(kind: .url, url: address)
+            request.region = region
+        default:
+            throw CLIError.usage("specify one store", hint: "use exactly one of --vault, --aws and --url")
+        }
+        request.field = field
+        request.refresh = refresh
+        request.credentials = try credentialsFile.map { Secret(try text(of: $0)) }
+        request.ca = try storeCa.map { try text(of: $0) }
+        return request
+    }
+}
+
+struct SecretUnlink: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "unlink", abstract: "Stop refreshing secrets, and keep their values.",
+        discussion: "Example:\n  hivemind secret unlink db-password")
+
+    @OptionGroup var secrets: NamesArgument
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let names: [String] = try secrets.required("secret")
+        let output: Output = try global.result(namespace: scope.namespace)
+        let client: Client = global.client(namespace: scope.namespace)
+        try await EachOf.run(names) { name in
+            let reply: APIReply = try await client.send(SecretSourceAPI.unlink, name)
+            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` unlinked\n" }
+        }
+        output.next("secret ls")
+    }
+}

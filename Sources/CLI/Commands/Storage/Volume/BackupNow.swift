@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import CommandSupport
+internal import Console
+internal import Model
+
+/// One backup by the node that has the volume, and whether one can be restored.
+struct BackupNow: Sendable {
+    let volume: String
+    let client: Client
+    let output: Output
+
+    /// - Parameter stops: the apps that use it, for that time.
+    func make(_ order: VolumeBackupOrder, stops: Bool) async throws {
+        let pause = VolumePause(client: client, terminal: output.terminal, volume: volume)
+        let (users, size) = try await pause.look()
+        if !stops, order.before == nil, let app = users.first?.text {
+            output.note(
+                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
+                    + "backup is done")
+        }
+        let (progress, faults) = (CopyProgress(output, "written", total: size), CopyFaults())
+        let code: Int? = try await pause.without(stops ? users : []) { [client, volume] in
+            try await SessionClient(client: client).work(
+                VolumeAPI.backUp, on: volume, order,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+        }
+        let json = progress.end()
+        guard let code else {
+            throw CLIError(
+                .interrupted, "the backup was interrupted",
+                hint: "the partial backup was deleted; run the command again")
+        }
+        guard code == 0 else { throw faults.error(hint: "no backup was created") }
+        let outcome = try progress.result(VolumeBackupOutcome.self, json)
+        let file = outcome.file
+        try output.show(json: json, names: [file.path]) { _ in
+            "backed up \(Format.bytes(file.bytes)) to `\(file.path)`\n"
+        }
+        if let reason = outcome.reason { throw CLIError(.general, reason.message, hint: reason.hint) }
+        output.next("volume backup \(volume) --test")
+    }
+
+    /// Has a backup restored beside the volume, and deleted there.
+    func test(_ request: VolumeRestoreRequest) async throws {
+        let (progress, faults) = (CopyProgress(output, "read", total: nil), CopyFaults())
+        let code: Int? = try await output.terminal.untilInterrupted { [client, volume] in
+            try await SessionClient(client: client).work(
+                VolumeAPI.restore, on: volume, request,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+        }
+        let json = progress.end()
+        guard let code else {
+            throw CLIError(.interrupted, "the restore test was interrupted", hint: "run the command again")
+        }
+        guard code == 0 else { throw faults.error(hint: "try another backup: hivemind volume backup ls \(volume)") }
+        let proof = try progress.result(VolumeProof.self, json)
+        try output.show(json: json, names: [proof.path]) { _ in
+            proof.reason == nil ? "`\(proof.path)` can be restored: \(Self.text(proof))\n" : ""
+        }
+        if let reason = proof.reason {
+            throw CLIError(
+                .general, reason.message, hint: reason.hint ?? "try another backup: hivemind volume backup ls \(volume)"
+            )
+        }
+    }
+
+    static func text(_ proof: VolumeProof) -> String {
+        "\(plural(proof.entries, "file or directory", "files and directories")), \(Format.bytes(proof.bytes))"
+            + (proof.isCompared ? ", all contents verified" : "")
+    }
+}

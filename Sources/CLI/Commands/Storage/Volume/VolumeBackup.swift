@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Glibc
+internal import Model
+
+struct VolumeBackup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup",
+        abstract: "Back up a volume, once or on a schedule.",
+        discussion: """
+            Works for a volume on any node, and preserves owners, modes and links. By
+            default, the backup is a tar file on this machine. A backup of a running
+            database may be inconsistent: use --stop to stop the volume's apps during the
+            backup, or have the database write a dump.
+
+            With --to, the volume's node writes the backup to one of its directories, to a
+            bucket (s3://BUCKET/PREFIX) or to a restic repository (restic: followed by the
+            repository's location in restic's syntax). With --schedule, the node does this
+            regularly, even when the cluster has no leader, and an alert fires if a backup
+            fails or is overdue. A volume has one schedule per target;
+            `--schedule off --to TARGET` removes it.
+
+            `backup ls NAME` lists the backups. --test restores the latest or the specified
+            backup to a temporary location next to the volume, verifies the files and
+            deletes them.
+
+            Examples:
+              hivemind volume backup data --stop
+              hivemind volume backup data - | gzip > data.tar.gz
+              hivemind volume backup data - | hivemind volume restore copy -
+              hivemind volume backup data --schedule "0 3 * * *" --keep 7 --to /mnt/backup
+              hivemind volume backup db --schedule @daily --to /mnt/backup --before 'pg_dump -U postgres shop >/data/shop.sql'
+              hivemind volume backup data --to s3://backups/shop --credentials backup-keys --endpoint https://minio.example:9000
+              hivemind volume backup data --to restic:sftp:me@nas:/srv/restic --credentials restic-key --init
+              hivemind volume backup ls data
+              hivemind volume backup data --test
+              hivemind volume backup data --schedule off --to /mnt/backup
+              hivemind volume backup data --schedule off
+            """)
+
+    @OptionGroup var volume: NameArgument
+    @Argument(help: "File to write, or - for standard output (default: NAME.tar).", completion: .file())
+    var file: String?
+    @Flag(help: "Stop the volume's apps during the backup, then start them again.")
+    var stop = false
+    @Flag(help: "Overwrite the file if it exists.")
+    var force = false
+    @Flag(help: "Test a backup by restoring it to a temporary location.")
+    var test = false
+    @OptionGroup(title: "Targets and schedules") var regular: RegularBackup
+    @OptionGroup(title: "Buckets") var bucket: BucketOptions
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let given = try volume.required("volume")
+        let output = try global.result(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace)
+        let name = try await VolumeName.resolve(given, client, output.terminal)
+        if test { return try await prove(name, output) }
+        if let request = try regular.request(bucket) {
+            if case .once(let order) = request {
+                guard self.file == nil, !force else {
+                    throw CLIError.usage(
+                        "cannot use --to with a file name or --force, which are for a backup to this machine",
+                        hint: "use only one of them")
+                }
+                return try await BackupNow(volume: name, client: client, output: output).make(order, stops: stop)
+            }
+            guard self.file == nil, !stop, !force else {
+                throw CLIError.usage(
+                    "cannot use --schedule with a file name, --stop or --force",
+                    hint: "remove them, or remove --schedule for a one-time backup")
+            }
+            return try await RegularBackup.send(request, volume: name, client, output)
+        }
+        if name == "ls", let listed = self.file, !stop, !force {
+            // A volume may have that name, and was backed up so before there were lists.
+            if try await VolumeName.view(name, client) == nil {
+                let listed = try await VolumeName.resolve(listed, client, output.terminal)
+                return try await RegularBackup.show(volume: listed, client, output)
+            }
+        }
+        let file = file ?? "\(name).tar"
+        guard !VolumeBackupOrder.isSealed(file) else {
+            throw CLIError.usage(
+                "use --to to back up to a bucket or repository",
+                hint: "hivemind volume backup \(name) --to \(file.printable)")
+        }
+        let terminal = output.terminal
+        guard file != "-" || !terminal.isOutputTTY else {
+            throw CLIError.usage(
+                "cannot write a tar stream to a terminal", hint: "specify a file, or redirect the output")
+        }
+        let path = terminal.absolutePath(file)
+        guard force || file == "-" || access(path, F_OK) != 0 else {
+            throw CLIError(
+                .conflict, "`\(path)` already exists", hint: "specify another file, or add --force to overwrite it")
+        }
+        let pause = VolumePause(client: client, terminal: terminal, volume: name)
+        let users = try await pause.look().running
+        if !stop, let app = users.first?.text {
+            terminal.note(
+                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
+                    + "backup is done")
+        }
+        let done: Int64? = try await pause.without(stop ? users : []) {
+            try await Self.copy(name, file, client, terminal)
+        }
+        guard let done else {
+            throw CLIError(
+                .interrupted, "the backup was interrupted", hint: "no file was created; run the command again")
+        }
+        if file != "-" {
+            terminal.note("backed up \(Format.bytes(done)) to `\(file)`")
+            output.next("volume restore NAME \(file)")
+        }
+    }
+
+    private func prove(_ name: String, _ output: Output) async throws {
+        guard regular.isEmpty, !stop, !force else {
+            throw CLIError.usage(
+                "--test does not create a backup; it accepts only a backup's name and the bucket options",
+                hint: "hivemind volume backup \(name) --test")
+        }
+        let from = file ?? VolumeRestoreRequest.latest
+        let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
+        try await BackupNow(volume: name, client: global.client(namespace: scope.namespace), output: output)
+            .test(request)
+    }
+
+    /// - Returns: bytes of the stream.
+    static func copy(
+        _ name: String, _ file: String, _ client: Client, _ terminal: Terminal
+    ) async throws -> Int64 {
+        let target = try file == "-" ? nil : DataFile(terminal.absolutePath(file))
+        let (faults, write) = (CopyFaults(), terminal.writeData)
+        let count = ByteCount()
+        do {
+            let code = try await SessionClient(client: client).run(
+                .read, volume: name,
+                SessionClient.Streams(
+                    output: { bytes in
+                        count.add(bytes.count)
+                        if let target { try target.write(bytes) } else { try write(bytes) }
+                    }, errorOutput: faults.add))
+            guard code == 0 else { throw faults.error(hint: "no file was created; check the volume's node") }
+            try target?.finish()
+        } catch {
+            target?.discard()
+            throw error
+        }
+        return count.value
+    }
+}

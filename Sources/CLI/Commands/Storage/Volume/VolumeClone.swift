@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+
+struct VolumeClone: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "clone", abstract: "Copy a volume to a new volume.",
+        discussion: """
+            The copy is created on the same node, or on the node in --to; files are
+            transferred directly between the nodes. A copy of a running database may be
+            inconsistent: use --stop to stop the volume's apps during the copy.
+
+            Examples:
+              hivemind volume clone data data-test --stop
+              hivemind volume clone data data-test --to beta
+            """)
+
+    @OptionGroup var volume: NameArgument
+    @Argument(help: "Name of the new volume.")
+    var new: String?
+    @Option(help: ArgumentHelp("Node for the new volume (default: the node of the source volume).", valueName: "node"))
+    var to: String?
+    @Flag(help: "Stop the volume's apps during the copy, then start them again.")
+    var stop = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let name = try await VolumeName.resolve(
+            try volume.required("volume"), global.client(namespace: scope.namespace), Terminal.current)
+        guard let new else {
+            throw CLIError.usage(
+                "no name specified for the new volume", hint: "run `hivemind volume clone \(name) NEW`")
+        }
+        let output = try global.result(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace)
+        let pause = VolumePause(client: client, terminal: output.terminal, volume: name)
+        let (users, size) = try await pause.look()
+        if !stop, let app = users.first?.text {
+            output.note(
+                "note: `\(app)` may write to the volume during the copy, so a database's copy is crash-consistent at "
+                    + "best; add --stop to stop it until the copy is done")
+        }
+        let request = VolumeCloneRequest(name: new, to: to)
+        let (progress, faults) = (CopyProgress(output, "copied", total: size), CopyFaults())
+        let code: Int? = try await pause.without(stop ? users : []) {
+            try await SessionClient(client: client).work(
+                VolumeAPI.clone, on: name, request,
+                SessionClient.Streams(output: progress.take, errorOutput: faults.add))
+        }
+        _ = progress.end()
+        guard let code else {
+            throw CLIError(
+                .interrupted, "the copy was interrupted", hint: "no volume was created; run the command again")
+        }
+        guard code == 0 else { throw faults.error(hint: "no volume was created") }
+        let view = try await client.call(VolumeAPI.get, new)
+        try output.show(json: view.body, names: [new]) { _ in "volume `\(new)` created on node `\(view.value.node)`\n" }
+        output.next("app deploy NAME --image IMAGE --volume \(new):/data")
+    }
+}

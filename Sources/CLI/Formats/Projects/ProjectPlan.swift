@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Compose
+internal import FeatureAPI
+package import Model
+
+/// What a Compose project becomes here: one app, what its services are given, and what was said of each key. Pure.
+package struct ProjectPlan: Sendable {
+    /// Where it is to run.
+    package struct Ground: Sendable {
+        /// The cluster is this machine alone: paths of the project are paths of its only node.
+        package var isThisMachine: Bool
+        package var files: LocalFiles
+        /// The project's directory, where it came without what is in it.
+        package var absent: String?
+        /// Services of the app's present release: what they have on volumes is not to be lost.
+        package var present: [ServiceSpec]
+        /// Earlier names of the app.
+        package var formerNames: [String] = []
+        /// The volumes that exist in the app's namespace.
+        package var volumes: Set<String> = []
+        /// Every node can write a release's files into a volume (feature level 6).
+        package var copiesFiles = true
+        package var renewsAnonymousVolumes = false
+
+        package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
+            self.isThisMachine = isThisMachine
+            self.files = files
+            self.absent = absent
+            self.present = present
+        }
+    }
+
+    /// What must be there before the app is.
+    package struct GivenFile: Hashable, Sendable {
+        package var kind: FileKind
+        package var name: String
+        package var content: SecretBytes
+        /// Other apps may have it, too: what the cluster says there already stays.
+        package var isShared: Bool
+        /// The path of a bind-mounted file on this machine.
+        package var source: String?
+
+        package init(kind: FileKind, name: String, content: SecretBytes, isShared: Bool = false) {
+            self.kind = kind
+            self.name = name
+            self.content = content
+            self.isShared = isShared
+        }
+    }
+
+    /// Another value where another file is mounted under the same name: then the container is made anew.
+    static let filesLabel = "hivemind.mounted-files"
+
+    package private(set) var app: String
+    package private(set) var services: [ServiceSpec] = []
+    package private(set) var files: [GivenFile] = []
+    /// Secrets and configs of the project whose content cannot be had now.
+    package private(set) var unreadFiles: [GivenFile] = []
+    /// Images that are made of the project's own directories.
+    package private(set) var builds: [ImageBuild] = []
+    /// Those of them that are built each time.
+    package private(set) var rebuilt: Set<String> = []
+    /// By service.
+    package private(set) var pull: [String: PullPolicy] = [:]
+    /// Directories of this machine that are mounted and not there yet.
+    package private(set) var directories: [String] = []
+    /// Volumes of the project's own, and those it takes from elsewhere.
+    package private(set) var volumes: [String] = []
+    package private(set) var externalVolumes: [String] = []
+    private(set) var anonymous: [AnonymousVolume] = []
+    private(set) var directoryMounts: [DirectoryMount] = []
+    /// Domains that lead to its services.
+    package private(set) var routes: [ProjectRoute] = []
+    /// In the order of the file.
+    package private(set) var findings: [KeyFinding] = []
+
+    package var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
+
+    package init(_ project: Project, on ground: Ground) {
+        app = ObjectName.make(project.name)
+        var names: [String: String] = [:]
+        for service in project.services {
+            names[service.name] = ObjectName.make(service.name, besides: Set(names.values))
+        }
+        var sources = FileSources(app: app, project.extensions[RouteMapping.key])
+        for (kind, list) in [(FileKind.secret, project.secrets), (.config, project.configs)] {
+            for source in list { sources.add(source, kind, ground.files, &findings) }
+        }
+        let known = ProjectVolumes(project, app: app, services: names, on: ground)
+        (volumes, externalVolumes) = (known.own, known.external)
+        findings += known.findings
+        let networks = ProjectNetworks(project)
+        findings += project.networks.flatMap(ProjectNetworks.findings)
+        refuseWhatWouldBeLost(project)
+        let containers = Dictionary(
+            project.services.compactMap { service in
+                service.containerName.flatMap { own in names[service.name].map { (own, $0) } }
+            }, uniquingKeysWith: { first, _ in first })
+        var borrowed: [String: BorrowedMounts] = [:]
+        for service in project.services {
+            var mapping = ServiceMapping(
+                service, app: app, project: project.name, names: names, containers: containers, volumes: known,
+                sources: sources, borrowed: BorrowedMounts.of(service, in: project, known: &borrowed), ground: ground)
+            take(&mapping, of: service, networks)
+            let name = names[service.name] ?? ObjectName.make(service.name)
+            takeRoutes(RouteMapping(service, app: app, name: name, others: names), of: service)
+        }
+        takeLinks(of: project.services, names)
+        let automation: AutomationMapping = AutomationMapping(project, app: app, services: services, sources: sources)
+        services = automation.services
+        findings += automation.findings
+        // Credentials come first, because their content must fit into the deploy request.
+        files = sources.backupCredentials(of: services) + files + sources.used(by: services)
+        unreadFiles = sources.unread
+        var seen: Set<GivenFile> = []
+        files = files.filter { seen.insert($0).inserted }
+        MountedFileNames(app: app, directory: project.directory, present: ground.present).apply(to: &files, &services)
+        volumes = Set(volumes).sorted()
+        directories = Set(directories).sorted()
+    }
+
+    /// What has no effect where it stands.
+    private mutating func refuseWhatWouldBeLost(_ project: Project) {
+        if let extra = project.extensions[RouteMapping.key], extra["routes"] != nil {
+            findings.append(
+                KeyFinding(
+                    .refused, nil, "\(RouteMapping.key).routes",
+                    "move the routes into the service that should receive the requests",
+                    at: extra.place))
+        }
+        for remark in project.remarks where remark.code == .droppedWords {
+            guard let place = remark.place else { continue }
+            findings.append(
+                KeyFinding(
+                    .refused, remark.service, "command", "\(remark.message); use the form sh -c '…'", at: place))
+        }
+    }
+
+    private mutating func take(
+        _ mapping: inout ServiceMapping, of service: Project.Service, _ networks: ProjectNetworks
+    ) {
+        var spec = mapping.spec()
+        networks.place(service, in: &spec)
+        let docker = DockerSocketMapping(
+            service, mounts: mapping.mounts.dockerSockets, isSupported: mapping.mounts.ground.copiesFiles)
+        docker.apply(to: &spec, present: mapping.mounts.ground.present)
+        if !mapping.mounts.fileMarks.isEmpty {
+            spec.labels[Self.filesLabel] = StableHash.short(
+                mapping.mounts.fileMarks.sorted().joined(separator: "\n"))
+        }
+        let release = ReleaseMapping(service)
+        release.apply(to: &spec)
+        let database: [KeyFinding] = DatabaseMapping.apply(service, to: &spec, app: app, mapping.mounts)
+        if let name = DatabaseService.volume(of: spec),
+            !externalVolumes.contains(DatabaseService.baseName(ofVolume: name))
+        {
+            volumes.append(name)
+        }
+        services.append(spec)
+        pull[spec.name] = service.pull
+        if service.pullPolicy == "build", let build = mapping.build { rebuilt.insert(build.image) }
+        let found = mapping.findings + docker.findings + database + release.findings
+        findings += found
+        if !found.contains(where: { $0.verdict == .refused }) {
+            // What no key is to blame for alone: a name, a path, two things in one place.
+            findings += Validation.faults(of: spec).map { field, fault in
+                KeyFinding(.refused, service.name, field, fault, at: service.place(of: field))
+            }
+        }
+        if let build = mapping.build, !builds.contains(build) { builds.append(build) }
+        files += mapping.mounts.files
+        directories += mapping.mounts.directories
+        volumes += mapping.mounts.volumes
+        anonymous += mapping.mounts.anonymous
+        directoryMounts += mapping.mounts.directoryMounts
+    }
+
+    /// Replaces a service by one of `oldForms`.
+    package mutating func keep(oldForm old: ServiceSpec, of present: [ServiceSpec]) {
+        for mount in oldMounts(of: old.name, in: present) {
+            for (index, finding) in findings.enumerated()
+            where finding.key == "volumes[\(mount.target)]" && finding.service.map({ ObjectName.make($0) }) == old.name
+            {
+                findings[index].message = mount.oldFormMessage
+            }
+        }
+        services = services.map { $0.name == old.name ? old : $0 }
+    }
+
+    private mutating func takeRoutes(_ web: RouteMapping, of service: Project.Service) {
+        findings += web.findings
+        for route in web.routes where routes.contains(where: { $0.address == route.address }) {
+            findings.append(
+                KeyFinding(
+                    .refused, service.name, RouteMapping.key, "`\(route.address)` is already routed to another service",
+                    at: service.place(of: RouteMapping.key)))
+        }
+        routes += web.routes
+    }
+
+    /// A link is a name that one service alone sees; here all of the app do.
+    private mutating func takeLinks(of given: [Project.Service], _ names: [String: String]) {
+        for link in given.flatMap(\.links) {
+            let parts = link.split(separator: ":", maxSplits: 1).map(String.init)
+            guard parts.count == 2, let name = names[parts[0]],
+                let index = services.firstIndex(where: { $0.name == name })
+            else { continue }
+            services[index].aliases = Set((services[index].aliases ?? []) + [parts[1].lowercased()]).sorted()
+        }
+    }
+
+    /// Some of its services, and what has to be there for them.
+    /// - Parameters:
+    ///   - chosen: as they are called in the file.
+    ///   - replicas: of those that are to have another number than the file says.
+    package func part(_ chosen: Set<String>, of project: Project, replicas: [String: Int]) -> ProjectPlan {
+        var part = self
+        let mine = zip(project.services, services).filter { chosen.contains($0.0.name) }.map { given, spec in
+            var spec = spec
+            if let count = replicas[given.name] { spec.replicas = count }
+            return spec
+        }
+        part.services = mine
+        guard mine.count < services.count else { return part }
+        let names = Set(mine.map(\.name)), images = Set(mine.map(\.image))
+        let sources = mine.flatMap(\.mounts).map(\.source)
+        part.files.removeAll { file in
+            !file.opensBackups(of: mine) && !mine.contains { $0[file.kind].contains { $0.name == file.name } }
+        }
+        part.builds.removeAll { !images.contains($0.image) }
+        part.directories.removeAll { !sources.contains(.bind($0)) }
+        part.externalVolumes.removeAll { !sources.contains(.volume($0)) }
+        part.routes.removeAll { $0.spec.service.map { !names.contains($0) } ?? false }
+        part.findings.removeAll { $0.service.map { !chosen.contains($0) } ?? false }
+        return part
+    }
+}

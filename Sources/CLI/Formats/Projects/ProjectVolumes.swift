@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import BaseText
+internal import Compose
+internal import Model
+internal import Parse
+
+/// Volumes of a project by what they are called here: those it declares, and those that take the place of empty, writable or large directories.
+/// Pure.
+struct ProjectVolumes: Sendable {
+    /// A volume that is a path of the node: `driver_opts: {type: none, o: bind, device: /srv/data}`.
+    struct Bound: Hashable, Sendable {
+        var path: String
+        var isReadOnly: Bool
+    }
+
+    /// By their names in the file.
+    private(set) var names: [String: String] = [:]
+    private(set) var bound: [String: Bound] = [:]
+    private(set) var exports: [String: DriverOptions] = [:]
+    /// The project's own, and those it takes from elsewhere.
+    private(set) var own: [String] = []
+    private(set) var external: [String] = []
+    private(set) var findings: [KeyFinding] = []
+    private var ofPaths: [String: String] = [:]
+
+    /// - Parameter services: their names here, by those in the file.
+    init(_ project: Project, app: String, services: [String: String], on ground: ProjectPlan.Ground) {
+        for volume in project.volumes { add(volume, of: project) }
+        var uses: [Use] = []
+        for service in project.services {
+            for mount in service.mounts {
+                let source = mount.kind == .bind ? mount.source : mount.source.flatMap { bound[$0]?.path }
+                guard let source, MountMapping.isRemote(source, on: ground), ground.files.kind(source) != .file else {
+                    continue
+                }
+                let isVoid = ground.files.isVoid(source)
+                let isReadOnly =
+                    mount.isReadOnly || mount.kind != .bind && mount.source.flatMap { bound[$0] }?.isReadOnly == true
+                let isWritten = !isReadOnly && !service.needsSeveralNodes && ground.copiesFiles
+                guard isVoid || isWritten || MountMapping.smallFiles(in: source, on: ground) == nil else { continue }
+                uses.append(
+                    Use(
+                        path: PathText.clean(source), service: services[service.name] ?? "", target: mount.target,
+                        isVoid: isVoid))
+            }
+        }
+        let paths = PathNames(app: app, directory: project.directory)
+        keepNames(uses, paths, ground)
+        // Version 0.2.0 had volumes only for empty directories. They come first, so that they keep their names.
+        name(uses.filter(\.isVoid), paths)
+        name(uses, paths)
+    }
+
+    /// The volume in place of a path.
+    func name(ofPath path: String) -> String? { ofPaths[PathText.clean(path)] }
+
+    private mutating func add(_ volume: Project.Volume, of project: Project) {
+        let key = "volumes.\(volume.name)"
+        if let driver = volume.driver, driver != "local" {
+            findings.append(
+                KeyFinding(
+                    .refused, nil, "\(key).driver", "volume driver `\(driver)` is not supported",
+                    at: volume.place(of: "driver")))
+        } else if let path = Self.bound(volume.driverOptions, in: project.directory) {
+            bound[volume.name] = path
+            findings.append(
+                KeyFinding(
+                    .honoured, nil, "\(key).driver_opts", "the volume is a bind mount of `\(path.path)`",
+                    at: volume.place(of: "driver_opts")))
+            return
+        } else if !volume.driverOptions.isEmpty {
+            let place = volume.place(of: "driver_opts")
+            do throws(CLIError) {
+                let options = try DriverOptions(volume.driverOptions)
+                exports[volume.name] = options
+                let message =
+                    "NFS export `\(options.export.source)` is mounted on every node; the image's files are not "
+                    + "copied into it"
+                findings.append(KeyFinding(.honoured, nil, "\(key).driver_opts", message, at: place))
+                return
+            } catch {
+                let message = error.message + (error.hint.map { "; \($0)" } ?? "")
+                findings.append(KeyFinding(.refused, nil, "\(key).driver_opts", message, at: place))
+            }
+        }
+        names[volume.name] = volume.nameHere
+        if volume.isExternal { external.append(volume.nameHere) } else { own.append(volume.nameHere) }
+    }
+
+    private static func bound(_ options: [String: String], in directory: String) -> Bound? {
+        let flags = (options["o"] ?? "").split(separator: ",")
+        guard let device = options["device"], ["none", "bind"].contains(options["type"] ?? "none"),
+            flags.contains("bind") || flags.contains("rbind")
+        else { return nil }
+        return Bound(path: PathText.absolute(device, from: directory), isReadOnly: flags.contains("ro"))
+    }
+}
+
+// MARK: - Paths
+
+extension ProjectVolumes {
+    /// A path that a service mounts, and that becomes a volume.
+    private struct Use {
+        var path: String
+        var service: String
+        var target: String
+        var isVoid: Bool
+    }
+
+    /// `shop-data` and `shop-postgres-data` of `./postgres/data`.
+    private struct PathNames {
+        var app: String
+        var directory: String
+
+        func short(_ path: String) -> String { ObjectName.make("\(app)-\(PathText.name(of: path))") }
+
+        /// A path outside the project goes by its last two components, so that the name is the same in every checkout.
+        func long(_ path: String, besides taken: Set<String> = []) -> String {
+            let parts = path.splitBytes(at: "/").filter { !$0.isEmpty }
+            let inside = "\(path)/".hasBytePrefix("\(directory)/")
+            let inner = inside ? parts.dropFirst(directory.splitBytes(at: "/").count { !$0.isEmpty }) : parts.suffix(2)
+            return ObjectName.make("\(app)-\(inner.joined(separator: "/"))", besides: taken)
+        }
+
+        /// The long names that a path's volume may have. Version 0.2.0 used the whole of a path outside the project.
+        func former(_ path: String) -> [String] { [long(path), ObjectName.make("\(app)-\(path)")] }
+    }
+
+    /// A volume that the current release mounts keeps its name, because it holds the data. So does a
+    /// volume that exists under the path's long name.
+    private mutating func keepNames(_ uses: [Use], _ names: PathNames, _ ground: ProjectPlan.Ground) {
+        for use in uses where ofPaths[use.path] == nil {
+            let there = ground.present.first { $0.name == use.service }?.mounts.first { $0.target == use.target }
+            guard case .volume(let name)? = there?.source else { continue }
+            let short = names.short(use.path)
+            // An outside path was named after its place in the checkout that deployed it.
+            let isMoved =
+                !use.path.hasBytePrefix("\(names.directory)/") && !self.names.values.contains(name)
+                && name.hasPrefix("\(names.app)-") && name.hasSuffix(short.dropFirst(names.app.count))
+            if name == short || isMoved || names.former(use.path).contains(name) { ofPaths[use.path] = name }
+        }
+        for use in uses where ofPaths[use.path] == nil {
+            let taken = Set(self.names.values).union(ofPaths.values)
+            ofPaths[use.path] = names.former(use.path).first {
+                $0 != names.short(use.path) && ground.volumes.contains($0) && !taken.contains($0)
+            }
+        }
+    }
+
+    /// A short name where only one of the project's volumes would have it.
+    private mutating func name(_ uses: [Use], _ names: PathNames) {
+        var sharers: [String: Set<String>] = [:]
+        for use in uses { sharers[names.short(use.path), default: []].insert(use.path) }
+        var taken = Set(self.names.values)
+        taken.formUnion(ofPaths.values)
+        for use in uses where ofPaths[use.path] == nil {
+            let short = names.short(use.path)
+            guard sharers[short]?.count == 1, !taken.contains(short) else { continue }
+            ofPaths[use.path] = short
+            taken.insert(short)
+        }
+        for use in uses where ofPaths[use.path] == nil {
+            let long = names.long(use.path, besides: taken)
+            ofPaths[use.path] = long
+            taken.insert(long)
+        }
+    }
+}
+
+extension Project.Volume {
+    /// What it is called here: of `data-{replica}` each replica has its own.
+    package var nameHere: String {
+        // What is wrong with such a name is said where it is mounted.
+        ReplicaVolumes.isOwn(realName) ? realName.lowercased().replacing("_", with: "-") : ObjectName.make(realName)
+    }
+}

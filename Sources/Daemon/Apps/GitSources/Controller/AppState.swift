@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Model
+internal import SourcePlan
+internal import Store
+
+extension StateView {
+    func sources(namespace: String? = nil) throws -> [Source] {
+        try records(SourceStore.kind, prefix: namespace.map { "\($0)/" } ?? "").map(Source.init)
+    }
+
+    func view(of source: Source) throws -> SourceView {
+        source.view(current: try fingerprint(of: source.key), pause: try pause(of: source.production), now: Clock.now())
+    }
+
+    func fingerprint(of key: ObjectKey) throws -> AppFingerprint {
+        let specs: [ServiceSpec] = try services(of: key).filter { !$0.removed }.map { row in
+            var spec: ServiceSpec = row.spec
+            if !spec.isGlobal { spec.replicas = row.replicas }
+            return spec
+        }
+        var objects: [String: String] = [:]
+        var automatic: [String: [String]] = [:]
+        for route in try webRoutes(namespace: key.namespace) where route.app == key {
+            objects["route \(route.address)"] = try exactJSON(route.spec)
+        }
+        for file in specs.flatMap({ $0[.config] }) where file.name.hasPrefix("\(key.name).") {
+            objects["config \(file.name)"] = try config(ObjectKey(namespace: key.namespace, name: file.name))?.data
+        }
+        for row in try autoscalers(of: key) {
+
+            automatic[row.service] = ["replicas"]
+        }
+        for row in try serviceSizes(of: key) { automatic[row.service, default: []].append("resources.") }
+        return try AppFingerprint(specs, objects: objects, automatic: automatic)
+    }
+}

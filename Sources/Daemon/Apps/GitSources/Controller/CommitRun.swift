@@ -1,0 +1,203 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import HTTPAPI
+internal import Logging
+internal import Model
+internal import Replication
+internal import SourcePlan
+internal import Store
+
+/// One attempt to deploy a branch: fetches it, and runs the CLI against a private socket with the owner's permissions.
+struct CommitRun: Sendable {
+    /// Rejects every request once this node has stopped leading or another attempt has started.
+    private struct Identity: TaskAuthenticator {
+        let run: CommitRun
+        let commit: String
+
+        func caller(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> Caller {
+            guard run.backend.core.consensus.status.isLeader,
+                try await run.store.source(run.source.key)?.allows(run.id, of: run.app) == true
+            else { throw Problem(.unauthenticated, "the deploy was interrupted by a new leader or new settings") }
+            do { try await run.store.checkOwner(of: run.source) } catch let failure as SourceFailure {
+                throw Problem(.unauthenticated, failure.message, hint: failure.hint)
+            }
+            if !run.resumes, let pause: String = try await run.backend.state.read({ try $0.pause(of: run.deployment) })
+            {
+                throw Problem(
+                    .unauthenticated, "the deploy was interrupted because \(pause)",
+                    hint: "start the app, or run `hivemind app source sync`")
+            }
+            let owner: Source.Owner = run.source.owner
+            let isConfined: Bool = run.isPreview && text != Authentication.header + CommitJob.builderToken
+            return Caller(
+                kind: .token, name: CommitAuthor.name(commit: commit, owner: owner.name),
+                token: owner.token ?? run.source.id,
+                role: .operator, namespace: isConfined ? run.app.namespace : owner.namespace, without: owner.without)
+        }
+    }
+
+    private static let builderVariables: [String] = [
+        "HIVEMIND_BUILDER", "BUILDAH_ISOLATION", "STORAGE_DRIVER", "CONTAINERS_CONF", "CONTAINERS_REGISTRIES_CONF",
+        "CONTAINERS_STORAGE_CONF", "DOCKER_HOST", "BUILDKIT_HOST",
+    ]
+
+    let store: SourceStore
+    let routes: RouteTable
+    let workspace: Workspace
+    let source: Source
+    let deployment: Deployment
+    /// The app was already stopped or deleted when a user requested this attempt.
+    let resumes: Bool
+    let id: String = newID()
+
+    private var backend: NodeBackend { store.backend }
+    private var app: ObjectKey { deployment.app }
+    private var isPreview: Bool { deployment.domain != nil }
+
+    func perform() async throws {
+        let begun: Source? = try await store.update(source) { current in
+            if current.revision == source.revision { current[app]?.begin(id, revision: source.revision) }
+        }
+        guard begun?.allows(id, of: app) == true else { return }
+        var commit: String?
+        let result: Result<Deployment.Success, SourceFailure>
+        do {
+            result = .success(
+                try await workspace.withDirectory("deploy \(app)") { try await deploy(in: $0, fetched: &commit) })
+            backend.log.info("deployed a commit", metadata: ["app": "\(app)", "commit": "\(commit ?? "")"])
+        } catch {
+            // The attempt stays open, and the next leader repeats it.
+            guard !Task.isCancelled, backend.core.consensus.status.isLeader else { return }
+            var failure = SourceFailure(error: error)
+            (failure.commit, failure.message, failure.hint) = (
+                commit, oneLine(failure.message, 2_000), failure.hint.map { oneLine($0, 500) }
+            )
+            result = .failure(failure)
+            backend.log.warning(
+                "cannot deploy a commit",
+                metadata: ["app": "\(app)", "commit": "\(commit ?? "")", "error": "\(failure.message)"])
+        }
+        let fingerprint: AppFingerprint = try await backend.state.read { try $0.fingerprint(of: app) }
+        try await store.update(source) { current in
+            guard current.allows(id, of: app) else { return }
+            current[app]?.end(id, result)
+            if case .success = result, !isPreview { current.noteDeployed(fingerprint) }
+        }
+    }
+
+    private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
+        var job = CommitJob(app: app, directory: directory, cacheDirectory: workspace.cache(of: app))
+        (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
+        job.env = try await store.env(isPreview ? SourceStore.previewEnvKind : SourceStore.envKind, of: source.key)
+        job.isFirst = deployment.success == nil
+        // A build uses the node's network, which a restricted owner may not give to a container either.
+        if !source.owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }
+        let git: GitClient = try await GitClient(source, store, in: directory)
+        let (commit, subject): (String, String) = try await git.fetch(job.branch)
+        (fetched, job.commit) = (commit, commit)
+        let hasSubmodules: Bool = try await git.checkOut(commit, to: job.checkout)
+        var notes: [String] = hasSubmodules ? ["the commit has submodules, which are not checked out"] : []
+        if !isPreview, deployment.attempted != nil, let old: String = deployment.success?.commit, old != commit {
+            // The note must not keep the commit from being deployed.
+            if let note: String = try? await git.forcePushNote(from: old, to: commit, branch: job.branch) {
+                notes.append(note)
+            }
+        }
+        for copy in isPreview ? source.settings.previewCopies : [] {
+            _ = try await backend.putSecret(
+                ObjectKey(namespace: app.namespace, name: copy.name), try await store.secret(copy.source, of: source))
+        }
+        let outcome: Result<[String], any Error>
+        do { outcome = .success(try await serveAndRun(job)) } catch { outcome = .failure(error) }
+        await workspace.tidy(after: job)
+
+        var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
+        success.notes = notes
+        success.warnings = try outcome.get().filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
+            .map { String($0.drop { $0 != " " }.dropFirst()).replacing("\(job.checkout)/", with: "") }
+        success.release = try await backend.state.read {
+            try $0.releases(of: app).first { $0.rollout?.state != .rolledBack }?.number
+        }
+        return success
+    }
+
+    /// - Returns: the last lines that the CLI printed.
+    private func serveAndRun(_ job: CommitJob) async throws -> [String] {
+        try Workspace.write(try exactJSON(job), to: job.jobFile)
+        try Workspace.write(CommitJob.builderToken, to: job.builderTokenFile)
+        try ensureDirectory("\(job.directory)/spool", mode: 0o700)
+        var log: Logger = backend.log
+        log.logLevel = max(log.logLevel, .warning)
+        let (listening, signal) = AsyncStream.makeStream(of: Void.self)
+        let server = APIServer(
+            socketPath: job.socket, dataDirectory: job.directory, routes: routesForThisTerm(), node: backend,
+            logger: log,
+            authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
+            onListening: { signal.finish() })
+        return try await withThrowingTaskGroup(of: [String].self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                try await server.run()
+                throw SourceFailure("the daemon stopped during the deploy")
+            }
+            group.addTask {
+                for await _ in listening {}
+                return try await runCLI(job)
+            }
+            return try await group.next() ?? []
+        }
+    }
+
+    /// A deploy can wait for a registry after `Identity` has admitted it, while the next leader deploys a newer commit.
+    private func routesForThisTerm() -> RouteTable {
+        let term: UInt64 = backend.core.consensus.status.term
+        let wrapped: [Route] = routes.routes.wrapping(AppAPI.put.description) { _, next in
+            try await CoreOwner.$requiredTerm.withValue(term) { try await next() }
+        }
+        return RouteTable(routes: wrapped, errorFormats: routes.errorFormats)
+    }
+
+    private func runCLI(_ job: CommitJob) async throws -> [String] {
+        let daemon: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        let program: String = "/" + (daemon.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
+        let limit: Int64 = source.settings.deployTimeoutMilliseconds
+        var process = ChildProcess(in: job.directory, inheriting: Self.builderVariables)
+        process.environment["HIVEMIND_SOCKET"] = job.socket
+        process.environment["HIVEMIND_NAMESPACE"] = app.namespace
+        process.secrets = Self.values(in: job.env)
+        let outcome: ChildProcess.Outcome
+        do { outcome = try await process.run([program, CommitJob.verb, job.jobFile], milliseconds: limit) } catch let
+            killed as ChildProcess.Killed
+        {
+            var failure: SourceFailure =
+                killed.cause == .output
+                ? SourceFailure("the build printed more than 32 MiB", hint: "make the build print less")
+                : SourceFailure(
+                    "the build and the deploy did not finish within \(DurationText.text(milliseconds: limit))",
+                    hint: "fix the step that hangs, or raise --deploy-timeout")
+            // A rollout continues without the CLI, so the next attempt finds its result.
+            let isRollingOut: Bool = try await backend.state.read { try $0.rollout(app: app)?.state == .running }
+            (failure.log, failure.permanent) = (killed.log, !isRollingOut || deployment.failure?.commit == job.commit)
+            throw failure
+        }
+        if outcome.status == 0 { return outcome.lastLines(100) }
+        var failure: SourceFailure =
+            try FileManager.default.contents(atPath: job.failureFile).map {
+                try JSON.decodeExact(SourceFailure.self, from: $0)
+            }
+            ?? SourceFailure("`\(program)` exited with code \(outcome.status)")
+        (failure.message, failure.log) = (Secret.hide(process.secrets, in: failure.message), outcome.lastLines(30))
+        throw failure
+    }
+
+    /// The values of a `.env` file that are long enough to be passwords. Viewers can read the log of a deploy.
+    private static func values(in env: Secret?) -> [Secret] {
+        let values: [Substring] = (env?.text ?? "").split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
+            .compactMap { $0.split(separator: "=", maxSplits: 1).last }
+        return values.flatMap { $0.split { "\"' ".contains($0) } }.filter { $0.count >= 8 }.map { Secret(String($0)) }
+    }
+}

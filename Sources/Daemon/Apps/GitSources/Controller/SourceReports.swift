@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import FeatureAPI
+package import HTTPAPI
+package import Model
+internal import SourcePlan
+package import Store
+
+/// Adds sources to `why`, to the history of an app and to the alerts.
+package enum SourceReports {
+    package static func extending(_ routes: [Route], _ backend: NodeBackend) -> [Route] {
+        let store = SourceStore(backend: backend)
+        var routes: [Route] = routes.wrapping(SystemAPI.why.description) { try await why($0, $1, store) }
+        routes = routes.wrapping(AppAPI.releases.description) { request, next in
+            let last: Deployment.Success? = try await store.source(try request.key("app"))?.production.success
+            return try await next().changing(ItemList<ReleaseView>.self) { addCommits(to: &$0.items, last: last) }
+        }
+        for endpoint in [AppAPI.delete.description, AppAPI.rename.description] {
+            routes = routes.wrapping(endpoint) { request, next in
+                if try await store.source(try request.key("app")) != nil {
+                    RequestContext.current?.warn(
+                        "the git source of `\(request.name)` remains; to delete it: hivemind app source rm \(request.name)"
+                    )
+                }
+                return try await next()
+            }
+        }
+        return routes
+    }
+
+    package static func alerts(_ state: StateMachine, now: Timestamp) async throws -> [Alert] {
+        try await state.read { state in
+            var alerts: [Alert] = []
+            for source in try state.sources() where !source.isDeleting {
+                let view: SourceView = try state.view(of: source)
+                func add(_ rule: AlertRule, _ reason: Reason) {
+                    alerts.append(
+                        Alert(
+                            rule: rule.rawValue, kind: "app", namespace: view.namespace, name: view.app,
+                            message: "app `\(source.key)`: \(reason.message)", hint: reason.hint))
+                }
+                // A git server may be away for a minute without an alert.
+                if let error = view.error, source.failingSince.map({ abs(now - $0) >= 60_000 }) ?? true {
+                    add(.sourceFailed, reason(error))
+                }
+                if view.state != .paused, let drift: Reason = drift(view) { add(.sourceDrift, drift) }
+            }
+            return alerts
+        }
+    }
+
+    private static func addCommits(to releases: inout [ReleaseView], last: Deployment.Success?) {
+        var commits: [Int: String] = [:]
+        for index in releases.indices.reversed() {
+            let release: ReleaseView = releases[index]
+            if let (commit, author) = release.author.flatMap(CommitAuthor.parse) {
+                (releases[index].commit, releases[index].author) = (commit, author)
+            } else if let last, last.release == release.release, release.createdAt <= last.at {
+                // The commit matched a release that was deployed by hand.
+                releases[index].commit = last.commit
+            } else {
+                releases[index].commit = release.rollbackTo.flatMap { commits[$0] }
+            }
+            commits[release.release] = releases[index].commit
+        }
+    }
+
+    private static func why(_ request: APIRequest, _ next: @Sendable () async throws -> APIReply, _ store: SourceStore)
+        async throws -> APIReply
+    {
+        let key = ObjectKey(
+            namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: request.names["id"] ?? "")
+        guard request.names["kind"] == "app", let view: SourceView = try await store.view(key) else {
+            return try await next()
+        }
+        let reply: APIReply
+        do { reply = try await next() } catch let problem as Problem where problem.code == .notFound {
+            let answer: String =
+                "app `\(key.name)` is not deployed; the state of its git source is \(view.state.rawValue)"
+            reply = try .json(WhyView(kind: "app", name: key.name, answer: answer, items: [], causes: []))
+        }
+        let found: [WhyView.Cause] = causes(view)
+        return try reply.changing(WhyView.self) { why in
+            why.causes = found + (why.causes ?? WhyView.Cause.grouped(why.items))
+            why.items = found.map { WhyView.Item(about: $0.about, reason: $0.reason) } + why.items
+        }
+    }
+
+    private static func causes(_ view: SourceView) -> [WhyView.Cause] {
+        var causes: [WhyView.Cause] = []
+        let previews: [(String, SourceFailure?)] = view.previews.map {
+            ("preview of branch \($0.branch ?? "")", $0.error)
+        }
+        for case (let about, let error?) in [("git source", view.error)] + previews {
+            causes.append(WhyView.Cause(about: about, reason: reason(error)))
+            causes[causes.count - 1].log = error.log.map { Array($0.suffix(10)) }
+        }
+        var reasons: [Reason] = view.notes.map { Reason(.replaced, $0) }
+        if let drift: Reason = drift(view) { reasons.insert(drift, at: 0) }
+        if let commit = view.deployingCommit {
+            reasons.append(Reason(.waiting, "commit \(commit.prefix(12)) is being deployed"))
+        }
+        return causes + reasons.map { WhyView.Cause(about: "git source", reason: $0) }
+    }
+
+    private static func reason(_ error: SourceFailure) -> Reason {
+        guard let commit = error.commit else { return Reason(.waiting, error.message, hint: error.hint) }
+        return Reason(.startFailed, "commit \(commit.prefix(12)) failed: \(error.message)", hint: error.hint)
+    }
+
+    private static func drift(_ view: SourceView) -> Reason? {
+        guard !view.drift.isEmpty, let commit = view.commit else { return nil }
+        let scope: String = view.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(view.namespace)"
+        return Reason(
+            .replaced, "drift from commit \(commit.prefix(12)): \(view.drift.joined(separator: "; ").prefix(500))",
+            hint: "commit the change, or undo it with `hivemind app source sync \(view.app)\(scope)`")
+    }
+}

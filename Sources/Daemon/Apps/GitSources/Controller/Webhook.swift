@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import Crypto
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import HTTPAPI
+internal import HTTPTypes
+internal import Model
+internal import NIOCore
+internal import Raft
+internal import Replication
+internal import SourcePlan
+internal import Store
+
+enum SourceCall: NodeCall {
+    case sourceWebhook(Webhook)
+    case sourceClock
+
+    struct Answer: Codable, Sendable { var now: Timestamp? }
+}
+
+/// A notification from a git server. It only causes a check of the repository, and its body is never parsed. A replayed
+/// webhook therefore cannot deploy an old commit.
+struct Webhook: Codable, Sendable {
+    /// The same for an unknown app, so that the reply reveals no names.
+    private static let rejection = Problem(
+        .unauthenticated, "the signature of the webhook is missing or wrong",
+        hint: "give the git server the value of the secret that `hivemind app source set --webhook-secret` names")
+
+    let app: ObjectKey
+    private let body: SecretBytes
+    /// The HMAC-SHA256 of the body, in hexadecimal.
+    private let signature: String?
+    /// GitLab sends the secret itself.
+    private let token: Secret?
+
+    init(_ request: APIRequest) throws {
+        func header(_ name: String) -> String? { HTTPField.Name(name).flatMap { request.headers[$0] } }
+        app = try request.key("app")
+        body = SecretBytes(Array(request.body.readableBytesView))
+        let headers: [String] = ["X-Hub-Signature-256", "X-Forgejo-Signature", "X-Gitea-Signature"].compactMap(header)
+        signature = headers.first.map { String($0.trimmingPrefix("sha256=")) }
+        token = header("X-Gitlab-Token").map { Secret($0) }
+    }
+
+    /// Passes it to the leader, which can decrypt the secret.
+    func forward(_ store: SourceStore) async throws {
+        guard try await store.source(app) != nil else { throw Self.rejection }
+        let backend: NodeBackend = store.backend
+        let member: MemberID? = backend.core.consensus.status.leader
+        let unavailable = Problem(
+            .noLeader, "the leader is not available", hint: "try again, or wait for the next poll")
+        guard
+            let leader: NodeRow = try await backend.state.read({ try $0.nodes() }).first(where: { $0.member == member })
+        else { throw unavailable }
+        do {
+            _ = try await backend.calls.ask(SourceCall.sourceWebhook(self), ofAny: leader, deadline: .seconds(8))
+        } catch is PeerError { throw unavailable }
+    }
+
+    func verify(_ store: SourceStore) async throws {
+        guard let source: Source = try await store.source(app) else { throw Self.rejection }
+        do {
+            if let name: String = source.settings.webhookSecret,
+                isSigned(with: Array(try await store.text(ofSecret: name, of: source).text.utf8))
+            {
+                return
+            }
+        } catch let problem as Problem where problem.code == .notFound {
+            // Without its secret no webhook is valid.
+        }
+        let now: Timestamp = Clock.now()
+        try await store.update(source) { source in
+            // Anonymous requests must not fill the log.
+            if source.webhookRejectedAt.map({ abs(now - $0) >= 300_000 }) ?? true { source.webhookRejectedAt = now }
+        }
+        throw Self.rejection
+    }
+
+    private func isSigned(with secret: [UInt8]) -> Bool {
+        guard !secret.isEmpty else { return false }
+        if let token { return ConstantTime.isEqual(Array(token.text.utf8), secret) }
+        let code = HMAC<SHA256>.authenticationCode(for: Data(body.bytes), using: SymmetricKey(data: Data(secret)))
+        return ConstantTime.isEqual(Hexadecimal.bytes(signature?.lowercased() ?? "") ?? [], Array(code))
+    }
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Glibc
+internal import Model
+internal import Programs
+
+/// The leader's files for sources: a temporary directory for each check and deploy, and a build cache for each app.
+struct Workspace: Sendable {
+    private static let cacheKilobytesMax: Int = 10 << 20
+
+    let dataDirectory: String
+
+    private var temporary: String { "\(dataDirectory)/git" }
+    private var caches: String { "\(dataDirectory)/build-cache" }
+
+    func cache(of app: ObjectKey) -> String { "\(caches)/\(app.namespace).\(app.name)" }
+
+    /// The directory's name is short, because it contains a socket.
+    func withDirectory<Value>(_ purpose: String, _ body: (String) async throws -> Value) async throws -> Value {
+        let path: String = "\(temporary)/\(String(StableHash.of(purpose.utf8), radix: 36))"
+        try ensureDirectory(temporary, mode: 0o700)
+        guard mkdir(path, 0o700) == 0 else {
+            let fault = ProgramFault(number: errno)
+            await Self.remove(path)
+            throw SourceFailure("cannot create `\(path)` on the leader: \(fault)")
+        }
+        let result: Result<Value, any Error>
+        do { result = .success(try await body(path)) } catch { result = .failure(error) }
+        await Self.remove(path)
+        return try result.get()
+    }
+
+    static func write(_ text: String, to path: String) throws {
+        try Data(text.utf8).write(to: URL(filePath: path))
+        chmod(path, 0o600)
+    }
+
+    /// Removes the files of interrupted work, and unused caches. No work may be running.
+    func clean(keeping apps: [ObjectKey]) async {
+        for name in Self.names(in: temporary) { Self.removeCgroup(CommitJob.buildCgroup(of: "\(temporary)/\(name)")) }
+        await Self.remove(temporary)
+        let kept = Set<String>(apps.map(cache))
+        for name in Self.names(in: caches) where !kept.contains("\(caches)/\(name)") {
+            await Self.remove("\(caches)/\(name)")
+        }
+    }
+
+    /// Removes the cgroup of a build, and a cache that takes too much of the disk.
+    func tidy(after job: CommitJob) async {
+        guard access(job.cacheDirectory, F_OK) == 0 else { return }
+        let usage: String = await Self.run("du", ["-skx", job.cacheDirectory])
+        let free: Int = Int((DiskRoom(at: dataDirectory)?.freeBytes ?? 0) >> 10)
+        if (Int(usage.prefix { $0.isNumber }) ?? .max) > min(Self.cacheKilobytesMax, free / 4) {
+            await Self.remove(job.cacheDirectory)
+        }
+        Self.removeCgroup(job.buildCgroup)
+    }
+
+    private static func removeCgroup(_ name: String) {
+        for controller in ["."] + Self.names(in: "/sys/fs/cgroup") {
+            for child in ["step", ""] { rmdir("/sys/fs/cgroup/\(controller)/\(name)/\(child)") }
+        }
+    }
+
+    private static func names(in path: String) -> [String] {
+        (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
+    }
+
+    /// `rm` copes with trees of any depth. The next `clean` repeats a removal that failed.
+    private static func remove(_ path: String) async {
+        if rmdir(path) != 0, errno != ENOENT { _ = await run("rm", ["-rf", "--one-file-system", path]) }
+    }
+
+    private static func run(_ program: String, _ arguments: [String]) async -> String {
+        await Thread.value {
+            (try? ProgramStart(program, arguments).run(bytesMax: 4_096, within: .seconds(300)))?.text ?? ""
+        }
+    }
+}

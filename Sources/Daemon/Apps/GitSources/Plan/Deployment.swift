@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+package import FeatureAPI
+package import Model
+
+/// One branch and the app that follows it: production or a preview.
+package struct Deployment: Hashable, Codable, Sendable {
+    package enum Phase: String, Codable, Sendable { case live, removing, removed }
+
+    package struct Success: Hashable, Codable, Sendable {
+        package var commit: String
+        package var subject: String
+        package var at: Timestamp
+        package var release: Int?
+        package var notes: [String] = []
+        package var warnings: [String] = []
+
+        package init(commit: String, subject: String, at: Timestamp) {
+            self.commit = commit
+            self.subject = subject
+            self.at = at
+        }
+    }
+
+    static let retriesMax: Int = 6
+
+    package var app: ObjectKey
+    package var branch: String?
+    /// Nil for production.
+    package var domain: String?
+    package var phase: Phase = .live
+    package var expiresAt: Timestamp?
+    /// The newest commit of the branch; nil if the branch does not exist.
+    package var head: String?
+    /// The commit, and the revision of the source, of the last attempt.
+    package var attempted: String?
+    package var revision: Int = 0
+    /// Identifies the attempt in progress. Only that attempt may change the app or report a result.
+    package var run: String?
+    package var success: Success?
+    package var failure: SourceFailure?
+    var failures: Int = 0
+
+    /// - Parameters:
+    ///   - isPaused: a user has stopped or deleted the app.
+    ///   - idleMilliseconds: since the last attempt on this leader.
+    package func isDue(revision wanted: Int, isPaused: Bool, idleMilliseconds: Int64) -> Bool {
+        guard phase == .live, let head else { return false }
+        if run != nil || revision != wanted { return true }
+        if isPaused { return false }
+        if attempted != head { return true }
+        guard let failure, !failure.permanent, failure.commit == nil || failures <= Self.retriesMax else {
+            return false
+        }
+        return idleMilliseconds >= 5_000 << Int64(min(failures, Self.retriesMax))
+    }
+
+    package mutating func begin(_ id: String, revision wanted: Int) {
+        if attempted != head || revision != wanted { (failure, failures) = (nil, 0) }
+        (run, attempted, revision) = (id, head, wanted)
+    }
+
+    /// Ignores the result of an attempt that another one has replaced.
+    package mutating func end(_ id: String, _ result: Result<Success, SourceFailure>) {
+        guard run == id else { return }
+        run = nil
+        let fetched: String?
+        switch result {
+        case .success(let value): (success, failure, failures, fetched) = (value, nil, 0, value.commit)
+        case .failure(let error): (failure, failures, fetched) = (error, failures + 1, error.commit)
+        }
+        // The branch may have moved between the check and the fetch.
+        guard let fetched else { return }
+        if head == attempted { head = fetched }
+        attempted = fetched
+    }
+
+    var state: SourceState {
+        if phase != .live { return phase == .removing ? .deleting : .expired }
+        if failure != nil { return .failed }
+        if run != nil { return .deploying }
+        return success != nil && attempted == head ? .synced : .pending
+    }
+}

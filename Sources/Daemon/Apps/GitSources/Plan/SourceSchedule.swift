@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FeatureAPI
+package import Model
+
+/// Decides which work the leader starts and cancels. Pure. Times are monotonic milliseconds, so a wrong clock delays nothing.
+package struct SourceSchedule: Sendable {
+    package enum Slot: Hashable, Sendable {
+        /// Lists the branches of a source's repository.
+        case check(ObjectKey)
+        /// Deploys or removes an app.
+        case change(ObjectKey)
+    }
+
+    package struct Work: Sendable {
+        package let slot: Slot
+        package let source: Source
+        let startedAt: Int64
+    }
+
+    private static let checksMax: Int = 8
+    private static let changesMax: Int = 4
+    /// A newer commit cancels a deploy that has run for this long. The next deploy is not cancelled, so that one finishes.
+    private static let patienceMilliseconds: Int64 = 30_000
+
+    private var running: [Slot: Work] = [:]
+    private var endedAt: [Slot: Int64] = [:]
+    private var requested: Set<ObjectKey> = []
+    /// The start time of the deploy that a newer commit has cancelled.
+    private var superseded: [Slot: Int64] = [:]
+
+    package init() {}
+
+    package var isIdle: Bool { running.isEmpty }
+
+    package mutating func requestCheck(of key: ObjectKey) { requested.insert(key) }
+
+    package mutating func end(_ slot: Slot, now: Int64) {
+        if superseded[slot] != running[slot]?.startedAt { superseded[slot] = nil }
+        (running[slot], endedAt[slot]) = (nil, now)
+    }
+
+    /// Work counts as running until `end`, also after it was cancelled.
+    /// - Parameter sources: empty on a node that does not lead.
+    package mutating func step(_ sources: [Source], paused: Set<ObjectKey>, now: Int64) -> (
+        start: [Work], cancel: [Slot]
+    ) {
+        var cancel: [Slot] = []
+        for work in running.values where isObsolete(work, sources.first { $0.id == work.source.id }, now: now) {
+            cancel.append(work.slot)
+        }
+        var due: [Work] = []
+        var known: [Slot: Int64] = [:]
+        for source in sources {
+            for slot in [Slot.check(source.key)] + source.deployments.map({ Slot.change($0.app) }) {
+                known[slot] = endedAt[slot]
+                guard running[slot] == nil, isDue(slot, source, paused, idle: endedAt[slot].map { now - $0 } ?? .max)
+                else { continue }
+                due.append(Work(slot: slot, source: source, startedAt: now))
+            }
+        }
+        endedAt = known
+        var start: [Work] = []
+        for work in due.sorted(by: { (known[$0.slot] ?? .min) < (known[$1.slot] ?? .min) }) where hasCapacity(for: work)
+        {
+            running[work.slot] = work
+            if case .check(let key) = work.slot { requested.remove(key) }
+            start.append(work)
+        }
+        return (start, cancel)
+    }
+
+    private func isDue(_ slot: Slot, _ source: Source, _ paused: Set<ObjectKey>, idle: Int64) -> Bool {
+        guard idle >= 1_000 else { return false }
+        switch slot {
+        case .check(let key):
+            let interval: Int64 = min(source.settings.intervalMilliseconds, source.checkFailure == nil ? .max : 60_000)
+            return !source.isDeleting
+                && (idle >= interval || source.checkedRevision != source.revision || requested.contains(key))
+        case .change(let app):
+            guard let deployment: Deployment = source[app] else { return false }
+            if deployment.phase == .removing { return deployment.failure == nil || idle >= 10_000 }
+            return source.isChecked
+                && deployment.isDue(revision: source.revision, isPaused: paused.contains(app), idleMilliseconds: idle)
+        }
+    }
+
+    private mutating func isObsolete(_ work: Work, _ source: Source?, now: Int64) -> Bool {
+        guard let source, source.revision == work.source.revision else { return true }
+        guard case .change(let app) = work.slot else { return false }
+        guard let deployment: Deployment = source[app], deployment.phase == work.source[app]?.phase else { return true }
+        guard deployment.run != nil, deployment.head != nil, deployment.head != deployment.attempted,
+            now - work.startedAt >= Self.patienceMilliseconds, superseded[work.slot] == nil
+        else { return false }
+        superseded[work.slot] = work.startedAt
+        return true
+    }
+
+    /// Previews leave capacity for production, and one namespace leaves capacity for the others.
+    private func hasCapacity(for work: Work) -> Bool {
+        let alike: [Work] = running.values.filter { $0.isCheck == work.isCheck }
+        let limit: Int = work.isCheck ? Self.checksMax : Self.changesMax
+        let neighbours: Int = alike.count { $0.source.key.namespace == work.source.key.namespace }
+        return alike.count < limit && neighbours < limit - 1 && (!work.isPreview || alike.count(where: \.isPreview) < 2)
+    }
+}
+
+extension SourceSchedule.Work {
+    fileprivate var isCheck: Bool { slot == .check(source.key) }
+    fileprivate var isPreview: Bool { !isCheck && slot != .change(source.key) }
+}

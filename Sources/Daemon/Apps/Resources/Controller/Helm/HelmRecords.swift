@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import HTTPAPI
+internal import Model
+internal import Raft
+internal import Replication
+internal import ResourceAPI
+internal import ResourcePlan
+internal import Secrets
+internal import Store
+
+/// Asks a voter to decrypt a revision, for a node without the cluster key.
+enum HelmCall: NodeCall {
+    case openHelmRevision(String)
+
+    struct Answer: Codable, Sendable {
+        var text: Secret?
+    }
+}
+
+/// Stores each release in one record, and the encrypted content of each revision in another.
+struct HelmRecords: Sendable {
+    static let releaseKind: String = "helm_release"
+    static let revisionKind: String = "helm_revision"
+    /// The IDs of the objects that a release has left behind. The record outlives the release.
+    static let keptKind: String = "helm_kept"
+    static let keptRecordsMax: Int = 2000
+    static let keptObjectsMax: Int = 200
+    /// Encrypted and in Base64, this still fits into a record.
+    static let contentBytesMax: Int = 1400 << 10
+    static let releaseBytesMax: Int = 256 << 10
+    static let namespaceRevisionsMax: Int = 1000
+    static let namespaceBytesMax: Int = 64 << 20
+
+    let backend: NodeBackend
+
+    func all(in namespace: String?) async throws -> [HelmRelease] {
+        try await records(in: namespace).map { try $0.decoded(HelmRelease.self) }
+    }
+
+    func find(_ key: ObjectKey) async throws -> (release: HelmRelease, version: UInt64)? {
+        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.releaseKind, Self.name(key)) }
+        return try record.map { (try $0.decoded(HelmRelease.self), $0.version) }
+    }
+
+    /// Writes the changed release, the content of its new revision and the deletion of old ones in one step.
+    func change(
+        _ key: ObjectKey, sealed: String? = nil, _ edit: (inout HelmRelease) throws -> Void
+    ) async throws -> HelmRelease {
+        try await backend.core.require(.level6)
+        for _ in 0..<5 {
+            try await backend.readBarrier(.linearizable)
+            let found: (release: HelmRelease, version: UInt64)? = try await find(key)
+            let before: HelmRelease = found?.release ?? HelmRelease(key)
+            var release: HelmRelease = before
+            try edit(&release)
+            let condition: Precondition = found.map { .version($0.version) } ?? .absent
+            let head: ChangeRecords.Item =
+                release.history.isEmpty
+                ? .delete(Self.releaseKind, Self.name(key), if: condition)
+                : try .put(Self.releaseKind, Self.name(key), encoding: release, if: condition)
+            guard (head.value?.utf8.count ?? 0) <= Self.releaseBytesMax else {
+                throw Problem(.badRequest, "release `\(key.name)` has too many objects", hint: "split the chart")
+            }
+            var items: [ChangeRecords.Item] = [head]
+            for old in before.history where !release.history.contains(where: { $0.revision == old.revision }) {
+                items.append(.delete(Self.revisionKind, Self.name(key, old.revision)))
+            }
+            if let sealed, release.revision != before.revision {
+                try await checkSpace(for: release, key)
+                items.append(.put(Self.revisionKind, Self.name(key, release.revision), value: "{}", sealed: sealed))
+            }
+            var limits: [String: Int] = [:]
+            let left: [String] = before.objects.without(release.objects).filter(\.keep).map(\.id)
+            if !left.isEmpty {
+                let ids: [String] = try await kept(by: key).filter { !left.contains($0) } + left
+                let newest: [String] = ids.filter { $0.utf8.count <= 512 }.suffix(Self.keptObjectsMax)
+                items.append(try .put(Self.keptKind, Self.name(key), encoding: newest, if: .none))
+                limits[Self.keptKind] = Self.keptRecordsMax
+            }
+            do {
+                _ = try await backend.write(.changeRecords(ChangeRecords(items, keepNewest: limits)))
+                return release
+            } catch let problem as Problem where problem.code == .preconditionFailed {
+                continue
+            }
+        }
+        throw Problem(.busy, "other requests are changing release `\(key.name)`", hint: "try again")
+    }
+
+    /// An object with the policy `keep` may outlive its release, but the policy gives no right to the objects of others.
+    func checkKept(_ ids: [String], by key: ObjectKey) async throws {
+        guard !ids.isEmpty else { return }
+        try await backend.readBarrier(.linearizable)
+        guard let foreign: String = Set(ids).subtracting(try await kept(by: key)).min() else { return }
+        throw Problem(
+            .conflict,
+            "nothing was changed: \(Validation.shown(foreign)) exists and is not part of release `\(key.name)`",
+            hint: "use another release name or namespace, or add --take-ownership to replace it")
+    }
+
+    /// Whoever uninstalls a release deletes its objects, so a limited caller must not list one that it may not delete.
+    func checkNamespaced(_ objects: [HelmObject], of key: ObjectKey) async throws {
+        let known: [HelmObject] = try await find(key)?.release.objects ?? []
+        let added: [HelmObject] = objects.without(known).filter { $0.kind == .resource }
+        for kind in Set(added.map { String($0.name.prefix { $0 != "/" }) }) {
+            let definition: ResourceDefinition = try await backend.state.read { try $0.resourceDefinition(kind) }
+            guard definition.scope == .cluster else { continue }
+            throw Problem(
+                .forbidden, "kind \(definition.kind) has cluster scope, but the caller is limited to a namespace",
+                hint: "ask an operator who is not limited to a namespace")
+        }
+    }
+
+    private func kept(by key: ObjectKey) async throws -> [String] {
+        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.keptKind, Self.name(key)) }
+        return try record?.decoded([String].self) ?? []
+    }
+
+    func content(_ key: ObjectKey, revision: Int) async throws -> HelmContent {
+        let name: String = Self.name(key, revision)
+        let sealed: String = try await sealedContent(name)
+        do {
+            let text: Secret = try await backend.seal.open(HelmCall.openHelmRevision(name), result: { $0.text }) {
+                try open(sealed)
+            }
+            return try JSON.decode(HelmContent.self, from: Data(text.text.utf8))
+        } catch let fault as ClusterSeal.Fault {
+            throw Problem(
+                .busy, "cannot decrypt release `\(key.name)`: no node with the cluster key responds\(fault.text)",
+                hint: "start the voters that are down, then try again")
+        }
+    }
+
+    func answer(_ call: HelmCall, for member: MemberID) async throws -> HelmCall.Answer {
+        let isMember: Bool = try await backend.state.read { view in
+            try view.nodes().contains { $0.member == member }
+                && !view.meta().configuration.membership.removed.contains(member)
+        }
+        guard isMember else { throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster") }
+        switch call {
+        case .openHelmRevision(let name): return HelmCall.Answer(text: try open(try await sealedContent(name)))
+        }
+    }
+
+    private func sealedContent(_ name: String) async throws -> String {
+        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.revisionKind, name) }
+        guard let sealed: String = record?.sealed else {
+            throw Problem(.notFound, "revision `\(name)` not found", hint: "see `hivemind helm history RELEASE`")
+        }
+        return sealed
+    }
+
+    private func open(_ sealed: String) throws -> Secret {
+        guard let key: ClusterKey = backend.seal.files.clusterKey() else {
+            throw Problem(.conflict, "this node does not have the cluster key")
+        }
+        return Secret(try key.open(sealed))
+    }
+
+    private func records(in namespace: String?) async throws -> [FeatureRecord] {
+        try await backend.state.read { view in
+            try namespace.map { try view.records(Self.releaseKind, prefix: "\($0)/") } ?? view.records(Self.releaseKind)
+        }
+    }
+
+    private func checkSpace(for release: HelmRelease, _ key: ObjectKey) async throws {
+        let others: [FeatureRecord] = try await records(in: key.namespace).filter { $0.name != Self.name(key) }
+        let revisions: [HelmRelease.Revision] =
+            try others.flatMap { try $0.decoded(HelmRelease.self).history } + release.history
+        let bytes: Int = revisions.reduce(0) { $0 + $1.sizeBytes } + others.reduce(0) { $0 + $1.value.utf8.count }
+        guard revisions.count > Self.namespaceRevisionsMax || bytes > Self.namespaceBytesMax else { return }
+        throw Problem(
+            .conflict,
+            "the Helm releases of namespace `\(key.namespace)` would exceed \(Self.namespaceRevisionsMax) revisions or "
+                + "\(Self.namespaceBytesMax >> 20) MiB",
+            hint: "uninstall a release, or upgrade with a lower --history-max")
+    }
+
+    private static func name(_ key: ObjectKey, _ revision: Int? = nil) -> String {
+        "\(key.namespace)/\(key.name)" + (revision.map { "/\($0)" } ?? "")
+    }
+}

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import BaseText
+internal import Model
+package import ResourceAPI
+package import Store
+
+/// Selects resources, for a list and for the watch that follows it.
+///
+/// The command that changes a resource also appends to a replicated history. So every node reports the same changes
+/// at the same indexes, and a client can resume on any of them.
+package struct ResourceWatch: Sendable {
+    package struct Page: Sendable {
+        package var events: [WatchEvent]
+        /// All changes up to this index have been reported.
+        package var index: UInt64
+        package var hasMore: Bool
+    }
+
+    /// Of all kinds together.
+    private static let changesKept: Int = 1000
+    /// Fewer large changes are kept, so that the history stays below 32 MiB.
+    private static let largeChangesKept: Int = 64
+    private static let smallBytesMax: Int = 12 << 10
+    private static let pageMax: Int = 32
+
+    private let definition: String
+    private let namespace: String?
+    private let name: String?
+    private let selector: LabelSelector
+
+    /// - Parameters:
+    ///   - namespace: nil for all.
+    ///   - name: nil for all.
+    package init(_ definition: ResourceDefinition, namespace: String?, name: String? = nil, selector: LabelSelector) {
+        self.definition = definition.name
+        self.namespace = definition.scope == .cluster ? nil : namespace
+        self.name = name
+        self.selector = selector
+    }
+
+    /// Adds an entry to the history, and drops the oldest.
+    static func appending(_ entry: JSONValue, name: String) -> ChangeRecords {
+        let text: String = entry.jsonText
+        guard text.utf8.count > smallBytesMax else {
+            return ChangeRecords(
+                [.put(RecordKind.change, name, value: text)], keepNewest: [RecordKind.change: changesKept])
+        }
+        return ChangeRecords(
+            [.put(RecordKind.change, name, value: "{}"), .put(RecordKind.largeChange, name, value: text)],
+            keepNewest: [RecordKind.change: changesKept, RecordKind.largeChange: largeChangesKept])
+    }
+
+    /// The current resources, as events without an index.
+    package func listing(_ view: StateView) throws -> Page {
+        let resources: [Resource] = try view.resources(of: definition, namespace: namespace).map(\.resource).filter {
+            (name ?? $0.name) == $0.name && selector.matches($0.labels)
+        }
+        let events: [WatchEvent] = resources.map { WatchEvent(.added, index: nil, object: $0.json) }
+        return Page(events: events, index: try view.meta().appliedIndex, hasMore: false)
+    }
+
+    /// - Throws: `compacted` if the history lacks changes after the index; `notFound` once the kind is deleted and all of
+    ///   its changes have been reported.
+    package func page(after index: UInt64, _ view: StateView) throws -> Page {
+        let applied: UInt64 = try view.meta().appliedIndex
+        let span: (count: Int, oldest: UInt64, newest: UInt64) = try view.recordSpan(RecordKind.change)
+        var compacted: Problem = Problem(
+            .compacted, "the changes after index \(index) are not available",
+            hint: "list the resources again, and watch from the index of that list")
+        compacted.currentIndex = applied
+        // An index beyond the state comes from another cluster, or from before a restore.
+        guard index <= applied, span.count < Self.changesKept || index + 1 >= span.oldest else { throw compacted }
+        var changes: [(name: String, version: UInt64)] = []
+        if span.newest > index {
+            changes = try view.recordVersions(
+                RecordKind.change, prefix: ResourceKey.prefix(definition, namespace), after: index)
+        }
+        if changes.isEmpty, try view.record(RecordKind.definition, definition) == nil {
+            throw Problem(
+                .notFound, "the resource kind `\(definition)` was deleted", hint: "define it again before you watch it")
+        }
+        var events: [WatchEvent] = []
+        for change in changes.prefix(Self.pageMax) where name == nil || ResourceKey(record: change.name).name == name {
+            var record: FeatureRecord? = try view.record(RecordKind.change, change.name)
+            if record?.value == "{}" { record = try view.record(RecordKind.largeChange, change.name) }
+            guard let entry = record else { throw compacted }
+            if let event = try event(entry) { events.append(event) }
+        }
+        let hasMore: Bool = changes.count > Self.pageMax
+        return Page(events: events, index: hasMore ? changes[Self.pageMax - 1].version : applied, hasMore: hasMore)
+    }
+
+    /// A resource that starts or stops matching the selector is reported as added or deleted.
+    private func event(_ record: FeatureRecord) throws -> WatchEvent? {
+        let entry: JSONValue = try record.json()
+        var resource: Resource = try Resource(entry["object"] ?? .null)
+        resource.version = record.version
+        var matchedBefore: Bool = false
+        if case .object(let labels)? = entry["previousLabels"] {
+            matchedBefore = selector.matches(labels.compactMapValues(\.text))
+        }
+        let matches: Bool = entry["type"]?.text != WatchEvent.Kind.deleted.rawValue && selector.matches(resource.labels)
+        guard matches || matchedBefore else { return nil }
+        return WatchEvent(
+            matches ? (matchedBefore ? .modified : .added) : .deleted, index: record.version, object: resource.json)
+    }
+}

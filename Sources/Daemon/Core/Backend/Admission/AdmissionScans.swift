@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Admission
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Model
+internal import ModelWeights
+internal import Replication
+internal import Store
+
+/// Enforces the rule `vulnerabilities` of admission policies.
+extension NodeBackend {
+    /// - Parameter containers: one without a digest is judged by the current digest of its tag.
+    func enforceScans(of containers: [ServiceSpec], in namespace: String) async throws {
+        let policies: [AdmissionPolicy] = try await scanPolicies(of: namespace)
+        guard !policies.isEmpty else { return }
+        for container in containers {
+            var digest: String? = container.imageDigest
+            // An image that cannot be resolved counts as not scanned.
+            if digest == nil { digest = try? await resolve(container.storedImage).digest }
+            let scan: ScannedImage = try await state.read { [digest] view in
+                try Self.scan(of: container.image, digest: digest, in: namespace, view)
+            }
+            for policy in policies {
+                guard let (message, action) = policy.vulnerabilities?.judge(scan), action != .allow else { continue }
+                let command: String = "hivemind image scan \(container.image) --namespace \(namespace)"
+                var hint: String = "update the image; to list the findings, run: \(command)"
+                if scan.result == nil {
+                    hint = "scan it first: \(command)"
+                } else if scan.isOutdated {
+                    hint = "scan it with a current database (an admin must update an offline one first): \(command)"
+                }
+                try AdmissionCheck.report(message, of: policy, isWarning: action == .warn, hint: hint)
+            }
+            for policy in policies where policy.mode != .warn && container.imageDigest == nil {
+                guard let (message, action) = policy.vulnerabilities?.judge(tag: scan.image), action != .allow else {
+                    continue
+                }
+                try AdmissionCheck.report(
+                    message, of: policy, isWarning: action == .warn,
+                    hint: "create the schedule again, so that it keeps the digest that was checked")
+            }
+        }
+    }
+
+    /// The service with the current digests of its images.
+    func pinned(_ service: ServiceSpec) async throws -> ServiceSpec {
+        var pinned: ServiceSpec = service
+        pinned.imageDigest = try await resolve(service.storedImage).digest
+        for (index, other) in service.otherContainers.enumerated() {
+            let digest: String = try await resolve(other.spec.storedImage).digest
+            pinned.pod?.containers?[index].spec.imageDigest = digest
+        }
+        return pinned
+    }
+
+    /// Whether a policy of the namespace rejects images by their scans.
+    func enforcesScans(in namespace: String) async throws -> Bool {
+        try await scanPolicies(of: namespace).contains { $0.mode != .warn }
+    }
+
+    /// Other namespaces' results do not count, because they would reveal facts about private images.
+    static func scan(of image: String, digest: String?, in namespace: String, _ view: StateView) throws -> ScannedImage
+    {
+        var results: [ScanResult] = []
+        for owner in [nil, namespace] as [String?] {
+            guard let digest,
+                let record = try view.record(ScanRecord.kind, ScanRecord.name(digest: digest, owner: owner)),
+                let result = try record.decoded(ScanRecord.self).result
+            else { continue }
+            results.append(result)
+        }
+        let newest: ScanResult? = results.max { $0.scannedAt < $1.scannedAt }
+        let settings: ScannerSettings? = try view.record(ScannerSettings.recordKind, ScannerSettings.recordName)?
+            .decoded(ScannerSettings.self)
+        return ScannedImage(
+            image: fullName(image), result: newest, isOutdated: newest?.isOutdated(settings, now: Clock.now()) == true)
+    }
+
+    private func scanPolicies(of namespace: String) async throws -> [AdmissionPolicy] {
+        try await state.read { try AdmissionCheck.policies($0) }
+            .filter { $0.vulnerabilities != nil && $0.applies(to: namespace) }
+    }
+}

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Alerts
+package import ClusterMembership
+internal import ContainerRuntime
+internal import DaemonSupport
+internal import FoundationEssentials
+package import HTTPAPI
+package import Logging
+package import Logs
+package import Model
+package import NodeAgent
+package import NodeMetrics
+internal import Orchestrator
+internal import Raft
+package import Replication
+package import Secrets
+package import Store
+internal import Synchronization
+package import VolumeData
+package import WebRouting
+
+/// What the API's routes do, one file for each noun: reads go to this node's state, writes through the log, images and logs to
+/// the runtime.
+///
+/// Every refusal is thrown as a `Problem`; any other error becomes `internal` and is logged.
+package final class NodeBackend: Sendable {
+    package let state: StateMachine
+    package let core: CoreOwner
+    package let effects: Effects
+    let publisher: Publisher
+    let networkRepair: NetworkRepair
+    package let identity: NodeIdentity
+    package let members: Members
+    package let membership: NodeMembership
+    let webObstacles: WebObstacles
+    package let calls: NodeCalls
+    let localLogs: LocalLogs
+    let nodeVolumes: NodeVolumes
+    package let seal: ClusterSeal
+    let acts: ActRecorder
+    let history: MetricStore
+    let notifier: Notifier
+    let logTargetDesk: LogTargetDesk
+    package let page = PageSessions()
+    let pageListener: PageListener
+    let composeDesk: ComposeDesk
+    let jobProgress: JobProgressBoard
+    let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
+    let hubRefreshes: DurationHistogram = DurationHistogram(
+        "hivemind_hub_refresh", of: "model hub refreshes on this node", bounds: [0.1, 0.5, 1, 2.5, 5, 10, 30, 60],
+        labels: ["result=\"completed\"", "result=\"failed\""])
+    let readModel: ServedModelReader
+    package let sessions = OpenSessions()
+    let sharedReads = SharedReads()
+    let operators = Mutex<[any ServiceOperator]>([])
+    package let standbys = StandbyReports()
+    package let log: Logger
+    /// For reads of a few rows.
+    let reader: StateReader
+    /// How long the tasks of a new release must stay healthy, as configured on this node.
+    let minHealthy: Duration
+    let startedAt = ContinuousClock.now
+
+    /// A write that is not agreed by then is answered with "in doubt".
+    static let writeDeadline = Duration.seconds(15)
+    /// The idempotency key for a call inside the process. Set it only around a request that writes once.
+    @TaskLocal package static var writeKey: String?
+
+    package init(
+        state: StateMachine, core: CoreOwner, effects: Effects, publisher: Publisher, networkRepair: NetworkRepair,
+        identity: NodeIdentity, members: Members, membership: NodeMembership,
+        webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
+        volumes: NodeVolumes,
+        seal: ClusterSeal, acts: ActRecorder, notifier: Notifier, logTargetDesk: LogTargetDesk, history: MetricStore,
+        pageListener: PageListener, readers: FileReaders, minHealthy: Duration, log: Logger
+    ) {
+        self.minHealthy = minHealthy
+        self.state = state
+        reader = StateReader(state)
+        self.core = core
+        self.effects = effects
+        self.publisher = publisher
+        self.networkRepair = networkRepair
+        self.identity = identity
+        self.members = members
+        self.membership = membership
+        self.webObstacles = webObstacles
+        self.calls = calls
+        localLogs = logs
+        nodeVolumes = volumes
+        self.seal = seal
+        self.acts = acts
+        self.history = history
+        self.notifier = notifier
+        self.logTargetDesk = logTargetDesk
+        self.pageListener = pageListener
+        composeDesk = ComposeDesk(readers.compose)
+        self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
+        readModel = readers.model
+        self.log = log
+    }
+
+    // MARK: - Reading and writing
+
+    package func list<Item: Codable & Hashable & Sendable>(
+        _ read: @escaping @Sendable (StateView) throws -> [Item]
+    ) async throws -> ItemList<Item> {
+        try await state.read { state in ItemList(items: try read(state), index: try state.meta().appliedIndex) }
+    }
+
+    /// - Parameter idempotencyKey: a change with the same key takes effect once.
+    /// - Returns: the entry that took effect, and what it did.
+    /// - Throws: `Problem`, also what the state says when it refuses the change.
+    @discardableResult
+    package func write(
+        _ change: Change, idempotencyKey: String? = nil
+    ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        try await permit(change)
+        try await enforcePolicies(on: change)
+        for serviceOperator in serviceOperators { try await serviceOperator.admit(change, self) }
+        if let run = DryRun.current { throw try await tried(change, run) }
+        let context = RequestContext.current
+        var act = context?.carried
+        if act != nil, try await !acts.isCarried() { act = nil }
+        let request: String? = idempotencyKey ?? Self.writeKey
+        let result = try await core.propose(change, request: request, act: act, deadline: Self.writeDeadline)
+        if act != nil { context?.markRecorded() }
+        return result
+    }
+
+    package var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }
+
+    package var appliedIndex: UInt64 { core.proposals.appliedIndex }
+
+    /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.
+    /// - Returns: the entry through which a state is as current as asked; 0 when any is.
+    /// - Throws: `noLeader` when nobody confirmed it in bounded time; `busy`.
+    @discardableResult
+    package func readBarrier(_ consistency: ReadConsistency) async throws -> UInt64 {
+        switch consistency {
+        case .local: return 0
+        case .leader where core.status.consensus.isReady:
+            // What this leader knows to be committed, applied here.
+            let index = core.status.commitIndex
+            let end = Clock.monotonic() + CoreOwner.noLeaderMilliseconds
+            guard await core.proposals.applied(through: index, deadline: end) else {
+                throw Problem(.timeout, "this node has not applied Raft log entry \(index) yet", hint: "try again")
+            }
+            return index
+        case .leader, .linearizable:
+            guard !membership.isRemoved() else {
+                throw Problem(
+                    .noLeader,
+                    "this node was removed from its cluster, so no leader can confirm that its state is "
+                        + "current",
+                    hint: "run `hivemind cluster leave`; `hivemind volume ls` then lists its volumes as old copies")
+            }
+            return try await core.readBarrier()
+        }
+    }
+
+    /// Called before a change that depends on what the state says: the state of this node may be behind.
+    func catchUp() async throws {
+        // The read's own error advises to read an old state, which is of no use to a write.
+        do { _ = try await readBarrier(.linearizable) } catch let problem as Problem where problem.code == .noLeader {
+            throw membership.isRemoved() ? problem : CoreOwner.noLeader
+        }
+    }
+
+    /// - Throws: `conflict` on a node that lets nobody in.
+    package func duties() throws(Problem) -> LeaderDuties {
+        guard let duties = membership.duties else {
+            throw Problem(
+                .conflict, "this node does not accept join requests",
+                hint: membership.cluster == nil
+                    ? "create a cluster first: hivemind cluster init"
+                    : "this cluster uses a static peer list: add the machine to that list")
+        }
+        return duties
+    }
+
+    /// What an effect room threw, as the API says it.
+    package func problem(for error: any Error, absent: Problem.Code = .imageNotFound) -> any Error {
+        if error is CancellationError || error is Problem { return error }
+        return Problem(classifying: error, absent: absent)
+    }
+}

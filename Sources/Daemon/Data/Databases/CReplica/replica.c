@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma clang diagnostic ignored "-Wc23-extensions"
+#include "CReplica.h"
+
+static const struct {
+    const char *name;
+    const unsigned char *text;
+} files[] = {
+    {"__init__.py", (const unsigned char[]){
+#embed "../../../../Python/replica/__init__.py"
+    , 0}},
+    {"__main__.py", (const unsigned char[]){
+#embed "../../../../Python/replica/__main__.py"
+    , 0}},
+    {"agent.py", (const unsigned char[]){
+#embed "../../../../Python/replica/agent.py"
+    , 0}},
+    {"assemble.py", (const unsigned char[]){
+#embed "../../../../Python/replica/assemble.py"
+    , 0}},
+    {"backups.py", (const unsigned char[]){
+#embed "../../../../Python/replica/backups.py"
+    , 0}},
+    {"basebackups.py", (const unsigned char[]){
+#embed "../../../../Python/replica/basebackups.py"
+    , 0}},
+    {"bucket.py", (const unsigned char[]){
+#embed "../../../../Python/replica/bucket.py"
+    , 0}},
+    {"data.py", (const unsigned char[]){
+#embed "../../../../Python/replica/data.py"
+    , 0}},
+    {"failover.py", (const unsigned char[]){
+#embed "../../../../Python/replica/failover.py"
+    , 0}},
+    {"link.py", (const unsigned char[]){
+#embed "../../../../Python/replica/link.py"
+    , 0}},
+    {"pgbackrest.py", (const unsigned char[]){
+#embed "../../../../Python/replica/pgbackrest.py"
+    , 0}},
+    {"settings.py", (const unsigned char[]){
+#embed "../../../../Python/replica/settings.py"
+    , 0}},
+    {"store.py", (const unsigned char[]){
+#embed "../../../../Python/replica/store.py"
+    , 0}},
+    {"supervisor.py", (const unsigned char[]){
+#embed "../../../../Python/replica/supervisor.py"
+    , 0}},
+    {"wal.py", (const unsigned char[]){
+#embed "../../../../Python/replica/wal.py"
+    , 0}},
+};
+
+int replica_file_count(void) { return sizeof files / sizeof files[0]; }
+const char *replica_file_name(int index) { return files[index].name; }
+const char *replica_file_text(int index) { return (const char *)files[index].text; }

@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import DatabasePlan
+internal import FeatureAPI
+internal import HTTPAPI
+internal import Model
+internal import Replication
+internal import Secrets
+internal import Store
+
+/// Prepares deploys of databases, and rejects requests that would damage one.
+struct DatabaseAdmission: ServiceOperator {
+    let tools: ToolsImage
+
+    func prepare(_ spec: AppSpec, _ backend: NodeBackend) async throws {
+        let hasDatabase: Bool = spec.services.contains(where: DatabaseService.isDatabase)
+        if hasDatabase {
+            try await backend.core.require(.level6)
+            try await backend.readBarrier(.linearizable)
+        }
+        try await backend.state.read { try Self.check(spec, $0) }
+        if hasDatabase { try await tools.ensure(backend) }
+    }
+
+    func admit(_ change: Change, _ backend: NodeBackend) async throws {
+        switch change {
+        case .putApp(let body): try await createStates(of: body.spec, backend)
+        case .rollBackApp(let body):
+            let spec: AppSpec = try await backend.state.read { view in
+                let spec: AppSpec = AppSpec(
+                    key: body.app,
+                    services: try view.releases(of: body.app).first { $0.number == body.release }?.services ?? [])
+                try Self.check(spec, view)
+                return spec
+            }
+            try await createStates(of: spec, backend)
+        case .scaleService(let body):
+            if try await hasDatabase(body.app, body.service, backend) {
+                try DatabaseService.check(replicas: body.replicas)
+            }
+        case .putAutoscaler(let body) where body.rule != nil:
+            guard try await hasDatabase(body.app, body.service, backend) else { return }
+            throw Problem(
+                .conflict, "cannot autoscale a database: each new replica copies all data",
+                hint: "use `hivemind app scale`")
+        case .renameApp(let body):
+            guard try await hasDatabase(body.app, nil, backend) else { return }
+            throw Problem(
+                .conflict,
+                "cannot rename app `\(body.app)`: the secrets and backups of its database are named after it",
+                hint: "create another database, and fill it with `hivemind database restore --source`")
+        case .renameVolume(let body):
+            try await admit(overwriting: ObjectKey(namespace: body.volume.namespace, name: body.name), backend)
+            let owner: Database? = try await backend.state.read { try Self.owner(of: body.volume, $0)?.database($0) }
+            if owner != nil { try await admit(overwriting: body.volume, backend) }
+        case .deleteSecret(let body):
+            let user: Database? = try await backend.state.read { view in
+                try Database.all(view, namespace: body.secret.namespace).first {
+                    $0.view.passwordSecret == body.secret.name
+                        || $0.stored?.state.bucketSecrets.contains(body.secret.name) == true
+                }
+            }
+            guard let user else { return }
+            throw Problem(
+                .conflict, "secret `\(body.secret)` is used by database `\(user.view.name)`",
+                hint: "change it with `hivemind secret set`")
+        case .changeRecords(let body):
+            // The operator deploys these resources with its own rights.
+            guard let caller = RequestContext.current?.caller, caller.isRestricted,
+                body.items.contains(where: {
+                    $0.kind == FeatureRecord.resourceKind && $0.name.hasPrefix("\(DatabaseResources.kind)/")
+                })
+            else { return }
+            throw Problem(
+                .forbidden, "\(caller) is restricted and may not change Database resources",
+                hint: "use `hivemind database` and `hivemind app`")
+        default: break
+        }
+    }
+
+    func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws {
+        guard let owner = try await backend.state.read({ try Self.owner(of: volume, $0) }) else { return }
+        throw Problem(
+            .conflict, "volume `\(volume)` is a replica of database `\(owner.databaseName)`, which manages its files",
+            hint:
+                "a lost replica is copied from the primary automatically; for older data, use `hivemind database restore`"
+        )
+    }
+
+    private static func owner(of volume: ObjectKey, _ view: StateView) throws -> StoredState? {
+        try StoredState.all(view, namespace: volume.namespace).first {
+            try ReplicaVolumes.stands($0.volume.name, for: volume.name) && !$0.isAbandoned(view)
+        }
+    }
+
+    private func hasDatabase(_ app: ObjectKey, _ service: String?, _ backend: NodeBackend) async throws -> Bool {
+        try await backend.state.read { view in
+            try view.services(of: app).contains { service ?? $0.name == $0.name && DatabaseService.isDatabase($0.spec) }
+        }
+    }
+
+    // MARK: - Deploys
+
+    private static func check(_ app: AppSpec, _ view: StateView) throws {
+        let known: [Database] = try Database.all(view, namespace: app.key.namespace)
+        let states: [StoredState] = try StoredState.all(view, namespace: app.key.namespace)
+        for spec in app.services {
+            let name: String = DatabaseService.name(app: app.key.name, service: spec.name)
+            let pattern: String? = DatabaseService.volume(of: spec)
+            if let other = spec.operatorName { try DatabaseService.check(engine: other) }
+            if DatabaseService.isDatabase(spec) { try DatabaseService.check(spec) }
+            for other in known {
+                if other.service.app == app.key, other.service.name == spec.name {
+                    guard pattern != other.volume.name else { continue }
+                    throw Problem(
+                        .conflict,
+                        "this deploy would separate database `\(name)` from its data in `\(other.volume.name)`",
+                        hint:
+                            "keep it a database with that volume, or delete the app first; `hivemind app update` changes single settings"
+                    )
+                }
+                let isWritten: Bool = spec.mounts.contains { mount in
+                    guard case .volume(let volume) = mount.source, !mount.readOnly else { return false }
+                    return ReplicaVolumes.stands(other.volume.name, for: volume)
+                }
+                guard isWritten || pattern != nil && other.view.name == name else { continue }
+                throw Problem(
+                    .conflict,
+                    "service `\(spec.name)` would use the \(isWritten ? "volumes" : "name") of database `\(other.view.name)`",
+                    hint: "choose another name, or delete app `\(other.view.app)` first")
+            }
+            guard let pattern else {
+                try checkData(ofPlain: spec, in: app.key, states, view)
+                continue
+            }
+            if !states.contains(where: { $0.databaseName == name }),
+                try view.newestSecret(ObjectKey(namespace: app.key.namespace, name: "\(name).url")) != nil
+            {
+                throw Problem(
+                    .conflict, "database `\(name)` would overwrite the secret `\(name).url`",
+                    hint: "choose another name, or delete the secret")
+            }
+            try Validation.secretName("\(name).password")
+            guard app.services.count(where: { DatabaseService.volume(of: $0) == pattern }) == 1 else {
+                throw Problem(
+                    .invalidSpec, "two databases use the volume `\(pattern)`", hint: "give each its own volume")
+            }
+            try checkData(of: spec, in: app.key, pattern, view)
+        }
+    }
+
+    /// A service that was a database must not start on the volume that it had before, or on an empty one.
+    private static func checkData(
+        ofPlain spec: ServiceSpec, in app: ObjectKey, _ states: [StoredState], _ view: StateView
+    ) throws {
+        for stored in states where stored.state.app == app.name && stored.state.service == spec.name {
+            let base: String = DatabaseService.baseName(ofVolume: stored.volume.name)
+            guard spec.mounts.contains(where: { $0.source == .volume(base) }), try !stored.isAbandoned(view) else {
+                continue
+            }
+            throw Problem(
+                .conflict,
+                "service `\(spec.name)` was a database, whose data is in `\(stored.volume.name)` and not in `\(base)`",
+                hint: "keep it a database, or export its data with pg_dump and delete those volumes")
+        }
+    }
+
+    /// A service that becomes a database must not start empty beside its data.
+    private static func checkData(of spec: ServiceSpec, in app: ObjectKey, _ pattern: String, _ view: StateView) throws
+    {
+        func key(_ name: String) -> ObjectKey { ObjectKey(namespace: app.namespace, name: name) }
+        let first: String = ReplicaVolumes.name(pattern, of: 1)
+        let old: ServiceSpec? = try view.services(of: app).first {
+            $0.name == spec.name && !DatabaseService.isDatabase($0.spec)
+        }?.spec
+        if old == nil, let stored = try StoredState.find(key(pattern), view), try !stored.isAbandoned(view) {
+            if let volume = try stored.discardedVolumes(view).first {
+                throw Problem(
+                    .conflict, "volume `\(volume.key)` of the previous database is still being deleted",
+                    hint: "wait until `hivemind volume ls` no longer shows it; its node must be up or removed")
+            }
+            guard stored.state.synchronous != DatabaseService.isSynchronous(spec) else { return }
+            throw Problem(
+                .conflict,
+                "the data in `\(pattern)` was created with \(stored.state.synchronous ? "" : "a")synchronous replication",
+                hint: "keep that mode, or restore a backup into a new database")
+        }
+        var source: String = DatabaseService.baseName(ofVolume: pattern)
+        if case .volume(let name)? = old.flatMap(DatabaseService.dataMount)?.source { source = name }
+        guard try old != nil || view.volume(key(source))?.node != nil && view.volume(key(first)) == nil else { return }
+        throw Problem(
+            .conflict,
+            "service `\(spec.name)` would start as an empty database, without the data in volume `\(source)`",
+            hint:
+                "to keep the data, run `hivemind down` and `hivemind volume clone \(source) \(first)`, then deploy again"
+        )
+    }
+
+    /// The state and the password exist before the first task. If the deploy fails, the operator removes them.
+    private func createStates(of app: AppSpec, _ backend: NodeBackend) async throws {
+        guard DryRun.current == nil else { return }
+        for spec in app.services {
+            guard let pattern = DatabaseService.volume(of: spec) else { continue }
+            let volume: ObjectKey = ObjectKey(namespace: app.key.namespace, name: pattern)
+            let password: ObjectKey? = DatabaseView(spec, of: app.key).passwordSecret.map {
+                ObjectKey(namespace: volume.namespace, name: $0)
+            }
+            let (stored, isNew, hasPassword): (StoredState?, Bool, Bool) = try await backend.state.read { view in
+                let stored: StoredState? = try StoredState.find(volume, view)
+                return (
+                    stored, try stored?.isAbandoned(view) ?? true,
+                    try password.flatMap { try view.newestSecret($0) } != nil
+                )
+            }
+            var state: DatabaseState = DatabaseState(
+                id: newID(), app: app.key.name, service: spec.name, synchronous: DatabaseService.isSynchronous(spec))
+            state.ownsPassword = password != nil && (!hasPassword || stored?.state.ownsPassword == true)
+            var items: [ChangeRecords.Item] = []
+            if let stored, !isNew {
+                state = stored.state
+                (state.app, state.service) = (app.key.name, spec.name)
+                if state != stored.state { items = [try stored.replaced(by: state)] }
+            } else {
+                let sealed: String = try await backend.seal.seal(Secret(DatabaseSecrets.newPassword()))
+                let condition: Precondition = stored.map { .version($0.record.version) } ?? .absent
+                items = [
+                    .put(
+                        StoredState.kind, StoredState.name(volume), value: try StoredState.text(state), sealed: sealed,
+                        if: condition)
+                ]
+            }
+            if !items.isEmpty {
+                try await backend.core.propose(.changeRecords(ChangeRecords(items)), deadline: .seconds(15))
+            }
+            guard let password, !hasPassword else { continue }
+            let sealed: String = try await backend.seal.seal(
+                SecretBytes(Array(DatabaseSecrets.newPassword().utf8)).base64)
+            try await backend.core.propose(
+                .putSecret(PutSecret(secret: password, sealedData: sealed)), deadline: .seconds(15))
+        }
+    }
+}

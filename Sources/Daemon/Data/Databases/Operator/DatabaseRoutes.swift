@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DatabasePlan
+internal import FeatureAPI
+package import HTTPAPI
+internal import HTTPTypes
+internal import Model
+internal import Store
+
+package enum DatabaseRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(DatabaseAPI.list, reads: .local) { request in
+                let namespace: String? = try request.namespaceFilter(), index: UInt64 = await backend.appliedIndex()
+                let databases: [Database] = try await backend.state.read { try Database.all($0, namespace: namespace) }
+                return try .json(ItemList(items: await views(of: databases, backend), index: index), index: index)
+            },
+            // Local, so that it also answers on a node that is cut off.
+            Route(DatabaseAPI.get, reads: .local) { request in
+                try .json(await view(of: try await database(request, backend), backend))
+            },
+            Route(DatabaseAPI.create, isImageWork: true, dryRun: .supported) { request in
+                try .json(try await create(request, backend), .created)
+            },
+            Route(DatabaseAPI.switchover, dryRun: .supported) { request in
+                let body: SwitchoverRequest = try request.json(for: DatabaseAPI.switchover)
+                return try .json(
+                    try await change(request, backend, usesData: body.force == true) { try $0.request(body, $1) },
+                    .accepted)
+            },
+            Route(DatabaseAPI.backUp, dryRun: .supported) { request in
+                let body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
+                return try .json(try await change(request, backend) { try $0.request(body, $1) }, .accepted)
+            },
+            Route(DatabaseAPI.endBackups, dryRun: .supported) { request in
+                request.audit(action: "end-backups")
+                _ = try await change(request, backend) { state, _ in state.endBackups() }
+                return APIReply(.noContent)
+            },
+            Route(DatabaseAPI.restore, dryRun: .supported) { request in
+                let body: DatabaseRestoreRequest = try request.json(for: DatabaseAPI.restore)
+                return try .json(try await change(request, backend) { try $0.request(body, $1) }, .accepted)
+            },
+            Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
+                request.audit(action: "delete-data")
+                return try .json(try await DataRemoval(backend: backend).request(try key(request)), .accepted)
+            },
+        ]
+    }
+
+    private static func create(_ request: APIRequest, _ backend: NodeBackend) async throws -> DatabaseView {
+        let key: ObjectKey = try request.key("database")
+        let app: AppSpec = try Validation.app(
+            AppSpec(key: key, services: [try request.json(for: DatabaseAPI.create).service(named: key.name)]))
+        try Authorization.judge(request.caller, app)
+        try await backend.readBarrier(.linearizable)
+        guard try await backend.state.read({ try $0.app(key) }) == nil else {
+            throw Problem(
+                .conflict, "a database or app named `\(key)` already exists",
+                hint: "choose another name, or change it with `hivemind app update`")
+        }
+        _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .missing])
+        return await view(of: try await database(request, backend), backend)
+    }
+
+    /// Changes the state with compare-and-set, because the keeper writes it too.
+    private static func change(
+        _ request: APIRequest, _ backend: NodeBackend, usesData: Bool = true,
+        _ body: (inout DatabaseState, DatabaseView) throws -> Void
+    ) async throws -> DatabaseView {
+        for _ in 0..<8 {
+            try await backend.readBarrier(.linearizable)
+            let database: Database = try await database(request, backend)
+            if usesData { try await backend.permit(request.caller, toUseContentOf: database.volume(of: 1)) }
+            var view: DatabaseView = await view(of: database, backend)
+            guard let stored = database.stored, view.status != .unknown else { throw Keepers.noLeader }
+            var state: DatabaseState = stored.state
+            try body(&state, view)
+            for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
+                _ = try await backend.secret(database.key(name))
+            }
+            view.take(state)
+            do {
+                if state != stored.state {
+                    try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
+                }
+                return view
+            } catch is DryRun.Ended {
+                throw DryRun.Ended(changes: [
+                    DryRunView.Item(kind: "database", namespace: view.namespace, name: view.name, change: "updated")
+                ])
+            } catch let problem as Problem where problem.code == .preconditionFailed {
+                continue
+            }
+        }
+        throw Problem(.busy, "the state of the database keeps changing", hint: "try again in a moment")
+    }
+
+    private static func key(_ request: APIRequest) throws -> ObjectKey {
+        ObjectKey(namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: request.name)
+    }
+
+    private static func database(_ request: APIRequest, _ backend: NodeBackend) async throws -> Database {
+        let key: ObjectKey = try Self.key(request)
+        return try await backend.state.read { try Database.named(key, $0) }
+    }
+
+    static func views(of databases: [Database], _ backend: NodeBackend) async -> [DatabaseView] {
+        var views: [DatabaseView] = []
+        for database in databases {
+            // Without a leader, each call would wait for its deadline.
+            views.append(views.last?.status == .unknown ? unknown(database) : await view(of: database, backend))
+        }
+        return views
+    }
+
+    private static func view(of database: Database, _ backend: NodeBackend) async -> DatabaseView {
+        let call: DatabaseCall = .describeDatabase(app: database.service.app, service: database.service.name)
+        for _ in 0..<3 {
+            do { return try await call.ask(backend, deadline: .seconds(4)).view ?? unknown(database) } catch {
+                guard (error as? Problem)?.code == .preconditionFailed else { break }
+            }
+        }
+        return unknown(database)
+    }
+
+    private static func unknown(_ database: Database) -> DatabaseView {
+        var view: DatabaseView = database.view
+        view.problems = [
+            Reason(
+                .waiting,
+                "this node cannot reach the cluster's leader: it is isolated by a network partition, or the cluster has lost its "
+                    + "quorum; a primary that is also cut off from a replica stops accepting writes",
+                hint: "run `hivemind cluster status` on another node")
+        ]
+        return view
+    }
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DatabasePlan
+internal import FeatureAPI
+internal import Model
+internal import Replication
+internal import Secrets
+internal import Store
+internal import VolumeData
+
+/// The passwords and bucket keys of databases. Only the leader uses this, because it needs the cluster key.
+///
+/// Replicas receive them with each heartbeat, so a change needs no restart.
+struct DatabaseSecrets: Sendable {
+    struct Delivery: Codable, Sendable {
+        struct Keys: Codable, Sendable {
+            var secret: String
+            var id: String
+            var key: String
+            var token: String?
+        }
+
+        var replication: String
+        /// Nil if the service sets its own.
+        var password: String?
+        var buckets: [Keys] = []
+    }
+
+    let backend: NodeBackend
+
+    static func newPassword() -> String { Hexadecimal.text((0..<20).map { _ in UInt8.random(in: 0...255) }) }
+
+    func delivery(to database: Database, _ state: DatabaseState) async throws -> Delivery {
+        guard let key = try await backend.calls.clusterKey(), let sealed = database.stored?.record.sealed else {
+            throw Problem(.busy, "the leader does not have the cluster key yet", hint: "try again in a moment")
+        }
+        var delivery: Delivery = Delivery(replication: try key.open(sealed))
+        if let name = database.view.passwordSecret { delivery.password = try await text(database.key(name)) }
+        for name in state.bucketSecrets {
+            // The replica reports keys that are missing or malformed. They must not cost it the lease.
+            guard let content = try? await content(database.key(name)),
+                let keys = try? BucketCredentials(content, of: database.key(name))
+            else { continue }
+            delivery.buckets.append(
+                Delivery.Keys(secret: name, id: keys.id, key: keys.key.text, token: keys.token?.text))
+        }
+        return delivery
+    }
+
+    /// Keeps the secret with the connection URL in step with the password.
+    func publishURL(of database: Database) async throws {
+        var password: String? = try await variable("POSTGRES_PASSWORD", of: database)
+        if let name = database.view.passwordSecret {
+            password = try await text(database.key(name))
+            guard password != nil else {
+                _ = try await backend.putSecret(database.key(name), SecretBytes(Array(Self.newPassword().utf8)))
+                return
+            }
+        }
+        let user: String = try await variable("POSTGRES_USER", of: database) ?? database.view.user
+        let name: String = try await variable("POSTGRES_DB", of: database) ?? user
+        let login: String = percentEncoded(user) + (password.map { ":\(percentEncoded($0))" } ?? "")
+        let url: String = "postgresql://\(login)@\(database.view.host):\(database.view.port)/\(percentEncoded(name))"
+        _ = try await backend.putSecret(database.key(database.view.secret), SecretBytes(Array(url.utf8)))
+    }
+
+    /// Reads `NAME` or `NAME_FILE`, as the official image does.
+    private func variable(_ name: String, of database: Database) async throws -> String? {
+        let spec: ServiceSpec = database.service.spec
+        if let value = spec.environment[name], !value.isEmpty { return value }
+        let path: String = spec.environment["\(name)_FILE"] ?? ""
+        guard let file = spec[.secret].first(where: { $0.variable == name || $0.target == path }) else { return nil }
+        return try await text(database.key(file.name))
+    }
+
+    private func text(_ key: ObjectKey) async throws -> String? {
+        guard var bytes = try await content(key)?.bytes else { return nil }
+        while bytes.last == UInt8(ascii: "\n") { bytes.removeLast() }
+        return String(decoding: bytes, as: UTF8.self)
+    }
+
+    private func content(_ key: ObjectKey) async throws -> SecretBytes? {
+        guard let row = try await backend.state.read({ try $0.newestSecret(key) }) else { return nil }
+        return try SecretResponder(state: backend.state, files: backend.seal.files).open(row)
+    }
+}
+
+extension DatabaseState {
+    var bucketSecrets: Set<String> {
+        Set([backup?.repository, order?.repository, order?.rule?.repository].compactMap { $0?.bucket.credentials })
+    }
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+internal import DatabasePlan
+internal import FeatureAPI
+package import HTTPAPI
+internal import HTTPTypes
+internal import Model
+internal import NIOCore
+internal import Replication
+internal import Secrets
+internal import Store
+
+/// The socket that replicas call. Their task tokens are valid only here, and only for their own database.
+package enum ReplicaSocket {
+    private static let heartbeat = Endpoint<ReplicaHeartbeat, HeartbeatReply>(
+        .post, "/replica/heartbeat", access: .read(.app), group: nil, summary: "Report the state of a replica")
+    private static let changes = Endpoint<NoBody, NoBody>(
+        .get, "/replica/changes", access: .read(.app), group: nil, summary: "Wait up to a second for a change",
+        query: ["after"])
+
+    package static func server(_ backend: NodeBackend, dataDirectory: String) throws -> APIServer {
+        let identities: TaskIdentities = try TaskIdentities(
+            dataDirectory: dataDirectory, node: backend.identity.id, state: backend.state,
+            operatorName: DatabaseService.engine)
+        let routes: [Route] = [
+            Route(heartbeat, isAudited: false) { request in
+                guard request.body.readableBytes <= 16_384 else {
+                    throw Problem(.payloadTooLarge, "the heartbeat is too large")
+                }
+                let call: DatabaseCall = .databaseHeartbeat(
+                    task: TaskID(request.caller.token ?? ""), beat: try request.json(for: heartbeat))
+                guard let reply = try await call.ask(backend, deadline: .milliseconds(1_500)).reply else {
+                    throw Keepers.noLeader
+                }
+                return try .json(reply)
+            },
+            Route(changes) { request in
+                try await wait(
+                    for: TaskID(request.caller.token ?? ""), after: UInt64(request.query["after"] ?? "") ?? 0, backend)
+                return APIReply(.noContent)
+            },
+        ]
+        return APIServer(
+            socketPath: "\(identities.directory)/database.sock", dataDirectory: dataDirectory,
+            routes: RouteTable(routes: routes, errorFormats: []),
+            node: backend, logger: backend.log, authentication: .container(identities, RateLimitedLogger(backend.log)))
+    }
+
+    private static func wait(for id: TaskID, after known: UInt64, _ backend: NodeBackend) async throws {
+        let end: ContinuousClock.Instant = .now + .seconds(1)
+        guard let task = try await backend.state.read({ try $0.task(id) }),
+            let volume = DatabaseService.volume(of: task.spec)
+        else { return }
+        let name: String = StoredState.name(ObjectKey(namespace: task.app.namespace, name: volume))
+        while ContinuousClock.now < end {
+            let (version, index): (UInt64?, UInt64) = try await backend.state.read {
+                (try $0.record(StoredState.kind, name)?.version, try $0.meta().appliedIndex)
+            }
+            if version ?? 0 > known { return }
+            // Any write of the cluster ends the wait. The pause bounds the reads on a busy cluster.
+            try await Task.sleep(for: .milliseconds(20))
+            try await backend.waitForIndex(beyond: index, limit: end - ContinuousClock.now)
+        }
+    }
+}

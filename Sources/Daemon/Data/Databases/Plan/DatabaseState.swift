@@ -1,0 +1,147 @@
+// SPDX-License-Identifier: Apache-2.0
+package import FeatureAPI
+package import Model
+
+/// The replicated state of a database. It belongs to the data volumes, so it outlives the app. Replicas are named by number.
+package struct DatabaseState: Hashable, Codable, Sendable {
+    /// The input of the running job.
+    package struct Order: Hashable, Codable, Sendable {
+        /// For a backup: it takes effect once the primary has reached its bucket.
+        package var rule: DatabaseBackupRule?
+        package var repository: DatabaseRepository?
+        package var source: String?
+        package var microseconds: Int64?
+        /// The replica that restores. The primary makes backups.
+        package var replica: Int?
+    }
+
+    /// Tells its backups from those of an earlier database with the same name.
+    package var id: String
+    package var app: String
+    package var service: String
+    package var synchronous: Bool
+    /// The keeper that times the lease.
+    package var keeper: String = ""
+    /// Counts the changes of `holder`, `lastPrimary` and `standby`, for compare-and-set.
+    package var revision: Int = 1
+    /// Names the data directory. Each restore starts a new epoch.
+    package var epoch: Int = 0
+    /// PostgreSQL's identifier of the data; nil until the first replica has created it.
+    package var systemId: String?
+    /// The replica with the lease. No other one may accept writes.
+    package var holder: Int?
+    /// With synchronous replication, this replica and `standby` are known to have every acknowledged commit.
+    package var lastPrimary: Int = 1
+    package var standby: Int?
+    /// With asynchronous replication, the replicas that were keeping up with the last primary.
+    package var followers: [Int] = []
+    /// Whether the operator created the password secret, and may therefore delete it.
+    package var ownsPassword: Bool = false
+    /// The newest timeline that a primary has reported.
+    package var timeline: Int = 0
+    /// Whether commits wait when no standby is connected.
+    package var needsStandby: Bool
+    /// The replica whose lease expired last.
+    package var deposed: Int?
+    package var switchoverTo: Int?
+    package var backup: DatabaseBackupRule?
+    package var backups: [DatabaseBackupFile] = []
+    package var job: DatabaseView.Job?
+    package var order: Order?
+    /// The creation times of the volumes that the operator must delete. A later volume with the same name stays.
+    package var discarded: [Timestamp]?
+
+    package init(id: String, app: String, service: String, synchronous: Bool) {
+        (self.id, self.app, self.service) = (id, app, service)
+        (self.synchronous, needsStandby) = (synchronous, synchronous)
+    }
+
+    mutating func finishJob(error: String?) {
+        job?.running = false
+        job?.error = error
+        order = nil
+    }
+}
+
+/// The requests of users. Each is checked against a recent view.
+extension DatabaseState {
+    package mutating func request(_ request: SwitchoverRequest, _ view: DatabaseView) throws(Problem) {
+        var target: DatabaseView.Member?
+        if let word = request.to { target = try view.member(word) }
+        guard holder != nil else {
+            guard request.force == true, let target else { throw Self.noPrimary(view) }
+            guard target.timeline != nil else {
+                throw Problem(
+                    .conflict, "cannot promote `\(target.name)`: it is \(target.state)",
+                    hint: "choose a running replica")
+            }
+            (lastPrimary, standby, switchoverTo) = (target.replica, nil, target.replica)
+            return revision += 1
+        }
+        let ready: [DatabaseView.Member] = view.members.filter {
+            $0.state == "streaming" && $0.replica <= view.replicas
+        }
+        guard let chosen = target ?? ready.first(where: { $0.role == .sync }) ?? ready.first else {
+            throw Problem(
+                .conflict, "database `\(view.name)` has no replica that can take over",
+                hint: view.replicas > 1
+                    ? "run `hivemind why \(app)`" : "add replicas: hivemind app scale \(app)/\(service) 3")
+        }
+        guard switchoverTo == nil || switchoverTo == chosen.replica else {
+            throw Problem(.conflict, "another switchover is in progress", hint: "try again in a moment")
+        }
+        guard chosen.replica != holder else { return }
+        guard ready.contains(chosen) else {
+            throw Problem(
+                .conflict, "`\(chosen.name)` cannot take over: it is \(chosen.state)", hint: "run `hivemind why \(app)`"
+            )
+        }
+        switchoverTo = chosen.replica
+    }
+
+    package mutating func request(_ request: DatabaseBackupRequest, _ view: DatabaseView) throws(Problem) {
+        let rule: DatabaseBackupRule = try request.rule(replacing: backup)
+        guard view.primary != nil else { throw Self.noPrimary(view) }
+        try start(.backup, Order(rule: rule), view)
+    }
+
+    package mutating func endBackups() {
+        (backup, backups) = (nil, [])
+        if job?.kind == .backup, order != nil { finishJob(error: "backups were turned off") }
+    }
+
+    package mutating func request(_ request: DatabaseRestoreRequest, _ view: DatabaseView) throws(Problem) {
+        let time: Int64? = try request.microseconds()
+        if let source = request.source { try Validation.secretName(source) }
+        guard let repository = try request.repository?.validated() ?? backup?.repository else {
+            throw Problem(
+                .conflict, "database `\(view.name)` has no backups",
+                hint: "specify a bucket: --from s3://BUCKET/PREFIX --credentials SECRET")
+        }
+        let running: [DatabaseView.Member] = view.members.filter {
+            !["stopped", "unreachable", "unknown"].contains($0.state)
+        }
+        guard let member = running.first(where: { $0.role == .primary }) ?? running.first else {
+            throw Problem(
+                .conflict, "database `\(view.name)` has no running replica", hint: "run `hivemind why \(app)`")
+        }
+        try start(
+            .restore,
+            Order(
+                repository: repository, source: request.source, microseconds: time, replica: member.replica
+            ), view)
+    }
+
+    private mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView) throws(Problem) {
+        if let job, job.running {
+            throw Problem(
+                .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
+                hint: "wait until `hivemind database info \(view.name)` no longer shows it")
+        }
+        (job, order) = (DatabaseView.Job(id: (job?.id ?? 0) + 1, kind: kind), next)
+    }
+
+    private static func noPrimary(_ view: DatabaseView) -> Problem {
+        Problem(.conflict, "database `\(view.name)` has no primary", hint: "run `hivemind why \(view.app)`")
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+package import FeatureAPI
+package import Model
+
+/// The message that each replica sends about once a second. `replica/link.py` is the other side.
+package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
+    package struct Report: Hashable, Codable, Sendable {
+        package var epoch: Int
+        /// `primary`, `streaming`, or a few words for what the replica is doing instead.
+        package var state: String
+        /// False if Patroni's loop hangs. The lease is not renewed then.
+        package var responsive: Bool
+        package var timeline: Int?
+        /// In bytes of WAL.
+        package var position: Int64?
+        package var diskFull: Bool?
+        package var fault: String?
+        package var backupFault: String?
+        /// Patroni's member record, which only other replicas read.
+        package var patroni: String?
+    }
+
+    package struct Action: Hashable, Codable, Sendable {
+        package enum Kind: String, Codable, Sendable {
+            case initialize, acquire, release, sync
+            /// Voids the holder's earlier actions whose outcome it does not know.
+            case settle
+            /// The bucket of a backup job works.
+            case verified
+            case finish, catalog
+        }
+
+        package var kind: Kind
+        package var revision: Int?
+        package var standby: Int?
+        package var systemId: String?
+        package var job: Int?
+        package var error: String?
+        package var backups: [DatabaseBackupFile]?
+    }
+
+    /// The keeper's instructions about one replica.
+    package struct Peer: Hashable, Codable, Sendable {
+        package var replica: Int
+        package var address: IPv4Address?
+        /// Nil if it is silent, or a new keeper has not heard from it yet.
+        package var report: Report?
+        package var silent: Bool
+        /// Its copy of a commit counts, because it is not on the primary's node.
+        package var partner: Bool
+        /// Patroni may choose it as the synchronous standby.
+        package var maySync: Bool
+    }
+
+    package var report: Report
+    package var action: Action?
+}
+
+/// The orchestrator's facts about one replica.
+package struct Replica: Hashable, Sendable {
+    package enum NodeState: Sendable { case active, cordoned, drained, down, removed }
+
+    package var number: Int
+    /// The name of the node with its volume; nil before it is placed.
+    package var node: String?
+    package var nodeState: NodeState = .active
+    package var task: TaskID?
+    package var address: IPv4Address?
+    package var isStopping: Bool = false
+    package var isOutdated: Bool = false
+    package var isSurplus: Bool = false
+    /// Its volume is being moved to another node.
+    package var isMoving: Bool = false
+
+    package init(number: Int) { self.number = number }
+
+    /// It runs, or will run soon.
+    package var isExpected: Bool { !isSurplus && (nodeState == .active || nodeState == .cordoned && task != nil) }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Backend
+internal import DaemonSupport
+package import FeatureAPI
+package import Model
+internal import Replication
+internal import StandbyPlan
+internal import Store
+
+/// Sets the standby rules of volumes.
+package enum StandbyRules {
+    package static func put(_ key: ObjectKey, _ rule: StandbyRule, _ backend: NodeBackend) async throws {
+        try await backend.permit(toOverwrite: key)
+        try await backend.changeStandbyGroup(of: key) { try $0.setRule(rule, of: key, $1) }
+    }
+
+    package static func delete(_ key: ObjectKey, _ backend: NodeBackend) async throws {
+        try await backend.changeStandbyGroup(of: key) { try $0.setRule(nil, of: key, $1) }
+    }
+}
+
+extension NodeBackend {
+    func changeStandbyGroup(
+        of key: ObjectKey, _ edit: @escaping @Sendable (inout StandbyGroup, StateView) throws -> Void
+    ) async throws {
+        try await writeStandbys { view in
+            var group: StandbyGroup = try StandbyGroup(of: key, view)
+            try edit(&group, view)
+            return try group.planned(view, absent: [], now: Clock.now())
+        }
+    }
+
+    /// Changes records that were read earlier, unless their source or target has changed since.
+    func updateStandbys(
+        _ members: [StoredStandby], _ edit: @escaping @Sendable (inout StandbyRecord, _ old: StandbyRecord) -> Void
+    ) async throws {
+        try await writeStandbys { view in
+            let all: [StoredStandby] = try StoredStandby.all(view)
+            var changed: [StoredStandby] = []
+            for old in members {
+                guard var new = all.first(where: { $0.record.id == old.record.id }), new.home == old.home,
+                    new.record.epoch == old.record.epoch
+                else { continue }
+                edit(&new.record, old.record)
+                changed.append(new)
+            }
+            return try StoredStandby.change(changed)
+        }
+    }
+
+    /// The user, the leader and both nodes write the same records, so a write may need another attempt.
+    private func writeStandbys(_ make: @escaping @Sendable (StateView) throws -> ChangeRecords?) async throws {
+        for _ in 1...8 {
+            try await core.readBarrier()
+            guard let change = try await state.read(make) else { return }
+            do { try await write(.changeRecords(change)) } catch let problem as Problem
+                where problem.code == .preconditionFailed
+            { continue }
+            return
+        }
+        throw Problem(.busy, "the state of the standby keeps changing", hint: "try again in a moment")
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Admission
+internal import Backend
+internal import Model
+internal import ModelWeights
+internal import Replication
+internal import Store
+
+/// Keeps the scanner's settings and results in feature records.
+struct ScanStore: Sendable {
+    static let findingsKind: String = "image_findings"
+    static let notSetUp: Problem = Problem(
+        .notFound, "image scanning is not set up", hint: "an admin sets it up with: hivemind image scanner set")
+
+    let backend: NodeBackend
+
+    func settings() async throws -> (value: ScannerSettings, version: UInt64)? {
+        let record: FeatureRecord? = try await backend.state.read {
+            try $0.record(ScannerSettings.recordKind, ScannerSettings.recordName)
+        }
+        guard let record else { return nil }
+        return (try record.decoded(ScannerSettings.self), record.version)
+    }
+
+    func plan() async throws -> ScanPlan { try await backend.state.read { try Self.plan($0) } }
+
+    /// - Parameter name: of the record; nil for the newest one of the digest that `namespace` may see.
+    func details(digest: String, record name: String? = nil, in namespace: String?, now: Timestamp) async throws
+        -> ImageScan
+    {
+        try await backend.state.read { view in
+            let found: [ImageScan] = try Self.plan(view).scans(in: namespace, now: now).filter { scan in
+                scan.digest == digest && scan.attemptedAt != nil
+                    && (name == nil || name == ScanRecord.name(digest: digest, owner: scan.owner))
+            }
+            guard var scan = found.max(by: { ($0.attemptedAt ?? now) < ($1.attemptedAt ?? now) }) else {
+                throw Problem(
+                    .notFound, "no scan of \(Validation.shown(digest))", hint: "run `hivemind image scans` to list them"
+                )
+            }
+            scan.findings = try view.record(Self.findingsKind, ScanRecord.name(digest: digest, owner: scan.owner))?
+                .decoded([ScanFinding].self)
+            return scan
+        }
+    }
+
+    /// Stores an attempt. A failed one keeps the earlier result and its findings.
+    func save(_ attempt: ScanRecord, findings: [ScanFinding]?) async throws {
+        for _ in 0..<5 {
+            try await backend.readBarrier(.linearizable)
+            let change: ChangeRecords = try await backend.state.read { try Self.change(attempt, findings, $0) }
+            do {
+                _ = try await backend.core.propose(.changeRecords(change), deadline: .seconds(15))
+                return
+            } catch let problem as Problem where problem.code == .preconditionFailed {
+                continue
+            }
+        }
+        throw Problem(.busy, "other scans of `\(attempt.image)` are storing their results", hint: "try again")
+    }
+
+    func deleteAll() async throws -> UInt64 {
+        let item: ChangeRecords.Item = .delete(ScannerSettings.recordKind, ScannerSettings.recordName)
+        let names: [String] = try await backend.state.read { try $0.records(ScanRecord.kind).map(\.name) }
+        return try await backend.write(.changeRecords(ChangeRecords([item] + Self.deleting(names)))).index
+    }
+
+    private static func deleting(_ names: [String]) -> [ChangeRecords.Item] {
+        names.flatMap { name -> [ChangeRecords.Item] in [.delete(ScanRecord.kind, name), .delete(findingsKind, name)] }
+    }
+
+    private static func change(_ attempt: ScanRecord, _ findings: [ScanFinding]?, _ view: StateView) throws
+        -> ChangeRecords
+    {
+        let plan: ScanPlan = try plan(view)
+        guard plan.settings != nil else { throw notSetUp }
+        let stored: FeatureRecord? = try view.record(ScanRecord.kind, attempt.name)
+        let before: ScanRecord? = try stored?.decoded(ScanRecord.self)
+        var record: ScanRecord = attempt
+        record.result = attempt.result ?? before?.result
+        // Users look a result up by its tag.
+        if attempt.image.contains("@"), let before { record.image = before.image }
+        let earlier: [String] = (before?.namespaces ?? []).filter { !attempt.namespaces.contains($0) }
+        record.namespaces = Array((earlier + attempt.namespaces).suffix(100))
+        let condition: Precondition = stored.map { .version($0.version) } ?? .absent
+        var items: [ChangeRecords.Item] = [try .put(ScanRecord.kind, record.name, encoding: record, if: condition)]
+        if let findings { items.append(try .put(findingsKind, record.name, encoding: findings)) }
+        return ChangeRecords(items + deleting(plan.evictions(for: record)))
+    }
+
+    private static func plan(_ view: StateView) throws -> ScanPlan {
+        let jobs: Set<ObjectKey> = try view.jobKeys()
+        var workloads: [(kind: String, key: ObjectKey, spec: ServiceSpec)] = []
+        for row in try view.services() where !row.removed && !jobs.contains(row.app) {
+            workloads.append(("app", row.app, row.spec))
+        }
+        // During a rollout, tasks also run the previous release.
+        for task in try view.tasks() where task.goal == .run && task.status.state <= .running {
+            workloads.append((jobs.contains(task.app) ? "job" : "app", task.app, task.spec))
+        }
+        for job in try view.comingJobs() { workloads.append((job.isSchedule ? "cron" : "job", job.key, job.spec)) }
+        var names: [String: String] = [:]
+        var seen: Set<ImageUse> = []
+        var uses: [ImageUse] = []
+        for (kind, key, spec) in workloads where key.namespace != ScannerSettings.namespace || kind != "job" {
+            for container in spec.containers {
+                let name: String = names[container.image] ?? NodeBackend.scannedName(container.image)
+                names[container.image] = name
+                let use: ImageUse = ImageUse(
+                    kind: kind, key: key, image: name, digest: container.imageDigest, owner: container.imageOwner)
+                if seen.insert(use).inserted { uses.append(use) }
+            }
+        }
+        return ScanPlan(
+            settings: try view.record(ScannerSettings.recordKind, ScannerSettings.recordName)?
+                .decoded(ScannerSettings.self),
+            records: try view.records(ScanRecord.kind).map { try $0.decoded(ScanRecord.self) }, uses: uses)
+    }
+}

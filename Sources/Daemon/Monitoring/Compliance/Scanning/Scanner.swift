@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Admission
+internal import Backend
+internal import DaemonSupport
+internal import Model
+internal import Replication
+internal import Store
+internal import Synchronization
+
+/// Scans images from this node, which fetches them with the cluster's logins and hands them to a scanner job.
+struct Scanner: Sendable {
+    private struct Slot: Hashable, Sendable {
+        var node: NodeID
+        var number: Int
+    }
+
+    /// A node runs this many scans at a time. Each has its own database cache, because Trivy replaces it in place.
+    private static let slotsMax: Int = 2
+    /// Each slot in use, with the namespace that requested the scan.
+    private static let slots: Mutex<[Slot: String?]> = Mutex([:])
+
+    let backend: NodeBackend
+
+    var store: ScanStore { ScanStore(backend: backend) }
+
+    /// Stores the result, or the failure.
+    /// - Parameters:
+    ///   - namespace: may read the result afterwards.
+    ///   - queue: scans with the same value run one after the other.
+    func scan(_ subject: ScanSubject, for namespace: String?, queue: String?) async throws {
+        var record: ScanRecord = ScanRecord(
+            image: subject.image, digest: subject.digest, owner: subject.owner, attemptedAt: Clock.now())
+        var findings: [ScanFinding]?
+        var failure: Problem?
+        do {
+            let archive: ImageArchiveStream = try await backend.fetch(subject)
+            // Only a caller who can get the image may read its results.
+            record.namespaces = namespace.map { [$0] } ?? []
+            let output: ScannerRun.Output = try await run(subject, archive, sbom: nil, queue: queue)
+            let (result, found): (ScanResult, [ScanFinding]) = try TrivyOutput.scan(
+                output.report, metadata: output.metadata, now: Clock.now())
+            (record.result, findings) = (result, found)
+        } catch {
+            try Task.checkCancellation()
+            // A mistyped digest is no failure of the scanner.
+            if namespace != nil, record.namespaces.isEmpty { throw error }
+            failure = error as? Problem ?? Problem(.runtimeUnavailable, failureText(error))
+        }
+        (record.attemptedAt, record.error) = (Clock.now(), failure.map { String($0.detail.prefix(500)) })
+        try await store.save(record, findings: findings)
+        guard let failure else { return }
+        throw Problem(failure.code, "cannot scan `\(subject.image)`: \(failure.detail)", hint: failure.hint)
+    }
+
+    func sbom(_ subject: ScanSubject, _ format: SBOMRequest.Format, queue: String?) async throws -> [UInt8] {
+        let output: ScannerRun.Output = try await run(
+            subject, try await backend.fetch(subject), sbom: format, queue: queue)
+        try TrivyOutput.check(sbom: output.report, format)
+        return output.report
+    }
+
+    private func run(_ subject: ScanSubject, _ archive: ImageArchiveStream, sbom: SBOMRequest.Format?, queue: String?)
+        async throws -> ScannerRun.Output
+    {
+        let slot: Slot = try await takeSlot(queue: queue)
+        defer { Self.slots.withLock { $0[slot] = .none } }
+        guard let settings = try await store.settings() else { throw ScanStore.notSetUp }
+        let volume: String? = try await volume(settings.value, slot, isRequired: sbom == nil)
+        let job: TrivyJob = TrivyJob(settings: settings.value, settingsVersion: settings.version, volume: volume)
+        return try await ScannerRun(backend: backend, job: job, image: subject.image, archive: archive, format: sbom)
+            .run()
+    }
+
+    /// Waits as long as the request does.
+    private func takeSlot(queue: String?) async throws -> Slot {
+        let own: [Slot] = (1...Self.slotsMax).map { Slot(node: backend.identity.id, number: $0) }
+        while true {
+            let taken: Slot? = Self.slots.withLock { slots in
+                guard queue == nil || !own.contains(where: { slots[$0] == .some(queue) }),
+                    let free = own.first(where: { !slots.keys.contains($0) })
+                else { return nil }
+                slots[free] = .some(queue)
+                return free
+            }
+            if let taken { return taken }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    private func volume(_ settings: ScannerSettings, _ slot: Slot, isRequired: Bool) async throws -> String? {
+        if settings.isOffline, settings.databaseVolume == nil { return nil }
+        let name: String = settings.databaseVolume ?? "cache-\(backend.identity.name)-\(slot.number)"
+        let (volume, nodes): (VolumeRow?, [NodeRow]) = try await backend.state.read {
+            (try $0.volume(ObjectKey(namespace: ScannerSettings.namespace, name: name)), try $0.nodes())
+        }
+        if settings.isOffline {
+            guard volume == nil else { return name }
+            if isRequired { throw ScannerRun.missingDatabase(settings) }
+            return nil
+        }
+        // A cache on a node that takes no tasks would block the scan, so the job then downloads a copy of its own.
+        guard let home: NodeID = volume?.node else { return name }
+        return nodes.contains { $0.id == home && $0.liveness == .ready && $0.availability == .active } ? name : nil
+    }
+}

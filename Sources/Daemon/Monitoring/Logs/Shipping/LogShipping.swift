@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Glibc
+package import Logging
+internal import Model
+internal import ServiceLifecycle
+internal import Store
+internal import Synchronization
+
+/// Has what this node's tasks write sent to the cluster's log targets, each by itself: one that is away holds up no other.
+package final class LogShipping: Service {
+    private static let interval = Duration.seconds(1)
+
+    private let desk: LogTargetDesk
+    private let runtime: any LogPaging
+    private let directory: String
+    /// Whether this node leads: it tells of deploys.
+    private let isLeading: @Sendable () -> Bool
+    private let log: Logger
+    /// Targets that something is sent to, or was until a moment ago.
+    private let running = Mutex<Set<String>>([])
+
+    package init(
+        desk: LogTargetDesk, runtime: any LogPaging, dataDirectory: String, isLeading: @escaping @Sendable () -> Bool,
+        log: Logger
+    ) {
+        self.desk = desk
+        self.runtime = runtime
+        directory = "\(dataDirectory)/log-targets"
+        self.isLeading = isLeading
+        self.log = log
+    }
+
+    package func run() async throws {
+        if mkdir(directory, 0o700) != 0, errno != EEXIST {
+            log.warning(
+                "cannot save the positions of log targets: lines will be sent twice after a restart",
+                metadata: ["directory": "\(directory)", "error": "\(String(cString: strerror(errno)))"])
+        }
+        await cancelWhenGracefulShutdown { [self] in
+            await withDiscardingTaskGroup { group in
+                var deploysUntil = Clock.now()
+                while !Task.isCancelled {
+                    let targets = await targets()
+                    desk.traces.want(targets.contains(where: \.isForTraces))
+                    if targets.contains(where: \.isForTraces) { await traceDeploys(&deploysUntil) }
+                    for name in targets.map(\.name) where running.withLock({ $0.insert(name).inserted }) {
+                        group.addTask { [self] in
+                            var shipment = LogShipment(name: name, means: means(of: name))
+                            await shipment.run()
+                            _ = running.withLock { $0.remove(name) }
+                        }
+                    }
+                    do { try await Task.sleep(for: Self.interval) } catch { return }
+                }
+            }
+        }
+    }
+
+    private func targets() async -> [LogTargetRow] {
+        do { return try await desk.state.read { try $0.logTargets().filter { !$0.isForAudit } } } catch {
+            log.debug("cannot read log targets", metadata: ["error": "\(error)"])
+            return []
+        }
+    }
+
+    /// - Parameter time: up to which they are known.
+    private func traceDeploys(_ time: inout Timestamp) async {
+        let known = time
+        do {
+            let ended = try await desk.state.read { view in
+                let nodes = Dictionary(uniqueKeysWithValues: try view.nodes().map { ($0.id, $0.name) })
+                return try view.rollouts(endedAfter: known).map { rollout in
+                    (rollout.endedAt, DeployTrace.spans(of: rollout, try view.tasks(app: rollout.app), nodes: nodes))
+                }
+            }
+            time = ended.compactMap(\.0).max() ?? known
+            if isLeading() { desk.traces.add(ended.flatMap(\.1)) }
+        } catch { log.debug("cannot create deploy traces", metadata: ["error": "\(error)"]) }
+    }
+
+    private func means(of name: String) -> LogShipment.Means {
+        let (desk, runtime, node) = (desk, runtime, desk.node)
+        return LogShipment.Means(
+            look: {
+                try await desk.state.read { view in
+                    guard let target = try view.logTargets().first(where: { $0.name == name }), !target.isForAudit
+                    else { return nil }
+                    return LogShipment.Picture(
+                        target: target, node: try view.node(node)?.name ?? node.raw,
+                        tasks: try view.loggedTasks(node: node))
+                }
+            },
+            client: { try await desk.client(for: $0) },
+            pages: { runtime.logPages(of: $0, after: $1, since: $2) }, traces: desk.traces, progress: desk.progress,
+            file: "\(directory)/\(name).json", log: log)
+    }
+}

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+package import DockerReading
+internal import HTTPAPI
+internal import Model
+internal import Store
+
+/// Creates, finds and removes volumes by their Docker names.
+package struct DockerVolumes: Sendable {
+    private static let recordBytesMax: Int = 16 << 10
+    /// All namespaces share the limit of `FeatureRecord.countMaxPerKind`.
+    private static let limitedCountMax: Int = 500
+
+    let catalog: ContainerCatalog
+
+    package init(_ catalog: ContainerCatalog) { self.catalog = catalog }
+
+    func all(_ request: DockerRequest) async throws -> [DockerVolume] {
+        try await catalog.snapshot().volumes.values.filter { request.isVisible($0.key.namespace) }.sorted {
+            $0.key < $1.key
+        }
+    }
+
+    package func find(_ name: String, _ request: DockerRequest) async throws -> DockerVolume {
+        let named: [DockerVolume] = try await all(request).filter {
+            request.shownName($0.name, in: $0.key.namespace) == name
+        }
+        guard let volume = named.first(where: { $0.key.namespace == request.namespace }) ?? named.first else {
+            throw DockerError(404, "get \(name.prefix(300)): no such volume")
+        }
+        return volume
+    }
+
+    /// Returns the volume in the caller's namespace, and creates it on this node if it is missing.
+    /// - Parameter given: nil for a new anonymous volume.
+    package func ensure(_ given: String?, labels: [String: String] = [:], _ request: DockerRequest) async throws
+        -> DockerVolume
+    {
+        let name: String = given ?? DockerID.random()
+        try Self.check(name)
+        let key: ObjectKey = ObjectKey(namespace: request.namespace, name: DockerVolume.storedName(name))
+        let existing: [ObjectKey: DockerVolume] = try await catalog.snapshot().volumes
+        if let volume = existing[key] { return volume }
+        guard
+            request.caller.namespace == nil
+                || existing.keys.count(where: { $0.namespace == key.namespace }) < Self.limitedCountMax
+        else { throw DockerError(409, "the namespace already has \(Self.limitedCountMax) volumes; remove some first") }
+        let all: [String: String] = given == nil ? labels.merging([DockerVolume.anonymousLabel: ""]) { $1 } : labels
+        let pending: String = DockerVolume.record(name: name, labels: all, createdAt: nil)
+        guard pending.utf8.count <= Self.recordBytesMax else {
+            throw DockerError(400, "the volume's labels are larger than 16 KiB")
+        }
+        try Authorization.judge(request.caller, .write, .volume, namespace: key.namespace)
+        // The record comes first, so that no client sees the volume without its name and labels.
+        let (kind, record): (String, String) = (DockerVolume.recordKind, DockerVolume.recordName(key))
+        try await write(try await orphans().filter { $0.name != record } + [.put(kind, record, value: pending)])
+        let view: VolumeView
+        do { view = try await request.call(VolumeAPI.put, key.name, query: ["namespace": key.namespace]) } catch {
+            try? await write([.delete(kind, record)])
+            throw error
+        }
+        try await write([
+            .put(kind, record, value: DockerVolume.record(name: name, labels: all, createdAt: view.createdAt))
+        ])
+        return try await find(name, request)
+    }
+
+    package func remove(_ volume: DockerVolume, _ request: DockerRequest) async throws {
+        do {
+            try await request.call(VolumeAPI.delete, volume.key.name, query: ["namespace": volume.key.namespace])
+        } catch let
+            problem as Problem where problem.code == .volumeInUse
+        {
+            throw DockerError(409, "remove \(volume.name): volume is in use: \(problem.detail)")
+        }
+        if volume.isStandalone {
+            try await write([.delete(DockerVolume.recordKind, DockerVolume.recordName(volume.key))])
+        }
+    }
+
+    private static func check(_ name: String) throws {
+        guard (1...255).contains(name.utf8.count), name.first?.isPunctuation == false,
+            name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) })
+        else { throw DockerError(400, "invalid volume name \(Validation.shown(name)): use [a-zA-Z0-9][a-zA-Z0-9_.-]*") }
+    }
+
+    /// Deletions of the records whose volumes were removed through Hivemind's own API.
+    private func orphans() async throws -> [ChangeRecords.Item] {
+        let old: Timestamp = Clock.now() + -60_000
+        return try await catalog.backend.state.read { view in
+            let names: Set<String> = Set(try view.volumes().map { DockerVolume.recordName($0.key) })
+            return try view.records(DockerVolume.recordKind).filter { !names.contains($0.name) && $0.updatedAt < old }
+                .prefix(50).map { .delete($0.kind, $0.name) }
+        }
+    }
+
+    private func write(_ items: [ChangeRecords.Item]) async throws {
+        try await catalog.backend.write(.changeRecords(ChangeRecords(items)))
+    }
+}

@@ -1,9 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-#pragma clang diagnostic ignored "-Wc23-extensions"
-#include "HopsUDF.h"
-
-static const unsigned char runner[] = {
-#embed "Assets/udf_runner.py"
-    , 0};
-
-const char *hops_udf_runner(void) { return (const char *)runner; }

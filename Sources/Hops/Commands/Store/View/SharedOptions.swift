@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import HopsModel
+internal import HopsViews
+
+struct EngineOption: ParsableArguments {
+    @Option(help: .init("Engine for the join: duckdb (default) or spark.", valueName: "name")) var engine: String?
+
+    func name() throws -> EngineName? {
+        guard let engine else { return nil }
+        guard let name = EngineName(rawValue: engine.lowercased()) else {
+            throw HopsError(.invalid, "invalid engine `\(engine)`", hint: "use duckdb or spark")
+        }
+        return name
+    }
+}
+
+struct JoinOption: ParsableArguments {
+    @Option(
+        help: .init(
+            "Join a group: \"GROUP[:VERSION] INNER|LEFT|RIGHT|FULL COLUMN[=RIGHT_COLUMN][,...] [PREFIX]\". "
+                + "The default version is the oldest.", valueName: "spec"))
+    var join: [String] = []
+}
+
+struct RowOptions: ParsableArguments {
+    @Option(help: .init("Keep the matching rows, such as \"amount > 10 AND city == 'Oslo'\".", valueName: "condition"))
+    var filter: String?
+    @Option(help: .init("Keep the rows from this event time on (UTC).", valueName: "time")) var startTime: String?
+    @Option(help: .init("Keep the rows before this event time (UTC).", valueName: "time")) var endTime: String?
+
+    func times() throws -> (Timestamp?, Timestamp?) {
+        try (startTime.map { try Value.text($0).decode() }, endTime.map { try Value.text($0).decode() })
+    }
+}
+
+/// The view and the statistics that a read uses.
+struct ServedView: ParsableArguments {
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version (default: the oldest).", valueName: "n")) var version: Int?
+    @Option(
+        help: .init("Training dataset whose statistics the transformations use (default: the newest).", valueName: "n"))
+    var tdVersion: Int?
+
+    var reference: Reference { Reference(name, version: version) }
+}
+
+extension [String] {
+    /// The items with commas between them, or nil for an empty list.
+    var listed: String? { isEmpty ? nil : joined(separator: ", ") }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import BaseText
+internal import HopsModel
+internal import HopsTerminal
+internal import HopsViews
+
+struct ViewGet: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "get", abstract: "Read feature vectors from the online store.",
+        discussion: "The features of an unknown or expired key are null. Labels are left out.")
+    @OptionGroup var view: ServedView
+    @Option(
+        help: .init("Keys of one row, or a JSON object with them. Repeat for more rows.", valueName: "key=value,..."))
+    var entry: [String]
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        let request = VectorsRequest(view.reference, tdVersion: view.tdVersion, entries: try entry.map(Self.parse))
+        let reply = try global.client().call(ViewOperations.vectors, request)
+        for index in reply.missing where entry.indices.contains(index) {
+            Output.warn("no features found for `\(entry[index])`")
+        }
+        let (output, rows) = (global.output, reply.rows.map { $0.members ?? [] })
+        if output.isJSON { return try output.json(rows.count == 1 ? reply.rows[0] : .list(reply.rows)) }
+        if rows.count == 1 { return try output.details(rows[0].map { ($0.name, $0.value.cellText) }) }
+        try output.table(rows.first?.map(\.name) ?? [], rows.map { $0.map(\.value.cellText) })
+    }
+
+    /// A comma starts another key only if `NAME=` follows it, so a value may contain commas.
+    private static func parse(_ text: String) throws -> Value {
+        if text.hasBytePrefix("{") { return try Value(json: text) }
+        var pairs: [(name: String, value: String)] = []
+        for part in text.splitBytes(at: ",", omittingEmpty: false) {
+            let sides = part.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
+            if sides.count == 2, let name = try? Name.normalized(sides[0], of: "key") {
+                pairs.append((name, sides[1]))
+            } else {
+                guard !pairs.isEmpty else { break }
+                pairs[pairs.count - 1].value += "," + part
+            }
+        }
+        guard !pairs.isEmpty else {
+            throw HopsError(.invalid, "invalid entry `\(text)`", hint: "write KEY=VALUE, or a=1,b=2 for several keys")
+        }
+        return .object(pairs.map { Value.Member($0.name, .text($0.value)) })
+    }
+}
+
+struct ViewRead: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "read", abstract: "Read a feature view from the offline store.")
+    @OptionGroup var view: ServedView
+    @Option(name: [.long, .short], help: "Number of rows (default: all).") var n: Int?
+    @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
+    @Option(
+        help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
+    var entities: String?
+    @Option(
+        help: .init(
+            "Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
+    var timeColumn: String?
+    @Flag(help: "Include the labels.") var withLabels = false
+    @OptionGroup var rows: RowOptions
+    @OptionGroup var engine: EngineOption
+    @OptionGroup var input: InputFlags
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        var request = ReadViewRequest(view.reference)
+        (request.tdVersion, request.limit, request.format) = (view.tdVersion, n, ResultFormat(output: output))
+        (request.timeColumn, request.withLabels, request.filter) = (timeColumn, withLabels, rows.filter)
+        (request.startTime, request.endTime) = try rows.times()
+        request.engine = try engine.name()
+        request.inputOptions = input.options
+        let client = try global.client()
+        request.entities = try entities.map { try client.upload($0 == "-" ? nil : $0) }
+        let reply = try client.call(ViewOperations.read, request)
+        reply.warnings.forEach(Output.warn)
+        try global.output.rows(reply.result, from: client, to: output)
+    }
+}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsModel
+public import HopsStorage
+public import HopsViews
+
+public func datasetHandlers(spark: JoinEngine?) -> [Handler] {
+    let runner = JoinRunner(spark: spark)
+    return [
+        Handler(DatasetOperations.list) { request, context in
+            try context.store.datasets(of: context.store.get(FeatureView.self, request)).map(context.store.located)
+        },
+        Handler(DatasetOperations.get) { try $1.store.dataset($0) },
+        Handler(DatasetOperations.create) { try create($0, computingWith: nil, in: $1) },
+        Handler(
+            DatasetOperations.compute,
+            jobName: { try $1.jobName("create_fv_td", for: FeatureView.self, Reference($0.name, version: $0.version)) },
+            perform: { try compute($0, with: runner, in: $1) }),
+        Handler(DatasetOperations.read) { try read($0, with: runner, in: $1) },
+        Handler(DatasetOperations.delete) { request, context in
+            let dataset = try context.store.dataset(request)
+            try context.store.delete([dataset])
+            return dataset
+        },
+    ]
+}
+
+extension FeatureStore {
+    fileprivate func view(_ name: String, _ version: Int?) throws -> FeatureView {
+        try get(FeatureView.self, Reference(name, version: version))
+    }
+
+    fileprivate func dataset(_ request: DatasetReference) throws -> TrainingDataset {
+        located(try dataset(of: view(request.name, request.version), version: request.tdVersion))
+    }
+
+    fileprivate func located(_ dataset: TrainingDataset) -> TrainingDataset {
+        var dataset = dataset
+        dataset.location = directory(of: dataset)
+        return dataset
+    }
+}
+
+private func makeDataset(_ request: DatasetRequest, of view: FeatureView) throws -> TrainingDataset {
+    var dataset = TrainingDataset(of: view, readTime: .now)
+    if let version = request.tdVersion { try Name.checkVersion(version) }
+    guard let format = TrainingDataset.Format(rawValue: request.dataFormat?.lowercased() ?? "parquet") else {
+        throw HopsError(
+            .invalid, "the format `\(request.dataFormat ?? "")` is not supported", hint: "use parquet or csv")
+    }
+    (dataset.version, dataset.dataFormat, dataset.description) = (
+        request.tdVersion ?? 0, format, request.description ?? ""
+    )
+    (dataset.filter, dataset.startTime, dataset.endTime) = (request.filter, request.startTime, request.endTime)
+    dataset.splits = try [Split](parsing: request.splits ?? [])
+    dataset.seed = request.seed ?? Int64.random(in: 0..<1 << 31)
+    dataset.engine = request.engine ?? .duckdb
+    return dataset
+}
+
+/// Records the current commits. The record and its files appear together, or not at all.
+/// - Parameter runner: nil leaves the rows to a later computation.
+private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?, in context: StoreContext) throws
+    -> TrainingDataset
+{
+    let view = try context.store.view(request.name, request.version)
+    let plan = try context.store.plan(of: view, withLabels: true)
+    var dataset = try makeDataset(request, of: view)
+    let computation = try DatasetComputation(dataset, of: view, plan: plan)
+    let directory = try context.scratchPath()
+    try Files.ensureDirectory(directory)
+    context.progress(0.05, "compacting")
+    for (table, rows) in try context.currentRows(of: plan.tables, compacting: runner != nil).enumerated() {
+        var source = TrainingDataset.Source(featureGroup: view.featureGroups[table], commit: nil)
+        if case .commit(let id) = rows { source.commit = id }
+        if case .file(let path) = rows {
+            try Files.write("\(directory)/\(TrainingDataset.sourceFile(table: table))") { writer in
+                try Files.read(path) { try writer.write($0) }
+            }
+        }
+        dataset.commits.append(source)
+    }
+    if let runner { try computation.write(&dataset, sources: directory, to: directory, with: runner, in: context) }
+    return reply(try context.store.create(dataset, parents: [view.id], owner: view.id, files: directory), context)
+}
+
+private func compute(_ request: DatasetRequest, with runner: JoinRunner, in context: StoreContext) throws
+    -> TrainingDataset
+{
+    let view = try context.store.view(request.name, request.version)
+    guard let version = request.tdVersion else { return try create(request, computingWith: runner, in: context) }
+    var dataset = try context.store.dataset(of: view, version: version)
+    guard request.splits ?? [] == [], request.seed == nil, request.filter == nil, request.startTime == nil,
+        request.endTime == nil, request.dataFormat == nil, request.description == nil
+    else {
+        throw HopsError(
+            .invalid, "the definition of training dataset \(version) cannot change",
+            hint: "leave out --td-version to compute a new dataset")
+    }
+    dataset.engine = request.engine ?? dataset.engine
+    let (scratch, directory) = (
+        try recompute(&dataset, of: view, with: runner, in: context), context.store.directory(of: dataset)
+    )
+    try Files.sync(scratch)
+    // The catalog is locked meanwhile, so the files and the statistics come from the same run.
+    let updated = try context.store.update(dataset) { current in
+        try Files.ensureDirectory(directory)
+        for name in Files.list(scratch) { try Files.move("\(scratch)/\(name)", to: "\(directory)/\(name)") }
+        current = dataset
+    }
+    return reply(updated, context)
+}
+
+/// - Returns: a scratch directory with the data files.
+private func recompute(
+    _ dataset: inout TrainingDataset, of view: FeatureView, with runner: JoinRunner, in context: StoreContext
+) throws -> String {
+    let scratch = try context.scratchPath()
+    try Files.ensureDirectory(scratch)
+    try DatasetComputation(dataset, of: view, plan: context.store.plan(of: view, withLabels: true))
+        .write(&dataset, sources: context.store.directory(of: dataset), to: scratch, with: runner, in: context)
+    return scratch
+}
+
+private func reply(_ dataset: TrainingDataset, _ context: StoreContext) -> TrainingDataset {
+    let empty =
+        dataset.numRows == 0
+        ? ["the dataset has no rows"]
+        : dataset.splits.filter { $0.numRows == 0 }.map { "split `\($0.name)` has no rows" }
+    var dataset = context.store.located(dataset)
+    if !(context.warnings + empty).isEmpty { dataset.warnings = context.warnings + empty }
+    return dataset
+}
+
+/// A dataset without files is computed for this read alone.
+private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in context: StoreContext) throws -> RowResult
+{
+    let view = try context.store.view(request.name, request.version)
+    var dataset = try context.store.dataset(of: view, version: request.tdVersion)
+    guard request.limit ?? 0 >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
+    let split = try request.split.map { try Split.name(parsing: $0) }
+    if let split, !dataset.parts.contains(split) {
+        throw HopsError(
+            .notFound, "training dataset \(dataset.version) has no split `\(split)`",
+            hint: dataset.splits.isEmpty
+                ? "leave out --split" : "its splits are: " + dataset.parts.joined(separator: ", "))
+    }
+    let names = (split.map { [$0] } ?? dataset.parts).map { "/\($0).parquet" }
+    var directory = context.store.directory(of: dataset)
+    if dataset.numRows == nil || !names.allSatisfy({ Files.exists(directory + $0) }) {
+        directory = try recompute(&dataset, of: view, with: runner, in: context)
+    }
+    if request.format == .parquet, request.limit == nil, names.count == 1 {
+        return RowResult(
+            columns: dataset.columns,
+            rowCount: dataset.splits.first { $0.name == split }?.numRows ?? dataset.numRows ?? 0,
+            file: try context.export(directory + names[0], name: "rows.parquet"))
+    }
+    let limit = request.limit.map { " LIMIT \(min($0, 1 << 60))" } ?? ""
+    return try context.result(
+        of: "SELECT * FROM \(Engine.parquet(names.map { directory + $0 }))\(limit)", format: request.format)
+}

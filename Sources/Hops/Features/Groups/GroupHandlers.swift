@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsModel
+public import HopsStorage
+
+public let groupHandlers: [Handler] = [
+    Handler(GroupOperations.list) { _, context in try context.store.list(FeatureGroup.self).map { counted($0, context) }
+    },
+    Handler(GroupOperations.get) { request, context in
+        counted(try context.store.get(FeatureGroup.self, request), context)
+    },
+    Handler(GroupOperations.create) { request, context in counted(try context.store.create(makeGroup(request)), context)
+    },
+    Handler(GroupOperations.delete) { try $1.store.deleteVersion(FeatureGroup.self, $0) },
+    Handler(GroupOperations.preview, perform: preview),
+    Handler(
+        GroupOperations.insert,
+        jobName: {
+            try $1.jobName(
+                "offline_fg_materialization", for: FeatureGroup.self, Reference($0.name, version: $0.version))
+        },
+        perform: insert),
+    Handler(GroupOperations.commits) { request, context in
+        try context.store.commits(of: context.store.get(FeatureGroup.self, request))
+    },
+    Handler(GroupOperations.compact, jobName: { try $1.jobName("compaction", for: FeatureGroup.self, $0) }) {
+        request, context in
+        let group = try context.store.get(FeatureGroup.self, request)
+        try context.compact(group)
+        return group.reference
+    },
+]
+
+public let jobHandlers: [Handler] = [
+    Handler(JobOperations.list) { _, context in try context.store.jobs() },
+    Handler(JobOperations.runs) { try $1.store.jobRuns(name: $0.name) },
+    Handler(JobOperations.status) { request, context in
+        let runs = try context.store.jobRuns(name: request.name)
+        if let run = runs.first(where: { $0.id == request.id ?? $0.id }) { return run }
+        let names = try context.store.jobs().map(\.name)
+        throw HopsError(
+            .notFound, "job `\(request.name)` not found", hint: HopsError.hint(for: request.name, among: names))
+    },
+]
+
+/// The count is left out if the data cannot be read, so that users can still list and inspect the group.
+private func counted(_ group: FeatureGroup, _ context: StoreContext) -> FeatureGroup {
+    var group = group
+    if group.type != .external { group.numRows = try? context.rowCount(of: group) }
+    return group
+}
+
+private func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
+    var features = (request.features ?? []).map { Feature($0.name, $0.type) }
+    if features.isEmpty {
+        let time = request.eventTime.map(Name.folded)
+        features = request.primaryKey.filter { Name.folded($0) != time }.map { Feature($0, .string) }
+        if let time { features.append(Feature(time, .timestamp)) }
+    }
+    var group = try FeatureGroup(
+        name: request.name, version: request.version ?? 1, features: features, primaryKey: request.primaryKey,
+        eventTime: request.eventTime, partitionKey: request.partitionKey ?? [], embeddings: request.embeddings ?? [],
+        online: request.onlineEnabled ?? false, ttlSeconds: request.ttlSeconds)
+    group.description = request.description ?? ""
+    group.timeTravelFormat = request.timeTravelFormat?.uppercased() ?? "DELTA"
+    guard ["DELTA", "NONE"].contains(group.timeTravelFormat) else {
+        throw HopsError(.invalid, "invalid format `\(group.timeTravelFormat)`", hint: "use DELTA or NONE")
+    }
+    return group
+}
+
+private func preview(_ request: PreviewRequest, _ context: StoreContext) throws -> RowResult {
+    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let limit = request.limit ?? 10
+    guard limit >= 0 else { throw HopsError(.invalid, "the number of rows must not be negative") }
+    if let commit = request.commit, try !context.store.commits(of: group).contains(where: { $0.id == commit }) {
+        throw HopsError(
+            .notFound, "feature group `\(group.name)` has no commit \(commit)",
+            hint: "`hops fg commits \(group.name)` lists them")
+    }
+    let rows = try context.relation(
+        of: group, asOf: request.commit, limit: group.type == .external && request.commit == nil ? limit : nil)
+    let order = (group.primaryKey + group.identity).sqlNames
+    return try context.result(
+        of: "SELECT * FROM (\(rows)) ORDER BY \(order) LIMIT \(min(limit, 1 << 60))", format: request.format)
+}
+
+/// Warns about rows that replace others of the same file, because a wrong primary key loses rows in this way.
+private func readBatch(_ file: FileReference, for group: FeatureGroup, options: InputOptions?, in context: StoreContext)
+    throws -> Batch
+{
+    let path = try readInput(file, for: group, options: options, in: context)
+    let batch = try context.prepare(parquet: path, for: group)
+    if batch.path != path,
+        let total = try context.engine.run("SELECT count(*) AS n FROM \(Engine.parquet([path]))").first?["n"]?.integer,
+        total > batch.rows
+    {
+        context.warn(
+            "only \(batch.rows) of \(total) rows are kept: of rows with the same "
+                + group.identity.joined(separator: ", ") + ", the last one replaces the others")
+    }
+    return batch
+}
+
+private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> WriteReply {
+    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let isOnlineOnly = request.onlineOnly ?? false
+    guard group.type != .external else {
+        throw HopsError(
+            .invalid, "cannot insert into `\(group.name)`: an external group reads its rows from a connector")
+    }
+    guard [request.file != nil, request.rows != nil, request.generate != nil].count(where: { $0 }) == 1 else {
+        throw HopsError(.invalid, "give exactly one of `file`, `rows` and `generate`")
+    }
+    if isOnlineOnly { try context.syncOnline(group) }
+    var file = request.file
+    if let rows = request.rows {
+        let transfer = context.store.newTransfer(name: "rows.json")
+        try Files.write(transfer.path) { try $0.write(Value.list(rows).jsonBytes) }
+        file = transfer.file
+    }
+    // Generated keys follow the existing ones, so they are generated again if another writer commits first.
+    for _ in 0..<100 {
+        context.progress(0.1, "reading the rows")
+        let head = try context.store.head(of: group)
+        let batch =
+            try file.map { try readBatch($0, for: group, options: request.input, in: context) }
+            ?? context.prepare(
+                query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
+        guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
+        context.progress(0.6, "writing \(batch.rows) rows")
+        if isOnlineOnly {
+            try context.writeOnlineOnly(batch, to: group)
+            return WriteReply(group, rows: batch.rows, commit: nil, in: context)
+        }
+        if let commit = try context.commit(batch, to: group, expectedHead: file == nil ? head : nil) {
+            return WriteReply(group, rows: batch.rows, commit: commit.id, in: context)
+        }
+    }
+    throw HopsError(.conflict, "other writers keep changing `\(group.name)`", hint: "try again later")
+}

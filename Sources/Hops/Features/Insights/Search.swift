@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsModel
+internal import HopsStorage
+
+/// An exact search. It compares the vector with the rows that the online store would serve.
+func search(_ request: SearchRequest, in context: StoreContext) throws -> RowResult {
+    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    let embedding = try chooseEmbedding(request.column, of: group)
+    let k = request.k ?? 10
+    guard k >= 1 else { throw HopsError(.invalid, "the number of neighbors must be at least 1") }
+    guard request.vector.count == embedding.dimension else {
+        throw HopsError(
+            .invalid,
+            "the vector has \(request.vector.count) numbers, but `\(embedding.name)` has dimension \(embedding.dimension)"
+        )
+    }
+    // Rounded like the stored vectors, a vector has distance zero from its own row.
+    let isFloat = try group.feature(embedding.name).type == .array(.float)
+    let vector = isFloat ? request.vector.map { Double(Float($0)) } : request.vector
+    guard vector.allSatisfy(\.isFinite) else { throw HopsError(.invalid, "the vector must have only finite numbers") }
+    let column = embedding.name.sqlName
+    let pair = "\(column)::DOUBLE[], '[\(vector.map { "\($0)" }.joined(separator: ","))]'::DOUBLE[]"
+    let score: String
+    switch embedding.similarityFunctionType {
+    case .l2: score = "list_distance(\(pair))"
+    case .dotProduct: score = "0 - list_inner_product(\(pair))"
+    case .cosine:
+        guard vector.contains(where: { $0 != 0 }) else {
+            throw HopsError(
+                .invalid, "a vector of zeros has no cosine distance", hint: "give a vector with a direction")
+        }
+        let isZero = "list_inner_product(\(column)::DOUBLE[], \(column)::DOUBLE[]) = 0"
+        score = "CASE WHEN \(isZero) THEN 1 ELSE list_cosine_distance(\(pair)) END"
+    }
+    guard !group.features.contains(where: { $0.name == "_score" }) else {
+        throw HopsError(.invalid, "cannot search `\(group.name)`: its feature `_score` has the name of the distance")
+    }
+    return try context.result(
+        of: """
+            SELECT \(score) AS _score, \(group.features.map(\.name).sqlNames) FROM (\(currentRows(of: group, in: context)))
+            WHERE \(column) IS NOT NULL ORDER BY _score, \(group.primaryKey.sqlNames) LIMIT \(min(k, 1 << 60))
+            """)
+}
+
+private func chooseEmbedding(_ name: String?, of group: FeatureGroup) throws -> Embedding {
+    let names = group.embeddings.map(\.name)
+    guard let first = group.embeddings.first else {
+        throw HopsError(.invalid, "feature group `\(group.name)` has no embedding", hint: "create it with --embedding")
+    }
+    guard let name else {
+        guard names.count > 1 else { return first }
+        throw HopsError(
+            .invalid, "feature group `\(group.name)` has several embeddings",
+            hint: "add --col with one of: " + names.joined(separator: ", "))
+    }
+    guard let embedding = group.embeddings.first(where: { $0.name == Name.folded(name) }) else {
+        throw HopsError(
+            .invalid, "feature group `\(group.name)` has no embedding `\(name)`",
+            hint: HopsError.hint(for: name, among: names))
+    }
+    return embedding
+}
+
+/// A query for the newest row of each key, unless that is older than the TTL.
+private func currentRows(of group: FeatureGroup, in context: StoreContext) throws -> String {
+    var rows = try context.relation(of: group, withCommit: true)
+    let hasOnlineOnlyRows = context.hasOnlineOnlyRows(group)
+    if hasOnlineOnlyRows {
+        // The online store keeps such a row only while it is the newest of its key, so it wins each tie.
+        let columns = group.features.map(\.name).sqlNames
+        rows += " UNION ALL SELECT \(columns), \(Int64.max) FROM \(try onlineOnlyRows(of: group, in: context))"
+    }
+    if hasOnlineOnlyRows || group.identity != group.primaryKey {
+        // The window function gets only the keys, because the vectors would fill its memory.
+        let keys = group.identity + [commitColumn]
+        let same = keys.map { "_hops_all.\($0.sqlName) IS NOT DISTINCT FROM _hops_newest.\($0.sqlName)" }
+        rows = """
+            SELECT * FROM (\(rows)) _hops_all SEMI JOIN (SELECT \(keys.sqlNames) FROM (\(rows))
+                QUALIFY row_number() OVER (PARTITION BY \(group.primaryKey.sqlNames) ORDER BY \(group.newestFirstSQL)) = 1
+            ) _hops_newest ON \(same.joined(separator: " AND "))
+            """
+    }
+    guard let ttl = group.ttlSeconds, let time = group.eventMicrosecondsSQL() else { return rows }
+    return "SELECT * FROM (\(rows)) WHERE \(time) >= \(Timestamp.now.microseconds - ttl * 1_000_000)"
+}
+
+/// A table expression for the rows that were written with `--online-only`.
+private func onlineOnlyRows(of group: FeatureGroup, in context: StoreContext) throws -> String {
+    try context.syncOnline(group)
+    let transfer = context.store.newTransfer(name: "rows.json")
+    defer { Files.remove(transfer.path) }
+    try Files.writeScratch(transfer.path) { writer in
+        try writer.write("[]\n")
+        try context.store.online.scan(group) { row in
+            if row.isOnlineOnly { try writer.write(group.fields.object(row.values(in: group)).jsonBytes + [10]) }
+        }
+    }
+    return Engine.parquet([try readInput(transfer.file, for: group, in: context)])
+}

@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import BaseText
+
+/// The target of the link with `rel="next"` in a `Link` header (RFC 8288).
+func nextLink(in header: String) -> String? {
+    for link in header.splitBytes(at: "<") {
+        let parts = link.splitBytes(at: ">", maxSplits: 1, omittingEmpty: false)
+        let relations = fields(of: parts.count == 2 ? parts[1] : "").compactMap(parameter).first { $0.name == "rel" }
+        if relations?.value.lowercased().splitBytes(at: " ").contains("next") == true { return parts[0] }
+    }
+    return nil
+}
+
+/// The parameters of the Bearer challenge in a `WWW-Authenticate` header (RFC 9110, 11.6.1), by lower-case name.
+func bearerChallenge(in header: String) -> [String: String]? {
+    let rest = fields(of: header).drop { $0.lowercased() != "bearer" }
+    guard !rest.isEmpty else { return nil }
+    let parameters = rest.dropFirst().prefix { $0.containsBytes("=") }.compactMap(parameter)
+    return Dictionary(parameters.map { ($0.name, $0.value) }) { first, _ in first }
+}
+
+private func parameter(_ field: String) -> (name: String, value: String)? {
+    let parts = field.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
+    return parts.count == 2 ? (parts[0].lowercased(), parts[1]) : nil
+}
+
+/// Splits at spaces, commas and semicolons outside of quotes, and removes the quotes.
+private func fields(of text: String) -> [String] {
+    var (fields, rest, isQuoted) = ([[UInt8]()], Array(text.utf8)[...], false)
+    while let byte = rest.popFirst() {
+        if byte == UInt8(ascii: "\"") {
+            isQuoted.toggle()
+        } else if !isQuoted, " \t,;".utf8.contains(byte) {
+            fields.append([])
+        } else {
+            fields[fields.count - 1].append(byte == UInt8(ascii: "\\") ? rest.popFirst() ?? byte : byte)
+        }
+    }
+    return fields.filter { !$0.isEmpty }.map { String(decoding: $0, as: UTF8.self) }
+}

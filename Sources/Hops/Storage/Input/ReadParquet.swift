@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import BaseText
+internal import HopsFiles
+internal import HopsModel
+
+/// Reads Parquet. DuckDB casts the columns if no value changes. Otherwise the rules for JSON decide, and name the row.
+func readParquet(_ path: String, named name: String, schema: Schema, options: InputOptions, in context: StoreContext)
+    throws -> InputTable
+{
+    let source = Engine.parquet([path])
+    let described: [Value]
+    do { described = try context.engine.run("DESCRIBE FROM \(source)") } catch let error as HopsError
+        where error.code == .invalid || error.message.containsBytes(path)
+    {
+        throw HopsError(
+            .invalid, "\(name) is not a valid Parquet file: \(error.message.replacingBytes(path, with: "input"))",
+            hint: "check that the file is complete")
+    }
+    var columns: [ParquetColumn] = []
+    for row in described {
+        let (heading, sql) = (row["column_name"]?.plainText ?? "", row["column_type"]?.plainText ?? "")
+        // pandas saves the row labels of a filtered table under this name.
+        if heading.hasBytePrefix("__index_level_") { continue }
+        let field: Field
+        do {
+            field = try schema.field(heading) ?? Field(Schema.name(of: heading), FeatureType(sql: sql) ?? .string)
+        } catch let error as HopsError {
+            throw HopsError(.invalid, "\(name), column `\(heading)`: \(error.message)", hint: error.hint)
+        }
+        guard !columns.contains(where: { $0.field.name == field.name }) else {
+            throw HopsError(.invalid, "\(name), column `\(field.name)`: the file has it twice")
+        }
+        columns.append(ParquetColumn(cell: "_hops_input." + heading.sqlName, sql: sql, field: field))
+    }
+    let casts = columns.compactMap { column in column.cast.map { (column.field, $0) } }
+    if casts.count == columns.count, options.nulls == nil {
+        do { return try schema.write(casts, from: source + " _hops_input", named: name, in: context) } catch let error
+            as HopsError where error.message.containsBytes(ParquetColumn.inexact)
+        {
+            // The slower way below finds the row.
+            context.progress(0.2, "checking the values")
+        }
+    }
+    let json = try context.scratchPath(".json")
+    defer { Files.remove(json) }
+    let cells = columns.map { "\($0.jsonValue) AS \($0.field.name.sqlName)" }.joined(separator: ", ")
+    try context.engine.copy("SELECT \(cells) FROM \(source) _hops_input", to: json, options: "FORMAT json")
+    var typed = schema
+    typed.fields += columns.map(\.field).filter { !schema.fields.contains($0) }
+    var table = try TextTable(name, schema: typed, options: options)
+    for column in columns { _ = try table.column(column.field.name) }
+    return try table.convert(in: context) { try $0.readJSON(json) }
+}
+
+private struct ParquetColumn {
+    static let inexact = "_hops_inexact"
+
+    let cell: String
+    /// DuckDB's name for the type in the file.
+    let sql: String
+    let field: Field
+
+    /// An expression for the feature's value that fails if the value would change. Nil if the types are too different.
+    var cast: String? {
+        let type = field.type
+        if sql == type.sql { return cell }
+        let value = "TRY_CAST(\(cell) AS \(type.sql))"
+        if sql == "\"NULL\"" || (type == .string && sql == "UUID") { return value }
+        guard let given = FeatureType(sql: sql) else { return nil }
+        var isExact = "TRY_CAST(\(value) AS \(sql)) IS NOT DISTINCT FROM \(cell)"
+        switch (given, type) {
+        case (.double, .float), (.decimal, .float), (.decimal, .double):
+            isExact = "(\(value) IS NULL) = (\(cell) IS NULL)"
+        case (.array(.double), .array(.float)), (.array(.float), .array(.double)), (.array(.float), .array(.float)):
+            isExact = "list_count(\(value)) IS NOT DISTINCT FROM list_count(\(cell))"
+        case (.timestamp, .timestamp), (.timestamp, .date), (.date, .timestamp): break
+        default:
+            guard (given.isNumeric && type.isNumeric) || (given.isInteger && type == .string) else { return nil }
+        }
+        return "CASE WHEN \(isExact) THEN \(value) ELSE error('\(Self.inexact)') END"
+    }
+
+    /// An expression whose JSON has all digits of the value. DuckDB would write a decimal as a double.
+    var jsonValue: String {
+        guard let given = FeatureType(sql: sql) else { return sql.hasBytePrefix("MAP") ? cell : "\(cell)::VARCHAR" }
+        if case .decimal = given, field.type != .string {
+            // The exponent keeps 1.234 from being taken for a number with a thousands separator.
+            return "(\(cell)::VARCHAR || 'e0')"
+        }
+        return "\(cell)::\(Self.withTextLeaves(given).sql)"
+    }
+
+    private static func withTextLeaves(_ type: FeatureType) -> FeatureType {
+        switch type {
+        case .array(let element): .array(withTextLeaves(element))
+        case .structure(let fields): .structure(fields.map { Field($0.name, withTextLeaves($0.type)) })
+        case .decimal, .timestamp, .date, .binary: .string
+        default: type
+        }
+    }
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+import FeatureAPI
+import Model
+import Raft
+import Testing
+
+@testable import SourcePlan
+
+@Suite struct SourcePlanTests {
+    private static let shop = ObjectKey(name: "shop")
+
+    private static func commit(_ number: Int) -> String {
+        String((String(repeating: "0", count: 40) + "\(number)").suffix(40))
+    }
+
+    private static func branches(_ heads: [String: String]) -> Branches {
+        Branches(listing: heads.map { "\($1)\trefs/heads/\($0)\n" }.joined())
+    }
+
+    private static func source() -> Source {
+        var settings = SourceSettings(git: "https://git.test/shop")
+        (settings.previewDomain, settings.interval) = ("preview.test", "2s")
+        return Source(shop, id: "id", settings: settings, owner: Source.Owner(name: "ana"))
+    }
+
+    @Test func `only addresses of servers and absolute paths are git URLs`() throws {
+        for text in ["https://a.test/b%20c.git", "git://[::1]:9418/b", "git@a.test:b/c.git", "ssh://git@a.test:22/~b"] {
+            _ = try GitURL(text)
+        }
+        for text in ["/srv/a b.git", "/a:b", "file:///a"] { #expect(try GitURL(text).scheme == .file) }
+        let bad = [
+            "", "--help", "./a", "~/a", "/a\n", "a", "file://a/b", "FILE:///a", "a/b:c", "file::/a", "ext::a",
+            "ssh://-v/a", "ssh://-v@a/b", "a:-v", "https://u:p@a/b",
+            "git://a/b%0a", "https://a/b\n",
+        ]
+        for text in bad { #expect(throws: Problem.self, "\(text)") { try GitURL(text) } }
+    }
+
+    @Test func `an open attempt is not shown as deploying while the repository is away`() {
+        var source = Self.source()
+        let now = Timestamp(milliseconds: 0)
+        source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: now)
+        source[Self.shop]?.begin("run", revision: 1)
+        #expect(source.view(current: nil, pause: nil, now: now).deployingCommit == Self.commit(1))
+        source.observe(.failure(SourceFailure("away")), revision: 1, now: now)
+        let view = source.view(current: nil, pause: nil, now: now)
+        #expect(view.deployingCommit == nil && view.error?.message == "away")
+        #expect(view.notes == ["the deploy of commit 000000000000 has not finished"])
+    }
+
+    @Test func `patterns match branch names`() {
+        let matching = ["*", "feature/*", "*/a*b", "feature/ab"], others = ["feature", "*a", "fix/*", "feature/ab*b"]
+        #expect((matching + others).filter { Branches.matches("feature/ab", $0) } == matching)
+    }
+
+    @Test func `previews are limited, and similar branches get different names`() throws {
+        var source = Self.source()
+        let names = ["main", "A/b", "a-b", "_", String(repeating: "b-", count: 99)] + (1...9).map { "x\($0)" }
+        let heads = Dictionary(uniqueKeysWithValues: names.map { ($0, Self.commit(1)) })
+        source.observe(.success(Self.branches(heads)), revision: 1, now: Timestamp(milliseconds: 0))
+        #expect(Set(source.deployments.compactMap(\.domain)).count == 10 && source.skippedBranches == 3)
+        for preview in source.deployments.dropFirst() {
+            try Validation.key(preview.app, kind: "app")
+            _ = try WebAddress(preview.domain ?? "")
+        }
+    }
+
+    /// Work of a former leader keeps running and reports late.
+    @Test(arguments: UInt64(1)...20)
+    func `apps reach their branches through pushes, outages, syncs and new leaders`(seed: UInt64) {
+        struct Running {
+            var work: SourceSchedule.Work
+            var id: String
+            var leader: Int
+            var heads: [String: String]
+        }
+        var random = SplitMix64(seed: seed), source = Self.source(), schedule = SourceSchedule()
+        var heads = ["main": Self.commit(0)], live: [ObjectKey: String] = [:], running: [Running] = [], leader = 0
+        for tick in 1...600 {
+            let now = Int64(tick) * 1_000, time = Timestamp(milliseconds: now)
+            func fault(_ oneIn: UInt64) -> Bool { tick < 200 && random.next() % oneIn == 0 }
+            for branch in ["main", "a", "b"] where fault(12) { heads[branch] = Self.commit(tick) }
+            if fault(30) { heads["a"] = nil }
+            if fault(40) { source.revision += 1 }
+            if fault(25) { (schedule, leader) = (SourceSchedule(), leader + 1) }
+            source.retirePreviews(now: time)
+            for work in schedule.step([source], paused: [], now: now).start {
+                if case .change(let app) = work.slot, source[app]?.phase == .live {
+                    let revision = source.revision
+                    source[app]?.begin("\(tick)", revision: revision)
+                }
+                running.append(Running(work: work, id: "\(tick)", leader: leader, heads: heads))
+            }
+            for index in running.indices.reversed() where random.next() % 3 == 0 {
+                let run = running.remove(at: index)
+                if run.leader == leader { schedule.end(run.work.slot, now: now) }
+                guard case .change(let app) = run.work.slot else {
+                    source.observe(
+                        fault(5) ? .failure(SourceFailure("away")) : .success(Self.branches(run.heads)),
+                        revision: run.work.source.revision, now: time)
+                    continue
+                }
+                if run.work.source[app]?.phase == .removing, source[app]?.phase == .removing {
+                    source[app]?.phase = .removed
+                    live[app] = nil
+                }
+                guard source.allows(run.id, of: app) else { continue }
+                guard let commit = run.heads[source[app]?.branch ?? ""], !fault(5) else {
+                    source[app]?.end(run.id, .failure(SourceFailure("away")))
+                    continue
+                }
+                #expect(commit >= live[app] ?? "", "an older commit replaced a newer one")
+                live[app] = commit
+                source[app]?.end(run.id, .success(Deployment.Success(commit: commit, subject: "", at: time)))
+            }
+        }
+        #expect(live.values.sorted() == heads.values.sorted() && live[Self.shop] == heads["main"])
+        #expect(source.deployments.allSatisfy { $0.state == .synced })
+    }
+}
