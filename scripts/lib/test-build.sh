@@ -8,6 +8,7 @@ export HIVEMIND_BUILD_DIR=${HIVEMIND_BUILD_DIR:-.build/release}
 build_tests() {
     case ${HIVEMIND_BUILD_DIR%/} in
     .build/release) scripts/build tests ;;
+    .build/edit) scripts/build edit ;;
     .build/debug) scripts/build debug ;;
     *)
         echo "error: cannot build $HIVEMIND_BUILD_DIR: its flags are not known here" >&2
