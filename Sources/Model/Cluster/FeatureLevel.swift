@@ -9,12 +9,14 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
     case level4 = 4
     /// Of 0.2.0: the port of the overlay and the address ranges can change.
     case level5 = 5
-    /// The level of 0.3.0. It is not released, so new commands and tables belong here.
+    /// The level of 0.3.0.
     case level6 = 6
+    /// The level of 0.4.0. It is not released, so new commands and tables belong here.
+    case level7 = 7
 
     public static let first = Self.level4
     /// Of this program.
-    public static let newest = Self.level6
+    public static let newest = Self.level7
 
     /// The first program that knows it.
     public var release: String {
@@ -22,6 +24,7 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
         case .level4: "0.1.0"
         case .level5: "0.2.0"
         case .level6: "0.3.0"
+        case .level7: "0.4.0"
         }
     }
 

@@ -85,11 +85,16 @@ enum Schema {
                 ("stopped_apps", "namespace, app"), ("release_notes", "namespace, app, release"),
             ] + FileTables.tables + level5Features.flatMap(\.tables)),
         SchemaStep(
-            level: .level6, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
+            level: .level6, statements: level6Features.map(\.statements).joined(),
+            tables: level6Features.flatMap(\.tables)),
+        SchemaStep(
+            level: .level7, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
     ]
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
-    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
+    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = []
+
+    private static let level6Features: [(statements: String, tables: [(name: String, key: String)])] = [
         (VolumeRestoreTables.statements, VolumeRestoreTables.tables),
         (AuditTable.statements, AuditTable.tables),
         (QuotaLimitTable.statements, QuotaLimitTable.tables),
