@@ -119,7 +119,7 @@ extension BlackBox.Page {
             }
         }
 
-        /// On a hub that is one file. Tests/Operations/test_model_views.py covers the rest of the Library.
+        /// On a hub that is one file. Tests/Operations/models/test_model_views.py covers the rest of the Library.
         func searchModels() async throws {
             let address = "http://127.0.0.1:5081"
             let root = daemon.directory.file("hub")

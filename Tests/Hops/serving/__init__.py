@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The server, its web UI, models and deployments."""

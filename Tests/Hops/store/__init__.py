@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Feature groups, their input and history, and the program itself."""

@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The commands and checks of databases on a simulated node. slow_database.py runs PostgreSQL."""
+
+import json
+import tempfile
+from pathlib import Path
+
+from nodes import CHECKOUT, Node, NodeTest, eventually, run
+
+IMAGE = "databases.test/postgres:1"
+
+
+class Databases(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node())
+
+    def create(self, name, *flags, **options):
+        return self.one.cli("database", "create", name, "--image", IMAGE, "--no-wait", *flags, **options)
+
+    def project(self, name, **service):
+        service = {
+            "image": IMAGE,
+            "volumes": ["data:/var/lib/postgresql/data"],
+            "x-hivemind": {"database": "postgres"},
+        } | service
+        (self.one.directory / "compose.yaml").write_text(
+            json.dumps({"name": name, "services": {"pg": service}, "volumes": {"data": {}}})
+        )
+
+    def test_bad_input_and_dry_runs_create_nothing(self):
+        for flags in (
+            ["--engine", "oracle"],
+            ["--replicas", "0"],
+            ["--replicas", "10"],
+            ["--set", "fsync"],
+            ["--set", "synchronous_commit=off"],
+            ["--user", ""],
+        ):
+            self.assertIn("hint:", self.create("nothing", *flags, code=2).stderr)
+        self.assertIn("would create", self.create("nothing", "--dry-run").stdout)
+        self.one.cli("database", "info", "nothing", code=6)
+        self.assertNotIn("nothing", self.one.cli("secret", "ls").stdout)
+
+    def test_a_secret_of_the_user_is_not_overwritten(self):
+        self.one.cli("secret", "set", "mine.url", stdin="postgresql://example")
+        self.assertIn("would overwrite", self.create("mine", code=7).stderr)
+
+    def test_other_commands_cannot_damage_a_database(self):
+        self.create("db")
+        self.create("db", code=7)
+        eventually(lambda: self.one.api("GET", "/v1/volumes/db-data-2") and self.one.api("GET", "/v1/secrets/db.url"))
+        for command in (
+            "volume restore db-data-2 --from latest --yes",
+            "volume rename db-data-2 other",
+            "volume standby db-data-2 --every 1m",
+            "secret rm db.password --yes",
+            "app rename db other",
+            "app scale db 10",
+            f"deploy db --image {IMAGE} --yes",
+            f"deploy intruder --image {IMAGE} --volume db-data-2:/data --yes",
+            "database switchover db",
+            "database backup db",
+            "database restore db --yes",
+        ):
+            done = self.one.cli(*command.split(), code=None)
+            self.assertIn(done.returncode, (2, 7), command)
+            self.assertIn("database", done.stderr, command)
+        eventually(lambda: "no primary yet" in self.one.cli("why", "database", "db").stdout)
+        self.one.cli("database", "rm", "db", "--volumes", "--yes")
+        eventually(lambda: self.one.http("GET", "/v1/secrets/db.password")[0] == 404, "the secrets to be deleted")
+
+    def test_the_resource_and_the_app_follow_each_other(self):
+        self.create("first", "--replicas", "1")
+        path = "/v1/resources/databases.hivemind.dev"
+        eventually(lambda: self.one.api("GET", f"{path}/first"))
+        self.one.api("PUT", f"{path}/second", {"spec": {"image": IMAGE, "replicas": 1}})
+        eventually(lambda: self.one.api("GET", f"{path}/second/apps")["items"])
+        self.one.api("PATCH", f"{path}/second", {"spec": {"replicas": 2}})
+        self.one.cli("app", "scale", "first", "3", "--no-wait")
+        eventually(lambda: self.one.api("GET", "/v1/databases/second")["replicas"] == 2)
+        eventually(lambda: self.one.api("GET", f"{path}/first")["spec"]["replicas"] == 3)
+        self.one.api("DELETE", f"{path}/second")
+        self.one.api("DELETE", "/v1/apps/first")
+        eventually(
+            lambda: self.one.http("GET", "/v1/apps/second")[0] == self.one.http("GET", f"{path}/first")[0] == 404
+        )
+
+    def test_an_exported_database_deploys_without_changes(self):
+        self.project("shop", environment={"POSTGRES_PASSWORD": "x"}, deploy={"replicas": 2})
+        self.one.cli("up", "--no-wait")
+        self.assertEqual(self.one.json("database", "info", "shop/pg")["host"], "pg.shop.default.hive.internal")
+        self.assertIn("database `shop-pg`", " ".join(self.one.cli("why", "shop-pg").stdout.split()))
+        eventually(lambda: len(self.one.json("ps", "shop-pg")["items"]) == 2)
+        eventually(lambda: self.one.cli("logs", "shop-pg", "shop-pg.2"))
+        for verb in ("why", "logs"):
+            self.one.cli(verb, "shop-other", code=6)
+        self.assertIn("app export", self.one.cli("export", "shop", code=2).stderr)
+        export = self.one.cli("app", "export", "shop")
+        self.assertNotIn("not exported", export.stderr)
+        self.assertNotIn(".hivemind", export.stdout)
+        (self.one.directory / "compose.yaml").write_text(export.stdout)
+        self.assertEqual(self.one.json("up", "--dry-run")["changes"], [])
+
+    def test_a_service_with_data_does_not_become_an_empty_database(self):
+        self.one.cli("volume", "create", "old-data")
+        self.project("old")
+        self.assertIn("volume clone old-data old-data-1", self.one.cli("up", code=7).stderr)
+
+    def wait_for_volume(self, name):
+        eventually(lambda: self.one.api("GET", f"/v1/volumes/{name}").get("node"))
+
+    def wait_until_deleted(self, *paths):
+        eventually(lambda: all(self.one.http("GET", f"/v1/{path}")[0] == 404 for path in paths), f"no {paths}")
+
+    def test_the_operator_finishes_an_interrupted_deletion_and_keeps_the_password_of_the_user(self):
+        self.one.cli("secret", "set", "gone.password", stdin="mine")
+        self.create("gone", "--replicas", "1")
+        self.wait_for_volume("gone-data-1")
+        eventually(lambda: self.one.api("GET", "/v1/secrets/gone.url"))
+        self.assertEqual(self.one.http("DELETE", "/v1/databases/gone/data")[0], 409)
+        # The requests of `database rm --volumes` before it starts to wait.
+        self.one.api("DELETE", "/v1/apps/gone")
+        self.one.api("DELETE", "/v1/databases/gone/data")
+        self.wait_until_deleted("volumes/gone-data-1", "secrets/gone.url")
+        self.one.api("GET", "/v1/secrets/gone.password")
+
+    def test_kept_data_blocks_a_plain_service_until_it_is_deleted(self):
+        self.project("kept", deploy={"replicas": 1})
+        self.one.cli("up", "--no-wait")
+        self.wait_for_volume("kept-data-1")
+        self.one.cli("database", "rm", "kept-pg", "--yes")
+        self.assertIn("kept-data-1", self.one.cli("database", "rm", "kept-pg", "--volumes", "--dry-run").stdout)
+        self.project("kept", **{"x-hivemind": {}})
+        self.assertIn("was a database", self.one.cli("up", code=7).stderr)
+        self.one.cli("database", "rm", "kept-pg", "--volumes", "--yes")
+        self.assertEqual(self.one.http("GET", "/v1/volumes/kept-data-1")[0], 404)
+        self.one.cli("database", "rm", "kept-pg", "--volumes", "--yes", code=6)
+
+    def test_the_safety_rules_of_a_replica(self):
+        env = {
+            "PYTHONPATH": str(CHECKOUT / "Sources/Python"),
+            "HIVEMIND_DATABASE_VOLUME": str(self.one.directory / "volume"),
+        }
+        run("/usr/bin/python3", "-Bm", "unittest", "replica_cases", cwd=Path(__file__).parents[1], env=env)
+
+    def test_a_failed_backup_reports_the_cause_from_the_warning(self):
+        output = (
+            "WARN: unable to check pg1: [VersionNotSupportedError] unexpected control version = 1800\n"
+            "ERROR: [056]: unable to find primary cluster - cannot proceed\n"
+        )
+        script = f"from replica.data import error_in; print(error_in({output!r}))"
+        done = run("/usr/bin/python3", "-Bc", script, cwd=CHECKOUT / "Sources/Python")
+        self.assertIn("unexpected control version", done.stdout)
+
+    def test_the_tools_run_without_any_other_file(self):
+        package = CHECKOUT / "Sources/Python/replica"
+        for source in package.glob("*.py"):
+            self.assertIn(f'#embed "replica/{source.name}"', package.with_suffix(".c").read_text())
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        run("/usr/bin/python3", "-IB", package / "assemble.py", root / "image.tar")
+        run("sh", "-c", "tar -xOf image.tar layer.tar | tar -x", cwd=root)
+        loader = ["chroot", root, "/.hivemind/lib/ld.so", "--library-path", "/.hivemind/lib"]
+        run(
+            *loader,
+            "--argv0",
+            "/.hivemind/bin/python3",
+            "/.hivemind/lib/python3",
+            "-c",
+            "import replica.agent, replica.supervisor",
+        )
+        self.assertIn("pgBackRest", run(*loader, "/.hivemind/lib/pgbackrest", "version").stdout)
