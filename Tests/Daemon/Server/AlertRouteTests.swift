@@ -27,7 +27,10 @@ import Testing
 
     @Test func `every rule that there are alerts of can be switched`() throws {
         var named: Set<String> = []
-        for file in ["AlertPlan", "CertificatePlan", "VolumeBackupPlan", "VolumeRecovery", "RouteErrors"] {
+        for file in [
+            "Cluster/AlertPlan", "Cluster/CertificatePlan", "Volumes/VolumeBackupPlan", "Volumes/VolumeRecovery",
+            "Rollouts/RouteErrors",
+        ] {
             let text = try Repository.text("Sources/Daemon/Core/Orchestrator/\(file).swift")
             for match in text.matches(of: /(?:rule: |[^a-zA-Z]alert\(\s*)"([a-z_]+)"/) { named.insert(String(match.1)) }
         }
