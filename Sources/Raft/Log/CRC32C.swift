@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /// CRC-32C (Castagnoli), eight bytes at a time. Source: RFC 3720 appendix B.4 (polynomial and test values).
-struct CRC32C {
+package struct CRC32C {
     /// Table 0 advances the sum by one byte; table n by that byte and n zero bytes after it.
     private static let tables: [UInt32] = {
         var tables = [UInt32](repeating: 0, count: 8 * 256)
@@ -19,9 +19,11 @@ struct CRC32C {
 
     private var sum: UInt32 = ~0
 
-    var value: UInt32 { ~sum }
+    package var value: UInt32 { ~sum }
 
-    mutating func update(_ bytes: ArraySlice<UInt8>) {
+    package init() {}
+
+    package mutating func update(_ bytes: ArraySlice<UInt8>) {
         bytes.withUnsafeBytes { buffer in
             Self.tables.withUnsafeBufferPointer { table in
                 var sum = sum
@@ -48,7 +50,7 @@ struct CRC32C {
         }
     }
 
-    static func of(_ bytes: ArraySlice<UInt8>) -> UInt32 {
+    package static func of(_ bytes: ArraySlice<UInt8>) -> UInt32 {
         var crc = CRC32C()
         crc.update(bytes)
         return crc.value

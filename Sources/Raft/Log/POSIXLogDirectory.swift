@@ -2,10 +2,10 @@
 
 internal import Glibc
 
-enum DiskStatus {
+package enum DiskStatus {
     static let noSpace = ENOSPC
     static let quota = EDQUOT
-    static let notFound = ENOENT
+    package static let notFound = ENOENT
 }
 
 /// A directory of the real file system. Calls block; keep them off the cooperative pool.

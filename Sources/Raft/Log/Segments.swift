@@ -71,5 +71,5 @@ struct NextSegment {
 }
 
 extension DiskError {
-    var isNoSpace: Bool { status == DiskStatus.noSpace || status == DiskStatus.quota }
+    package var isNoSpace: Bool { status == DiskStatus.noSpace || status == DiskStatus.quota }
 }
