@@ -191,11 +191,11 @@ let targets: [Target] = [
     tests("NetworkTests", "Network", uses: "ContainerNetwork TestSupport"),
     tests("RaftTests", "Raft", data: "Scenarios", uses: "TestSupport"),
     tests("VolumesTests", "Volumes", uses: "TestSupport Volumes"),
-    module("DiskSimulation", "../Tests/Simulation/Disk", [.optimized], uses: "Store TestSupport"),
+    module("DiskSimulation", "../Tests/Simulation/Disk", [.optimized], uses: "RaftLog TestSupport"),
     tests("RuntimeTests", "Runtime", uses: "ContainerRuntime TestSupport GRPCCore SwiftProtobuf"),
     tests("OrchestratorTests", "Daemon/Orchestrator", uses: "Orchestrator TestSupport"),
     tests("SimulationTests", "Simulation/Nodes", uses: "Orchestrator"),
-    tests("StoreTests", "State", uses: "DiskSimulation GRDB"),
+    tests("StoreTests", "State", uses: "DiskSimulation Store GRDB"),
     program(
         "simulate", "../Tests/Simulation/Cluster", [.optimized],
         uses: "AutomationPlan DatabasePlan DiskSimulation OIDCPlan SourcePlan"),

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-import RaftLog
-public import Store
+public import RaftLog
 
 /// The simulated disk as the log sees it.
 public final class SimulatedLogDirectory: LogDirectory {

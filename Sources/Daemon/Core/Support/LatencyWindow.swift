@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import Model
-internal import RaftLog
-package import Store
+package import RaftLog
 internal import Synchronization
 
 /// How long something took over the last minute: counts by duration, a second at a time, in 23 KiB whatever happens.

@@ -4,8 +4,8 @@ package import FoundationEssentials
 internal import Glibc
 package import Model
 package import Raft
-internal import RaftLog
-package import Store
+package import RaftLog
+internal import Store
 internal import Synchronization
 
 /// Who this node is, and the lock that keeps a second daemon off its data.
