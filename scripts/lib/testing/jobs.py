@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs parts as child processes, several at a time. No test is ever repeated."""
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from . import results
+from .parts import Part, next_part
+from .results import Result
+
+# The time that a terminated part has to remove its nodes.
+GRACE_SECONDS = 30
+
+
+@dataclass(frozen=True)
+class Command:
+    """`env` sets variables, or removes those that are None. With `test`, the whole command counts as that test."""
+
+    words: list[str]
+    env: dict[str, str | None] = field(default_factory=dict)
+    test: str | None = None
+
+
+@dataclass(frozen=True)
+class Plan:
+    """The commands of a part, which run one after the other, and the number of its tests if that is known."""
+
+    part: Part
+    commands: list[Command]
+    expected: int | None = None
+
+
+@dataclass(frozen=True)
+class Rules:
+    lanes: int
+    limit_seconds: float
+    requires_programs: bool
+    prints_output: bool
+
+
+class Job:
+    """A running part. It writes to a file, not a pipe, so that a process that a test leaves behind cannot block it."""
+
+    def __init__(self, plan: Plan, rules: Rules, out: Path) -> None:
+        self.plan: Plan = plan
+        self.rules: Rules = rules
+        self.log: Path = out / f"{plan.part.name.replace('/', '-')}.log"
+        self.commands: list[Command] = list(plan.commands)
+        self.problems: list[str] = []
+        self.started: float = time.monotonic()
+        self.kill_at: float | None = None
+        self.printed: int = 0
+        self.log.write_bytes(b"")
+        self.start_command()
+
+    def start_command(self) -> None:
+        self.command: Command = self.commands.pop(0)
+        self.command_started: float = time.monotonic()
+        self.command_offset: int = self.log.stat().st_size
+        env = {name: value for name, value in {**os.environ, **self.command.env}.items() if value is not None}
+        with self.log.open("ab") as log:
+            self.process: subprocess.Popen[bytes] = subprocess.Popen(
+                self.command.words, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
+
+    def stop(self, reason: str) -> None:
+        if self.kill_at is None:
+            self.problems.append(reason)
+            self.commands.clear()
+            self.kill_at = time.monotonic() + GRACE_SECONDS
+            self.process.terminate()
+
+    def end_command(self, code: int) -> None:
+        if code and self.kill_at is None:
+            ending = f"exited with code {code}" if code > 0 else f"ended by {signal.Signals(-code).name}"
+            self.problems.append(f"{Path(self.command.words[0]).name} {ending}; see out/{self.log.name}")
+        if test := self.command.test:
+            output = self.log.read_bytes()[self.command_offset :].decode(errors="replace").splitlines()
+            lines = [f'✘ Test "{test}" recorded an issue:', *output[-10:]] if code else []
+            outcome = f'✘ Test "{test}" failed' if code else f'✔ Test "{test}" passed'
+            lines.append(f"{outcome} after {time.monotonic() - self.command_started:.3f} seconds.")
+            with self.log.open("a", encoding="utf-8") as log:
+                print(*lines, sep="\n", file=log)
+
+    def print_output(self) -> None:
+        with self.log.open("rb") as log:
+            log.seek(self.printed)
+            self.printed += sys.stdout.buffer.write(log.read())
+        sys.stdout.buffer.flush()
+
+    def poll(self) -> Result | None:
+        """Returns the result once the last command has ended."""
+        now = time.monotonic()
+        if now > self.started + self.rules.limit_seconds:
+            self.stop(f"the part did not end within {self.rules.limit_seconds / 60:.0f} minutes")
+        if self.kill_at is not None and now > self.kill_at:
+            self.process.kill()
+        code = self.process.poll()
+        if code is not None:
+            self.end_command(code)
+        if self.rules.prints_output:
+            self.print_output()
+        if code is None:
+            return None
+        if self.commands:
+            self.start_command()
+            return None
+        text = self.log.read_text(encoding="utf-8", errors="replace")
+        result = results.parse(self.plan.part.name, text, self.plan.expected, self.rules.requires_programs)
+        result.seconds = now - self.started
+        result.problems = self.problems + result.problems
+        return result
+
+
+def run(plans: list[Plan], rules: Rules, out: Path, on_result: Callable[[Result], None]) -> None:
+    """SIGINT and SIGTERM stop the running parts. The parts that did not start count as one failure."""
+    pending = {plan.part: plan for plan in plans}
+    running: list[Job] = []
+    signals: list[int] = []
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda received, _: signals.append(received))
+    while running or (pending and not signals):
+        while not signals and (part := next_part(list(pending), [job.plan.part for job in running], rules.lanes)):
+            running.append(Job(pending.pop(part), rules, out))
+        time.sleep(0.1)
+        for job in list(running):
+            if signals:
+                job.stop("the run was interrupted")
+            if result := job.poll():
+                running.remove(job)
+                on_result(result)
+    if pending:
+        names = " ".join(part.name for part in pending)
+        on_result(Result("not started", problems=[f"the run was interrupted before these parts: {names}"]))

@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The text at the end of a run. The most important lines come last, where a log that is cut still shows them."""
+
+from collections.abc import Iterable, Iterator
+
+from .results import Result
+
+PART_SECONDS_AIM = 3600
+
+
+def counts(results: list[Result]) -> str:
+    passed, skipped = sum(len(each.passed) for each in results), sum(len(each.skipped) for each in results)
+    return f"{passed} passed, {sum(each.failures for each in results)} failed, {skipped} skipped"
+
+
+def part_line(result: Result) -> str:
+    note = "; over an hour, so divide it" if result.seconds > PART_SECONDS_AIM else ""
+    return f"{result.name}: {result.seconds:.0f} s, {counts([result])}{note}"
+
+
+def times(results: list[Result]) -> list[str]:
+    """One line for each passed test, the slowest first."""
+    rows = sorted(((seconds, each.name, test) for each in results for test, seconds in each.passed), reverse=True)
+    return [f"{seconds:.1f} {part}: {test}" for seconds, part, test in rows]
+
+
+def section(title: str, texts: Iterable[str]) -> Iterator[str]:
+    if lines := [f"  {line}" for text in texts for line in text.split("\n")]:
+        yield title
+        yield from lines
+
+
+def summary(results: list[Result], notes: list[str]) -> Iterator[str]:
+    for each in results:
+        yield from section(f"Skipped in {each.name}:", sorted(f"{test}: {reason}" for test, reason in each.skipped))
+    if len(results) > 1:
+        yield from section("The slowest tests, in seconds (out/times.txt has all):", times(results)[:10])
+    for each in results:
+        yield from section(f"Failed in {each.name}:", each.issues[:10] + each.problems)
+    yield from section("Parts:", map(part_line, results))
+    yield from notes
+    for each in results:
+        if each.failures:
+            for text in (each.issues + each.problems)[:5]:
+                yield f"{each.name}: {' '.join(text.removeprefix('✘ ').split())}"[:950]
+    yield counts(results)
