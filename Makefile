@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test test-all unit simulate planted-bugs integration soak bench fmt check docs coverage protos \
+.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak bench fmt check docs coverage protos \
 	demo demo-hops install install-hops package database-tools vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -25,10 +25,13 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/setup test
 	@scripts/test
 
-test-all: ## Run every test, including the slow fault suites and heavy third-party servers (as root)
-	@scripts/setup test charts docker gitea hops-slow connectors hops-services
-	@scripts/test --all
-	@python3 -B Tests/Scripts/slow_build.py
+test-all: ## Run every test, in parts; resumes after the parts that passed on this commit (as root; ONLY="clusters hops")
+	@scripts/setup test vault charts docker gitea hops-slow connectors hops-services
+	@scripts/test --all --resume $(ONLY)
+
+test-bare: ## Run make demo and make test from a fresh clone, on a new Debian 12 that has only Swift (as root)
+	@scripts/setup bare
+	@scripts/bare-debian demo test
 
 unit: ## Run the tests that need neither root nor containerd
 	@scripts/setup build

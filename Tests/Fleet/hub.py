@@ -7,12 +7,17 @@ import json
 import os
 import select
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
-PROGRAMS = (Path(__file__).parents[2] / os.environ.get("HIVEMIND_BUILD_DIR", ".build/release")).resolve()
+CHECKOUT = Path(__file__).resolve().parents[2]
+sys.path.append(str(CHECKOUT / "Tests/Harness"))
+from reserved import free_port
+
+PROGRAMS = (CHECKOUT / os.environ.get("HIVEMIND_BUILD_DIR", ".build/release")).resolve()
 PROGRAM = str(PROGRAMS / "hivemind-fleet")
 ENVIRONMENT = {"PATH": os.environ["PATH"], "SWIFT_BACKTRACE": "enable=no"}
 DEADLINE = 60
@@ -65,7 +70,7 @@ class Hub:
         self.port, self.process, self.log = 0, None, Path(f"{directory}.log")
 
     def start(self, same_port=False):
-        listen = f"127.0.0.1:{self.port if same_port else 0}"
+        listen = f"127.0.0.1:{self.port if same_port else free_port()}"
         with self.log.open("a") as log:
             self.process = subprocess.Popen(
                 [*self.wrapper, PROGRAM, "serve", "--data-dir", self.directory, "--listen", listen, *self.flags],

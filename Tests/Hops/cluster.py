@@ -6,7 +6,6 @@ import functools
 import itertools
 import json
 import os
-import random
 import shutil
 import signal
 import subprocess
@@ -14,7 +13,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from support import BUILD, CHECKOUT, HopsTest
+from support import BUILD, CHECKOUT, HopsTest, free_subnet
 
 HIVEMIND = BUILD / "hivemind"
 NUMBERS = itertools.count(1)
@@ -28,9 +27,7 @@ class DevCluster:
         self.directory = Path(tempfile.mkdtemp(prefix="hmt-hops-"))
         atexit.register(self.down)
         signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-        routes = subprocess.check_output(["ip", "-4", "route"], text=True)
-        network = random.SystemRandom().choice([n for n in range(1, 201) if f"198.18.{n}." not in routes])
-        options = ["--nodes", count, "--prefix", f"tdev-{os.urandom(3).hex()}", "--network", f"198.18.{network}"]
+        options = ["--nodes", count, "--prefix", f"tdev-{os.urandom(3).hex()}", "--network", free_subnet()]
         result = self.dev_cluster("up", *options, "-o", "json")
         if result.returncode != 0:
             raise AssertionError(f"the dev cluster did not start: {result.stderr}")

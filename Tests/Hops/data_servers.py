@@ -11,8 +11,7 @@ import tempfile
 import urllib.request
 from pathlib import Path
 
-from servers import free_ports
-from support import CACHE, wait_until
+from support import CACHE, free_port, wait_until
 
 
 def installed(path):
@@ -87,7 +86,7 @@ class Hadoop(Servers):
         self.java = ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", ":".join(map(str, paths))]
         for name in ("webapps/hdfs", "webapps/datanode", "webapps/static", "edits"):
             (self.directory / name).mkdir(parents=True)
-        ports = iter(free_ports(4))
+        ports = iter(free_port, None)
         settings = {
             "dfs.nameservices": "test",
             "dfs.ha.namenodes.test": "a,b",
@@ -148,7 +147,7 @@ class OpenSearch(Servers):
             self.run("chown", "-R", "nobody", self.directory)
         self.env |= {"OPENSEARCH_JAVA_HOME": str(self.directory / "jvm"), "OPENSEARCH_TMPDIR": str(self.directory)}
         self.env["OPENSEARCH_JAVA_OPTS"] = "-Xms384m -Xmx384m -XX:TieredStopAtLevel=1"
-        http, transport = free_ports(2)
+        http, transport = free_port(), free_port()
         settings = ["network.host=127.0.0.1", f"http.port={http}", f"transport.port={transport}"]
         settings += ["discovery.type=single-node", "cluster.routing.allocation.disk.threshold_enabled=false"]
         self.start(home / "bin/opensearch", *(f"-E{setting}" for setting in settings), **user)
@@ -165,7 +164,7 @@ class Airflow(Servers):
 
     def prepare(self):
         tools = installed(CACHE / ("hops-airflow-tools" if self.version == 3 else "hops-airflow2-tools") / "bin")
-        (port,) = free_ports(1)
+        port = free_port()
         self.url = f"http://127.0.0.1:{port}"
         (self.directory / "dags").mkdir()
         (self.directory / "dags/dags.py").write_text(self.dags)
@@ -205,7 +204,7 @@ class Consul(Servers):
     token = "6f1d3c0e-9c57-4d0a-8a0b-0f5a6c1e2d3b"
 
     def prepare(self):
-        ports = dict(zip(("http", "server", "serf_lan"), free_ports(3), strict=True))
+        ports = {name: free_port() for name in ("http", "server", "serf_lan")}
         settings = {
             "disable_update_check": True,
             "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),
@@ -227,7 +226,7 @@ class Registry(Servers):
 
     def serve(self, **settings):
         """Starts a further registry on the same images, and returns its URL."""
-        (port,) = free_ports(1)
+        port = free_port()
         storage = {"filesystem": {"rootdirectory": str(self.directory / "images")}}
         settings |= {"version": "0.1", "storage": storage, "http": {"addr": f"127.0.0.1:{port}"}}
         (self.directory / f"{port}.yml").write_text(json.dumps(settings))

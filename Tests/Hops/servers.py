@@ -12,14 +12,9 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from support import CACHE, wait_until
+from support import CACHE, free_port, wait_until
 
 PASSWORD = "s3cret 'pa\\ss,&=@/"
-
-
-def free_ports(count):
-    with contextlib.ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
 def program(name):
@@ -43,7 +38,7 @@ class Server:
             if os.geteuid() == 0 and isinstance(self, Database):
                 shutil.chown(self.directory, "nobody")
                 self.as_user["user"] = "nobody"
-            self.port = free_ports(1)[0]
+            self.port = free_port()
             self.command = [str(word) for word in self.prepare()]
             self.process = None
             stack.callback(self.stop)
@@ -144,7 +139,7 @@ class S3(Server):
         users = {"identities": [{"name": "reader", "actions": ["Read", "List"], "credentials": keys}]}
         (self.directory / "users.json").write_text(json.dumps(users))
         names = [f"{part}.port{kind}" for part in ("s3", "filer", "master", "volume") for kind in ("", ".grpc")]
-        ports = dict(zip(names, free_ports(len(names)), strict=True))
+        ports = {name: free_port() for name in names}
         self.port, self.filer = ports["s3.port"], ports["filer.port"]
         self.endpoint = f"http://127.0.0.1:{self.port}"
         settings = [f"{name}={port}" for name, port in ports.items()]

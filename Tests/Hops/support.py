@@ -4,12 +4,17 @@
 import json
 import os
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
+sys.path.append(str(CHECKOUT / "Tests/Harness"))
+from reserved import free_port as free_port
+from reserved import free_subnet as free_subnet
+
 BUILD = CHECKOUT / os.environ.get("HIVEMIND_BUILD_DIR", ".build/release")
 HOPS = BUILD / "hops"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hivemind"

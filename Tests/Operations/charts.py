@@ -7,15 +7,15 @@ import re
 import shutil
 from pathlib import Path
 
-from nodes import NO_INTERNET, Cluster, NodeTest
+from nodes import NO_INTERNET, Cluster, NodeTest, needs
 
 TOOLS = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "hivemind")
 HELM = shutil.which("helm", path=f"{TOOLS}/helm/bin:{os.environ['PATH']}")
-assert HELM, "these tests need helm: run `scripts/setup test`"
-ENV = {"PATH": f"{Path(HELM).parent}:{os.environ['PATH']}", **NO_INTERNET}
+ENV = {"PATH": f"{TOOLS}/helm/bin:{os.environ['PATH']}", **NO_INTERNET}
 
 
 def helm(node, *words, env=None, **options):
+    needs(HELM, "Helm")
     return node.cli("helm", *words, env=ENV | (env or {}), **options)
 
 
@@ -24,6 +24,7 @@ class HelmTest(NodeTest):
 
     @classmethod
     def setUpClass(cls):
+        needs(HELM, "Helm")
         cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms"))
         cls.first = cls.nodes[0]
 

@@ -10,7 +10,7 @@ import threading
 import urllib.parse
 from pathlib import Path
 
-from nodes import DEADLINE
+from nodes import DEADLINE, needs
 
 CACHE = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemind"
 DOCKER = CACHE / "docker-clients/bin/docker"
@@ -29,7 +29,7 @@ def docker_node(node):
 
 def docker(node, *words, **options):
     """Runs the docker CLI against the node. Takes the options of `Node.run`."""
-    assert DOCKER.exists(), "the docker CLI is missing: run scripts/setup test"
+    needs(DOCKER, "a current docker CLI")
     assert "DOCKER_HOST" in node.env, "call docker_node first"
     return node.run(DOCKER, *words, **options)
 

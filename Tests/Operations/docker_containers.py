@@ -3,7 +3,7 @@
 
 from assembled_images import busybox_image
 from docker_clients import Engine, docker, docker_node
-from nodes import Network, NodeTest, eventually
+from nodes import Network, NodeTest
 
 SERVER = ("sh", "-c", "hostname > /tmp/index.html; exec httpd -f -p 80 -h /tmp")
 
@@ -14,8 +14,6 @@ class ContainerTest(NodeTest):
         cls.host = docker_node(cls.enterClassContext(Network()).node()).start()
         cls.engine = Engine(cls.host.docker_socket)
         docker(cls.host, "load", "-i", busybox_image(cls.host.directory / "box.tar", "box:latest"))
-        # A new node raises its feature level a moment after it is ready.
-        eventually(lambda: cls.host.api("GET", "/v1/cluster")["feature_level"] >= 6, "feature level 6")
 
     def tearDown(self):
         for name in self.engine.names("all=1"):

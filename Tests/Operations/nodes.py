@@ -29,13 +29,16 @@ import unittest
 from pathlib import Path
 
 CHECKOUT = Path(__file__).resolve().parents[2]
+sys.path.append(str(CHECKOUT / "Tests/Harness"))
+from reserved import free_port
+
 PROGRAMS = (CHECKOUT / os.environ.get("HIVEMIND_BUILD_DIR", ".build/release")).resolve()
 DEADLINE = 120
 # A dead proxy keeps a daemon in this machine's network from reaching a default registry or model hub.
 NO_INTERNET = {"HTTPS_PROXY": "http://127.0.0.1:1", "NO_PROXY": "localhost,127.0.0.0/8,::1,198.19.0.0/16"}
 RANDOM = random.SystemRandom()
-# A cluster chooses all its ports before it binds any, so a port must not be drawn twice.
-PORTS = iter(RANDOM.sample(range(10_100, 30_000), 19_900))
+# The feature level that each release opens.
+LEVELS = {(0, 1): 4, (0, 2): 5, (0, 3): 6, (0, 4): 7}
 # A run that is terminated still removes its nodes.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
@@ -62,12 +65,16 @@ def run(*words, code=0, stdin="", timeout=DEADLINE, **options):
     return done
 
 
-def free_port():
-    """A port below the range that the kernel gives to outgoing connections, and above those that Chromium blocks."""
-    while True:
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("", port := next(PORTS)))
-            return port
+def needs(program, name):
+    """Skips the test if a program from outside Debian and PyPI is missing. `make test-all` fails on such a skip."""
+    if not (program and Path(program).exists()):
+        raise unittest.SkipTest(f"needs {name}, which scripts/setup test installs if micromamba is in PATH")
+    return program
+
+
+def level_of(version):
+    numbers = tuple(int(number) for number in version.split(".")[:2])
+    return max((level for release, level in LEVELS.items() if release <= numbers), default=0)
 
 
 def temporary_directory():
@@ -136,14 +143,18 @@ class Node:
         return path.read_text(errors="replace") if path.exists() else ""
 
     def start(self, wait=True):
-        """Starts the daemon. A member is not ready without a leader, so start a whole cluster with `wait=False`."""
+        """Starts the daemon. A member is not ready without a leader, so start a whole cluster with `wait=False`.
+
+        The first start waits until the node has settled. A restart does not, so that a test can watch it recover.
+        """
+        wait_for = self.wait_ready if self.process else self.settled
         command = [*self.enter, self.programs / "hivemind", "daemon", "--data-dir", self.data, "--socket", self.socket]
         command += ["--node-name", self.name, "--runtime", self.runtime, "--config", self.config, *self.flags]
         with (self.directory / "daemon.log").open("a") as log:
             streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
             env = ({} if self.netns else NO_INTERNET) | self.env
             self.process = subprocess.Popen(list(map(str, command)), env=env, start_new_session=True, **streams)
-        return self.wait_ready() if wait else self
+        return wait_for() if wait else self
 
     def wait_ready(self):
         def is_ready():
@@ -152,6 +163,30 @@ class Node:
 
         eventually(lambda: self.process.poll() is not None or is_ready(), f"{self.name} ready")
         assert self.process.poll() is None, f"{self.name} exited with {self.process.returncode}:\n{self.log[-2000:]}"
+        return self
+
+    def settled(self, index=0):
+        """Waits until the node is ready and has nothing left to do that could surprise a test.
+
+        It has applied the log up to `index`, the feature level has risen, and no controller has a key that is due.
+        """
+
+        def look():
+            assert self.api("GET", "/v1/status")["applied_index"] >= index, f"entry {index} is not applied"
+            rows, view = self.api("GET", "/v1/nodes?consistency=local")["items"], self.api("GET", "/v1/cluster")
+            # The level rises only while all nodes are ready. Release 0.1.0 does not report it.
+            if all(row["state"] == "ready" for row in rows) and view.get("feature_level"):
+                level = min((level_of(row.get("version") or "0.1") for row in rows), default=0)
+                assert view["feature_level"] >= level, f"the feature level is not yet {level}"
+            lines = str(self.http("GET", "/metrics")[1]).splitlines()
+            due = [
+                line for line in lines if line.startswith("hivemind_controller_due_keys") and float(line.split()[-1])
+            ]
+            assert not due, due
+            return True
+
+        self.wait_ready()
+        eventually(look, f"{self.name} to settle")
         return self
 
     def stop(self, number=signal.SIGTERM):
@@ -183,6 +218,11 @@ class Node:
 
     def cli(self, *words, **options):
         return self.run(self.programs / "hivemind", *words, **options)
+
+    def discard(self, *words):
+        """Runs a command that deletes something during clean-up. Exit code 6 means that it is gone already."""
+        done = self.cli(*words, code=None)
+        assert done.returncode in (0, 6), f"{words} exited with {done.returncode}:\n{done.stderr}"
 
     def json(self, *words, **options):
         return json.loads(self.cli(*words, "-o", "json", **options).stdout)
@@ -273,7 +313,7 @@ class Cluster:
             self[0].cli("cluster", "init", *self.address_flags(self[0]), *init)
             for node in self.nodes[1:]:
                 self.join(node)
-            self.wait_healthy()
+            self.settled()
         except BaseException as error:
             error.add_note(log_tails(self.nodes))
             self.remove()
@@ -333,6 +373,14 @@ class Cluster:
             return all(node.http("GET", "/ready")[0] == 200 for node in self.running())
 
         eventually(look, "a healthy cluster")
+
+    def settled(self):
+        """Waits until the cluster is healthy, and every running node has caught up with the leader and settled."""
+        self.wait_healthy()
+        index = eventually(lambda: self.leader().api("GET", "/v1/cluster")["commit_index"], "the commit index")
+        for node in self.running():
+            node.settled(index)
+        return self
 
     def import_image(self, kind="hello", tag="1.0"):
         """Imports an image of scripts/demo-image on every real node, and returns its reference."""

@@ -11,7 +11,7 @@ import tarfile
 import urllib.request
 from pathlib import Path
 
-from nodes import run
+from nodes import needs, run
 
 TRIVY = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache"), "hivemind/trivy/bin/trivy")
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -120,7 +120,7 @@ def import_image(node, name, files, cli=None):
 
 
 def import_scanner(node, name, files=None):
-    assert TRIVY.exists(), f"{TRIVY} is missing: run scripts/setup test"
+    needs(TRIVY, "Trivy")
     # This build of Trivy needs no library, but it needs the dynamic loader.
     loader = {str(path)[1:]: path.read_bytes() for path in Path("/").glob("lib*/ld-linux*")}
     import_image(node, name, busybox() | loader | {"bin/trivy": TRIVY.read_bytes()} | (files or {}))

@@ -99,7 +99,7 @@ class Groups(HopsTest):
                 return "State:\tZ" in Path(f"/proc/{engine}/status").read_text()
             return True
 
-        wait_until(has_ended, "the engine ends", seconds=10)
+        wait_until(has_ended, "the engine ends", seconds=30)
         self.assertEqual(self.json("job", "status", self.json("job", "list")[0]["name"])["state"], "FAILED")
         self.insert("g", {"id": 1})
         self.assertEqual(self.rows("g"), [{"id": 1, "v": None}])

@@ -11,7 +11,6 @@ class Declarations(NodeTest):
     @classmethod
     def setUpClass(cls):
         cls.one = cls.enterClassContext(Node("--min-healthy", "0s", tls=True))
-        eventually(lambda: cls.one.api("GET", "/v1/cluster")["feature_level"] >= 6)
 
     def project(self, name):
         project = Project(self.one, name, volumes=["data:/data"], environment={"A": "1"}, restart="always")

@@ -116,7 +116,7 @@ class Clients(ContainerTest):
         service = {"image": "box", "pull_policy": "never", "command": SERVER, "container_name": "portal"}
         (self.host.directory / "site.yaml").write_text(json.dumps({"name": "site", "services": {"web": service}}))
         self.host.cli("up", "-f", "site.yaml")
-        self.addCleanup(self.host.cli, "app", "delete", "site", "--yes")
+        self.addCleanup(self.host.discard, "app", "delete", "site", "--yes")
         self.assertIn("hivemind up", self.failure("compose", "-f", "site.yaml", "up", "-d"))
         first = self.docker("run", "--rm", "--network", "site_default", "box", "wget", "-qO-", "web")
         self.docker("restart", "-t", "0", "portal")

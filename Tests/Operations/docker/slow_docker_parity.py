@@ -63,7 +63,7 @@ class Parity(ContainerTest):
         project = {"name": "site", "services": {"web": service | {"stop_signal": "SIGKILL"}}}
         (self.host.directory / "site.yaml").write_text(json.dumps(project))
         self.host.cli("up", "-f", "site.yaml")
-        self.addCleanup(self.host.cli, "app", "delete", "site", "--yes")
+        self.addCleanup(self.host.discard, "app", "delete", "site", "--yes")
         self.assertEqual(self.engine.names(filters(label=["a=image", "b=own"])), ["site-web-1"])
         self.assertEqual(self.engine.names(filters(label=["hivemind.x"])), [])
         self.assertEqual(self.inspect("site-web-1")["Config"]["Labels"]["a"], "image")

@@ -40,7 +40,6 @@ class Protocol(NodeTest):
     @classmethod
     def setUpClass(cls):
         cls.one = cls.enterClassContext(docker_node(Node("--min-healthy", "0s", tls=True)))
-        eventually(lambda: cls.one.json("cluster", "status")["feature_level"] >= 6)
         cls.engine = Engine(cls.one.docker_socket)
 
     def test_versions_from_1_24_are_served(self):
@@ -169,7 +168,6 @@ class Containers(NodeTest):
         docker(cls.one, "load", "-i", image_archive())
         (cls.one.directory / "compose.yaml").write_text(SHOP)
         cls.one.cli("deploy", "foreign", "--image", IMAGE, "--namespace", "other", "--volume", "theirs:/data")
-        eventually(lambda: cls.one.json("cluster", "status")["feature_level"] >= 6)
         cls.one.cli("up")
 
     def socket_of(self, name):

@@ -76,7 +76,7 @@ class Metrics(NodeTest):
     def test_throttling_raises_cpu_unless_horizontal_autoscaling_targets_it(self):
         for name in ["busy", "scaled"]:
             self.deploy(name, "while :; do :; done", "--cpu", "0.02", "--memory", "32m")
-            self.addCleanup(self.first.cli, "rm", name, "--yes")
+            self.addCleanup(self.first.discard, "rm", name, "--yes")
         self.first.cli("app", "autoscale", "scaled", "--max", "2", "--cpu", "70")
         self.assertIn("horizontal", self.first.cli("app", "autosize", "scaled", "--max-cpu", "0.06").stderr)
         self.first.cli("app", "autosize", "busy", "--max-cpu", "0.06")

@@ -181,7 +181,7 @@ class Operations(DatabaseTest):
     def test_a_closed_port_is_reported_without_the_elapsed_time(self):
         check = ["--health-http", ":8008/serving", "--health-interval", "1s", "--health-start-period", "5m"]
         self.cli("deploy", "closed", "--image", IMAGE, *check, "--no-wait", "--", "sleep", "600")
-        self.addCleanup(self.cli, "app", "rm", "closed", "--yes")
+        self.addCleanup(self.discard, "app", "rm", "closed", "--yes")
         self.nodes.why("GET /serving: cannot connect to port 8008", "closed")
 
     def test_switchover_and_drain_hand_over_first(self):
@@ -214,7 +214,7 @@ class Operations(DatabaseTest):
 
     def test_two_replicas_continue_alone_and_a_removed_node_is_replaced(self):
         self.nodes.create("--replicas", "2", name="pair", port=PORT + 1)
-        self.addCleanup(self.cli, "database", "rm", "pair", "--volumes", "--yes")
+        self.addCleanup(self.discard, "database", "rm", "pair", "--volumes", "--yes")
         lost = self.nodes.roles("pair")["primary"]
         with Writer(self.nodes, PORT + 1) as writer:
             self.nodes.cut_power(lost)
@@ -373,7 +373,7 @@ class CurrentBackups(Backups):
         self.assertEqual(bucket.names("pages"), names)
 
         self.nodes.create("--replicas", "1", name="one", port=PORT + 3)
-        self.addCleanup(self.cli, "database", "rm", "one", "--volumes", "--yes")
+        self.addCleanup(self.discard, "database", "rm", "one", "--volumes", "--yes")
         self.cli("secret", "set", "keys", stdin="test\nsesame\n")
         place = ["--to", "s3://backups", "--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
         self.cli("database", "backup", "one", *place, "--keep", "1")

@@ -15,7 +15,7 @@ VAULT = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "hivemi
 
 class Rotation(NodeTest):
     def start_vault(self, host, home):
-        self.assertTrue(VAULT.exists(), "Vault is missing: run scripts/setup test with micromamba in PATH")
+        self.assertTrue(VAULT.exists(), "Vault is missing: run scripts/setup vault")
         address = f"{host}:{free_port()}"
         env = {"HOME": str(home), "PATH": os.environ["PATH"], "VAULT_ADDR": f"http://{address}", "VAULT_TOKEN": "root"}
         command = [VAULT, "server", "-dev", "-dev-root-token-id=root", f"-dev-listen-address={address}"]

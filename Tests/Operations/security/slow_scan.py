@@ -99,14 +99,14 @@ class ClusterScans(NodeTest):
         one = self.one
         scanners.import_image(one, "moving:1", scanners.debian(libfoo="1.2"))
         one.cli("cron", "create", "early", "--schedule", "@yearly", "--image", "moving:1", "--", "true")
-        self.addCleanup(one.cli, "cron", "delete", "early", "--yes")
+        self.addCleanup(one.discard, "cron", "delete", "early", "--yes")
         one.cli("cron", "pause", "early")
         digest = one.json("image", "scan", "moving:1")["digest"]
         self.assertIn("each run takes the newest", apply(one, "vulnerabilities: {fail_on: high}").stderr)
         self.assertIn("create the schedule again", one.cli("cron", "resume", "early", code=5).stderr)
         self.assertEqual(one.json("cron", "trigger", "early", "--no-wait")["spec"]["service"]["image_digest"], digest)
         one.cli("app", "deploy", "steady", "--image", "moving:1")
-        self.addCleanup(one.cli, "app", "delete", "steady", "--yes")
+        self.addCleanup(one.discard, "app", "delete", "steady", "--yes")
 
         scanners.import_image(one, "moving:1", scanners.debian(libfoo="1.0"))
         one.cli("app", "restart", "steady")
@@ -138,7 +138,7 @@ class ClusterScans(NodeTest):
 
     def test_the_schedule_finds_a_new_vulnerability_after_a_change_of_leader(self):
         self.one.cli("app", "deploy", "web", "--image", "good:1")
-        self.addCleanup(self.one.cli, "app", "delete", "web", "--yes")
+        self.addCleanup(self.one.discard, "app", "delete", "web", "--yes")
         self.set("--every", "5s")
         eventually(lambda: scans(self.one)["good:1"]["status"] == "clean", "the first scan")
 

@@ -114,7 +114,6 @@ class OneNode(NodeTest):
     @classmethod
     def setUpClass(cls):
         cls.single = cls.enterClassContext(Node(tls=True))
-        eventually(lambda: cls.single.api("GET", "/v1/cluster")["feature_level"] >= 6, "the level that audits denials")
 
     def test_only_admins_read_or_forward_the_log(self):
         node = self.single

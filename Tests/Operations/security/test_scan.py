@@ -6,7 +6,7 @@ import json
 import charts
 import scanners
 from models.test_model_views import Page
-from nodes import Cluster, Node, NodeTest, eventually
+from nodes import Cluster, Node, NodeTest, eventually, needs
 
 
 def apply(node, rules):
@@ -26,6 +26,7 @@ def alerts(node):
 class Scans(NodeTest):
     @classmethod
     def setUpClass(cls):
+        needs(scanners.TRIVY, "Trivy")
         cls.nodes = cls.enterClassContext(Cluster(1, real=True))
         cls.one = cls.nodes[0]
         databases = {f"db/{name}": content for name, content in scanners.database().items()}
@@ -48,7 +49,7 @@ class Scans(NodeTest):
     def test_findings_reach_the_pipeline_the_policy_the_alerts_and_the_web_ui(self):
         one = self.one
         one.cli("app", "deploy", "web", "--image", "bad:1", "--no-wait")
-        self.addCleanup(one.cli, "app", "delete", "web", "--yes", "--no-wait")
+        self.addCleanup(one.discard, "app", "delete", "web", "--yes", "--no-wait")
         self.assertEqual(scans(one)["bad:1"]["status"], "unscanned")
         self.assertIn(
             "app `web` breaks", apply(one, "vulnerabilities: {fail_on: critical}").stderr.replace("default/", "")
@@ -110,7 +111,7 @@ class Scans(NodeTest):
         scanners.import_image(one, "bare:1", scanners.busybox())
         self.assertIn("run `hivemind image scan bare:1`", one.cli("image", "scans", "bare:1", code=6).stderr)
         one.cli("app", "deploy", "bare", "--image", "bare:1", "--no-wait")
-        self.addCleanup(one.cli, "app", "delete", "bare", "--yes", "--no-wait")
+        self.addCleanup(one.discard, "app", "delete", "bare", "--yes", "--no-wait")
         self.scan("bare:1")
         self.assertNotIn("bare", apply(one, "vulnerabilities: {fail_on: high}").stderr)
         [found] = [item for item in one.json("compliance", "report")["findings"] if "no packages" in item["evidence"]]
