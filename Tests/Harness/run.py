@@ -109,7 +109,12 @@ def main():
     started, tests = time.monotonic(), []
     for name in arguments.modules:
         found, loaded = tests_of(name)
-        tests += [test for test in found if not loaded or is_selected(test, arguments)]
+        if loaded:
+            tests += [test for test in found if is_selected(test, arguments)]
+        elif re.search(arguments.filter, name):
+            tests += found
+        else:
+            print(f"note: {name} cannot be imported, so the filter did not search it")
     # The running test then fails with a traceback that shows where it waited, and cleans up.
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, stop_once)

@@ -10,7 +10,7 @@ from nodes import Cluster, NodeTest, eventually, free_port, level_of
 
 class NewNode(NodeTest):
     def test_it_has_the_newest_feature_level_once_it_has_settled(self):
-        view = self.node().api("GET", "/v1/upgrade")
+        view = self.node().api("GET", "/v1/cluster/upgrade")
         (row,) = view["nodes"]
         self.assertEqual(level_of(row["version"]), row["report"]["newest_level"], "add the release to nodes.LEVELS")
         self.assertEqual(view["feature_level"], row["report"]["newest_level"])

@@ -53,6 +53,7 @@ class Job:
         self.log: Path = out / f"{plan.part.name.replace('/', '-')}.log"
         self.commands: list[Command] = list(plan.commands)
         self.problems: list[str] = []
+        self.exits: list[str] = []
         self.started: float = time.monotonic()
         self.kill_at: float | None = None
         self.printed: int = 0
@@ -79,7 +80,7 @@ class Job:
     def end_command(self, code: int) -> None:
         if code and self.kill_at is None:
             ending = f"exited with code {code}" if code > 0 else f"ended by {signal.Signals(-code).name}"
-            self.problems.append(f"{Path(self.command.words[0]).name} {ending}; see out/{self.log.name}")
+            self.exits.append(f"{Path(self.command.words[0]).name} {ending}; see out/{self.log.name}")
         if test := self.command.test:
             output = self.log.read_bytes()[self.command_offset :].decode(errors="replace").splitlines()
             lines = [f'✘ Test "{test}" recorded an issue:', *output[-10:]] if code else []
@@ -114,7 +115,9 @@ class Job:
         text = self.log.read_text(encoding="utf-8", errors="replace")
         result = results.parse(self.plan.part.name, text, self.plan.expected, self.rules.requires_programs)
         result.seconds = now - self.started
-        result.problems = self.problems + result.problems
+        # A failed test explains an exit code, unless the run also broke off.
+        is_explained = result.failed and not result.problems
+        result.problems = self.problems + ([] if is_explained else self.exits) + result.problems
         return result
 
 
