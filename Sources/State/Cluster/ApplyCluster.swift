@@ -57,6 +57,7 @@ extension Applier {
         for step in Schema.steps where step.level > meta.level && step.level <= change.level {
             try db.execute(sql: step.statements)
         }
+        if change.level >= .level7 { try FeatureRecordTable.addLabels(db) }
         try db.run("UPDATE meta SET schema_version = ? WHERE id = 1", [change.level.rawValue])
         touched.nodes = true
         // What a level adds to them is new to their nodes.

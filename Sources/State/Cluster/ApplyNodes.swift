@@ -268,6 +268,7 @@ extension Applier {
         try removeVolumes(of: node.id)
         try forgetDevices(of: node.id)
         try forgetKey(of: node.id)
+        try deleteRecords(ownedBy: .node(node.id))
         try db.run("DELETE FROM nodes WHERE id = ?", [node.id.raw])
         try db.run("DELETE FROM certificates WHERE node = ?", [node.id.raw])
         try db.run(

@@ -64,9 +64,11 @@ extension Applier {
         guard try StateMachine.level(db) >= .level5 else { return }
         try db.run("DELETE FROM api_token_limits WHERE token NOT IN (SELECT id FROM api_tokens)")
         guard try StateMachine.level(db) >= .level6 else { return }
-        try db.run(
-            "DELETE FROM feature_records WHERE kind = ? AND name NOT IN (SELECT id FROM api_tokens)",
-            [APITokenRow.rotationKind])
+        try deleteRecords(where: "kind = ? AND name NOT IN (SELECT id FROM api_tokens)", [APITokenRow.rotationKind])
+        guard try StateMachine.level(db) >= .level7 else { return }
+        try deleteRecords(
+            where: "owner > ?1 AND owner < ?1 || char(127) AND owner NOT IN (SELECT ?1 || id FROM api_tokens)",
+            [RecordOwner.apiToken("").text])
     }
 
     private func apiTokenCount() throws -> Int {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
-internal import GRDB
 public import Model
 
 /// The origin of a token that single sign-on issued.
@@ -9,6 +8,11 @@ public struct TokenSession: Hashable, Codable, Sendable {
     public static let kind: String = "oidc_session"
     /// The kind of the feature records that allow logins: the identity provider and the trust rules.
     public static let sourceKind: String = "oidc_source"
+    /// The tokens of sessions, by their IDs.
+    public static let records: RecordType<String, APITokenRow> = RecordType(
+        "oidc_session", coding: .snakeCase, level: .level6)
+    /// The records that allow logins, without their values. Single sign-on reads those as a provider or as trust rules.
+    public static let sources: RecordType<String, NoValue> = RecordType("oidc_source", coding: .exact, level: .level6)
 
     /// The name of the record that allowed the login.
     public var source: String
@@ -33,24 +37,19 @@ extension APITokenRow {
 extension StateView {
     /// The token of a session whose source is unchanged. It may have expired.
     public func sessionToken(_ id: String) throws -> APITokenRow? {
-        guard let found: FeatureRecord = try record(TokenSession.kind, id) else { return nil }
-        let row: APITokenRow = try APITokenRow(session: found)
+        guard let row = try get(TokenSession.records, id)?.value else { return nil }
         return try isSourceUnchanged(row) ? row : nil
     }
 
     /// The tokens of the sessions that have not ended, oldest first.
     public func sessionTokens(now: Timestamp) throws -> [APITokenRow] {
-        let rows: [APITokenRow] = try records(TokenSession.kind).map { try APITokenRow(session: $0) }
+        let rows: [APITokenRow] = try list(TokenSession.records).map(\.value)
         return try rows.filter { try $0.expiresAt > now && isSourceUnchanged($0) }
             .sorted { $0.createdAt < $1.createdAt }
     }
 
     private func isSourceUnchanged(_ row: APITokenRow) throws -> Bool {
         guard let session: TokenSession = row.session else { return false }
-        let version: UInt64? = try db.row(
-            "SELECT version FROM feature_records WHERE kind = ? AND name = ?",
-            [TokenSession.sourceKind, session.source]
-        )?.index("version")
-        return version == session.version
+        return try version(TokenSession.sources, session.source) == session.version
     }
 }

@@ -82,14 +82,13 @@ extension Applier {
         }
         try db.run("DELETE FROM secret_versions WHERE namespace = ? AND name = ?", [key.namespace, key.name])
         try forgetSource(of: key)
+        try deleteRecords(ownedBy: .secret(key))
         return .done(.changed)
     }
 
     private func forgetSource(of secret: ObjectKey) throws {
         guard try StateMachine.level(db) >= .level6 else { return }
-        try db.run(
-            "DELETE FROM feature_records WHERE kind = ? AND name = ?",
-            [PutSecret.sourceKind, PutSecret.sourceName(secret)])
+        try deleteRecord(SecretSourceView.records.id(secret))
     }
 
     // MARK: - Configs

@@ -25,3 +25,9 @@ public struct SecretChange: Hashable, Codable, Sendable {
     public var secret: ObjectKey
     public init(secret: ObjectKey) { self.secret = secret }
 }
+
+extension SecretSourceView {
+    /// By secret. The sealed part has the whole link with its credentials.
+    public static let records: RecordType<ObjectKey, SecretSourceView> = RecordType(
+        "secret_source", coding: .snakeCase, level: .level6, owner: { .secret($0) })
+}

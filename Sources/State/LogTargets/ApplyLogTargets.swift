@@ -45,6 +45,7 @@ extension Applier {
                         "run `hivemind log-target ls` to list the log targets",
                         was: "`hivemind log-target ls` shows where logs are sent")))
         }
+        try deleteRecords(ownedBy: .logTarget(change.name))
         return .done(.changed)
     }
 }

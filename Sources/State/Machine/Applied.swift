@@ -38,6 +38,8 @@ public struct Touched: Sendable {
     public var apps: Set<ObjectKey> = []
     public var tasks: Set<TaskID> = []
     public var volumes: Set<ObjectKey> = []
+    /// The feature records that were written or deleted. `keys(_:)` selects those of one type.
+    public var records: Set<RecordID> = []
     public var nodes = false
     /// Jobs or schedules did: whose turn it is may have changed.
     public var jobs = false
@@ -56,6 +58,7 @@ public struct Touched: Sendable {
         apps.formUnion(other.apps)
         tasks.formUnion(other.tasks)
         volumes.formUnion(other.volumes)
+        records.formUnion(other.records)
         nodes = nodes || other.nodes
         jobs = jobs || other.jobs
         policies = policies || other.policies
@@ -64,7 +67,10 @@ public struct Touched: Sendable {
         pictures += other.pictures
     }
     /// No object needs another look; events may still have happened.
-    public var isEmpty: Bool {
-        apps.isEmpty && tasks.isEmpty && volumes.isEmpty && !nodes && !jobs && !policies
+    public var isEmpty: Bool { records.isEmpty && !hasCoreObjects }
+
+    /// Something other than feature records needs another look.
+    public var hasCoreObjects: Bool {
+        !apps.isEmpty || !tasks.isEmpty || !volumes.isEmpty || nodes || jobs || policies
     }
 }

@@ -131,7 +131,7 @@ public enum Change: Hashable, Sendable {
         case .setNetwork, .removeRegistryLogin: .level5
         case .putRegistryLogin(let body): ScopedName(body.registry).owner == nil ? .level5 : .level6
         case .stopApp, .startApp, .rollBackApp, .guideRollout, .passReleaseCommand, .switchTraffic: .level5
-        case .putSecret(let body): body.source == nil ? .level5 : .level6
+        case .putSecret(let body): body.source?.level ?? .level5
         case .deleteSecret, .reloadTasks: .level5
         case .beginVolumeMove, .stepVolumeMove: .level5
         case .putVolumeBackup(let body): body.place == nil && body.forgets == nil ? .level5 : .level6
@@ -156,7 +156,8 @@ public enum Change: Hashable, Sendable {
         case .putQuota(let body): body.limits.level
         case .changeTenantPolicy: .level6
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
-        case .stageFile, .changeRecords, .changeServiceSize: .level6
+        case .stageFile, .changeServiceSize: .level6
+        case .changeRecords(let body): body.level
         case .putApp(let body) where body.files != nil || body.skipApps != nil || body.exactSize != nil: .level6
         case .putApp(let body): body.canary != nil ? .level5 : body.spec.services.map(\.level).max() ?? .first
         // Below it the token would have all rights of its role.

@@ -66,6 +66,7 @@ public final class StateMachine: Sendable {
                 throw Failure(description: "the state was written with \(error); install the version that wrote it")
             }
             let meta = try StateMachine.meta(db)
+            if meta.level >= .level7 { try FeatureRecordTable.addLabels(db) }
             if meta.appliedIndex == 0, meta.configuration.membership.members.isEmpty {
                 try StateMachine.write(ConfigurationPoint(index: 0, membership: initialMembership), db)
             }

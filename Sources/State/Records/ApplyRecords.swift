@@ -13,9 +13,7 @@ extension Applier {
         var added: [String: Set<String>] = [:]
         for item in change.items {
             let what: String = "\(item.kind) record \(Validation.shown(item.name))"
-            let current: UInt64? = try db.row(
-                "SELECT version FROM feature_records WHERE kind = ? AND name = ?", [item.kind, item.name]
-            )?.index("version")
+            let current: UInt64? = try StateView(db: db).recordVersion(item.id)
             if let problem = check(item.condition, version: current, what: what),
                 !Planted.isActive(.recordConditionIgnored)
             {
@@ -27,27 +25,16 @@ extension Applier {
             }
             if current == nil { added[item.kind, default: []].insert(item.name) }
         }
-        for (kind, names) in added.sorted(by: { $0.key < $1.key }) {
-            let stored: Int =
-                try db.row("SELECT count(*) AS n FROM feature_records WHERE kind = ?", [kind])?.integer("n") ?? 0
-            guard min(stored + names.count, change.keepNewest[kind] ?? .max) <= FeatureRecord.countMaxPerKind else {
-                return .refused(
-                    Problem(
-                        .conflict, "limit of \(FeatureRecord.countMaxPerKind) \(kind) records reached",
-                        hint: "delete those that you no longer need"))
-            }
-        }
+        let excess: Problem? =
+            try level >= .level7 ? newerFormat(in: change) ?? excess(of: change) : excessAtLevel6(of: change, added)
+        if let excess { return .refused(excess) }
         if let takeover = change.takeover, let problem = try takeOverVolumes(takeover) { return .refused(problem) }
-        for item in change.items { try write(item) }
-        for item in change.items where item.kind == ServiceRoles.kind {
-            if let app = ServiceRoles.app(ofRecord: item.name) { touched.apps.insert(app) }
+        for item in change.items { try write(item, at: level) }
+        for item in change.items where item.kind == ServiceRoles.records.kind {
+            if let key = ServiceRoles.records.key(of: item.id) { touched.apps.insert(key.object) }
         }
-        for (kind, count) in change.keepNewest {
-            try db.run(
-                """
-                DELETE FROM feature_records WHERE kind = ? AND name IN (
-                    SELECT name FROM feature_records WHERE kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?)
-                """, [kind, kind, max(0, count)])
+        for (kind, count) in change.keepNewest.sorted(by: { $0.key < $1.key }) {
+            try deleteRecords(where: "kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?", [kind, max(0, count)])
         }
         if change.items.contains(where: { $0.kind == TokenSession.kind }) { try updateTenants() }
         return .done(added.isEmpty ? .changed : .created)
@@ -57,9 +44,7 @@ extension Applier {
         let view: StateView = StateView(db: db)
         switch requirement {
         case .record(let kind, let name, let condition):
-            let current: UInt64? = try db.row(
-                "SELECT version FROM feature_records WHERE kind = ? AND name = ?", [kind, name]
-            )?.index("version")
+            let current: UInt64? = try view.recordVersion(RecordID(kind: kind, name: name))
             return check(condition, version: current, what: "\(kind) record \(Validation.shown(name))")
         case .noWrites(let kind, let prefix, let after):
             if try view.recordVersions(kind, prefix: prefix, after: after).isEmpty { return nil }
@@ -67,12 +52,50 @@ extension Applier {
         }
     }
 
-    private func write(_ item: ChangeRecords.Item) throws {
-        guard let value = item.value else {
-            return try db.run("DELETE FROM feature_records WHERE kind = ? AND name = ?", [item.kind, item.name])
+    private func write(_ item: ChangeRecords.Item, at level: FeatureLevel) throws {
+        guard let value = item.value else { return try deleteRecord(item.id) }
+        touched.records.insert(item.id)
+        let columns: StatementArguments = [item.kind, item.name, version, now.milliseconds, item.sealed, value]
+        guard level >= .level7 else {
+            return try db.run("INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, ?, ?)", columns)
         }
+        let label = item.label ?? RecordLabel(level6: item.id)
         try db.run(
-            "INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, ?, ?)",
-            [item.kind, item.name, version, now.milliseconds, item.sealed, value])
+            "INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            columns + [label.namespace, label.owner, label.format])
+    }
+
+    /// An older version would drop the fields that it does not know.
+    private func newerFormat(in change: ChangeRecords) throws -> Problem? {
+        let sql = "SELECT 1 FROM feature_records WHERE kind = ? AND name = ? AND format > ?"
+        for item in change.items where item.value != nil {
+            guard try db.row(sql, [item.kind, item.name, item.label?.format ?? 1]) != nil else { continue }
+            return Problem(
+                .conflict,
+                "cannot replace the \(item.kind) record \(Validation.shown(item.name)): it has a newer format",
+                hint: "upgrade this node to the version of the others")
+        }
+        return nil
+    }
+
+    // MARK: - Deletion
+
+    /// From level 7, also deletes the records that it owns.
+    func deleteRecord(_ id: RecordID) throws {
+        try db.run("DELETE FROM feature_records WHERE kind = ? AND name = ?", [id.kind, id.name])
+        guard db.changesCount > 0 else { return }
+        touched.records.insert(id)
+        try deleteRecords(ownedBy: .record(id))
+    }
+
+    func deleteRecords(ownedBy owner: RecordOwner) throws {
+        guard try StateMachine.level(db) >= .level7 else { return }
+        try deleteRecords(where: "owner = ?", [owner.text])
+    }
+
+    func deleteRecords(where condition: String, _ arguments: StatementArguments = []) throws {
+        for row in try db.rows("SELECT kind, name FROM feature_records WHERE \(condition)", arguments) {
+            try deleteRecord(RecordID(row: row))
+        }
     }
 }

@@ -3,9 +3,10 @@ internal import GRDB
 public import Model
 
 /// A small replicated document of a module outside the core, such as the fleet link. The state machine does not
-/// interpret it, so such a module needs no table or command of its own.
+/// interpret it, so such a module needs no table or command of its own. Features read and write it through a `RecordType`.
 public struct FeatureRecord: Hashable, Sendable {
     public static let bytesMax: Int = 2 << 20
+    /// The limit at feature level 6.
     public static let countMaxPerKind: Int = 5000
     /// The kind of custom resources, which quotas count. Their names are `DEFINITION/NAMESPACE/NAME`.
     public static let resourceKind: String = "resource"
@@ -21,6 +22,7 @@ public struct FeatureRecord: Hashable, Sendable {
     /// The index of the log entry that last wrote the record.
     public var version: UInt64
     public var updatedAt: Timestamp
+    var format: Int
 }
 
 /// Writes and deletes records. Either all changes apply or none does.
@@ -33,6 +35,10 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
         public var sealed: String?
         /// Checked against the state before the command.
         public var condition: Precondition
+        /// Nil in a deletion, and in a command of level 6.
+        var label: RecordLabel?
+
+        public var id: RecordID { RecordID(kind: kind, name: name) }
 
         public static func put(
             _ kind: String, _ name: String, value: String, sealed: String? = nil, if condition: Precondition = .none
@@ -65,6 +71,7 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
     public init(_ items: [Item], keepNewest: [String: Int] = [:]) {
         self.items = items
         self.keepNewest = keepNewest
+        for item in items { if let count = item.label?.limits.keepNewest { self.keepNewest[item.kind] = count } }
     }
 }
 
@@ -86,28 +93,31 @@ enum FeatureRecordTable {
 
 extension StateView {
     public func record(_ kind: String, _ name: String) throws -> FeatureRecord? {
-        guard try StateMachine.level(db) >= .level6 else { return nil }
-        return try db.row("SELECT * FROM feature_records WHERE kind = ? AND name = ?", [kind, name])
-            .map(FeatureRecord.init)
-    }
-
-    /// Sorted by name.
-    /// - Parameter version: leaves out the records that were last written at or before this index.
-    public func records(_ kind: String, after version: UInt64 = 0) throws -> [FeatureRecord] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
-        return try db.rows(
-            "SELECT * FROM feature_records WHERE kind = ? AND version > ? ORDER BY name",
-            [kind, Int64(bitPattern: version)]
-        ).map(FeatureRecord.init)
+        guard let select = try recordSelection() else { return nil }
+        return try db.row("\(select) WHERE kind = ? AND name = ?", [kind, name]).map(FeatureRecord.init)
     }
 
     /// The records whose names start with an ASCII prefix, sorted by name.
-    public func records(_ kind: String, prefix: String) throws -> [FeatureRecord] {
-        guard try StateMachine.level(db) >= .level6 else { return [] }
+    /// - Parameter version: leaves out the records that were last written at or before this index.
+    public func records(_ kind: String, prefix: String = "", after version: UInt64 = 0) throws -> [FeatureRecord] {
+        guard let select = try recordSelection() else { return [] }
         return try db.rows(
-            "SELECT * FROM feature_records WHERE kind = ? AND name >= ? AND name < ? ORDER BY name",
-            [kind, prefix, prefix + "\u{10FFFF}"]
+            "\(select) WHERE kind = ? AND name >= ? AND name < ? AND version > ? ORDER BY name",
+            [kind, prefix, prefix + "\u{10FFFF}", Int64(bitPattern: version)]
         ).map(FeatureRecord.init)
+    }
+
+    /// Nil below level 6.
+    private func recordSelection() throws -> String? {
+        let level = try StateMachine.level(db)
+        guard level >= .level6 else { return nil }
+        let format = level >= .level7 ? "format" : "1 AS format"
+        return "SELECT kind, name, version, updated_at, sealed, value, \(format) FROM feature_records"
+    }
+
+    func recordVersion(_ id: RecordID) throws -> UInt64? {
+        try db.row("SELECT version FROM feature_records WHERE kind = ? AND name = ?", [id.kind, id.name])?
+            .index("version")
     }
 
     /// The names and versions of the records whose names start with an ASCII prefix, oldest write first. It reads no values.
@@ -140,6 +150,7 @@ extension FeatureRecord {
     init(row: Row) {
         self.init(
             kind: row.text("kind"), name: row.text("name"), value: row.text("value"),
-            sealed: row.optionalText("sealed"), version: row.index("version"), updatedAt: row.time("updated_at"))
+            sealed: row.optionalText("sealed"), version: row.index("version"), updatedAt: row.time("updated_at"),
+            format: row.integer("format"))
     }
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 public import Model
 
 /// An operator's decisions about the tasks of a service with per-replica volumes. Load balancing and rollouts follow them.
 public struct ServiceRoles: Hashable, Codable, Sendable {
     /// The kind of its feature records, whose names are `NAMESPACE/APP/SERVICE`.
     public static let kind: String = "service_roles"
+    /// By app and service.
+    public static let records: RecordType<ObjectPart, ServiceRoles> = RecordType(
+        "service_roles", coding: .snakeCase, level: .level6)
 
     /// The only task that gets the service's traffic.
     public var primary: TaskID?
@@ -24,10 +26,6 @@ public struct ServiceRoles: Hashable, Codable, Sendable {
         "\(service.app.namespace)/\(service.app.name)/\(service.name)"
     }
 
-    static func app(ofRecord name: String) -> ObjectKey? {
-        let parts: [Substring] = name.split(separator: "/")
-        return parts.count == 3 ? ObjectKey(namespace: String(parts[0]), name: String(parts[1])) : nil
-    }
 }
 
 extension StateView {
@@ -35,9 +33,10 @@ extension StateView {
     public func roles(of services: [ServiceRow]) throws -> [ObjectKey: [String: ServiceRoles]] {
         var found: [ObjectKey: [String: ServiceRoles]] = [:]
         for service in services where service.spec.operatorName != nil {
-            let stored: FeatureRecord? = try record(ServiceRoles.kind, ServiceRoles.recordName(of: service))
-            found[service.app, default: [:]][service.name] =
-                try stored.map { try JSON.decode(ServiceRoles.self, from: Data($0.value.utf8)) } ?? ServiceRoles()
+            // Unreadable roles stop this service's traffic until its operator writes them again. Other services continue.
+            let key = ObjectPart(service.app, service.name)
+            let stored = try list(ServiceRoles.records, prefix: key.recordName).first { $0.key == key }
+            found[service.app, default: [:]][service.name] = stored?.value ?? ServiceRoles()
         }
         return found
     }

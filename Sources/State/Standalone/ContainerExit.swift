@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import GRDB
 public import Model
 
@@ -9,7 +8,8 @@ public import Model
 public struct ContainerExit: Hashable, Codable, Sendable {
     /// The kind of their feature records, which are named by container ID.
     public static let kind: String = "container-exit"
-    static let keptMax: Int = 256
+    public static let records: RecordType<ContainerID, ContainerExit> = RecordType(
+        "container-exit", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: 256))
 
     public var container: ContainerID
     public var code: Int
@@ -32,8 +32,7 @@ public struct ContainerExit: Hashable, Codable, Sendable {
 extension StateView {
     /// Oldest first.
     public func exits(of task: TaskID) throws -> [ContainerExit] {
-        try records(ContainerExit.kind, prefix: "\(task.raw).")
-            .map { try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8)) }
+        try list(ContainerExit.records, prefix: "\(task.raw).").map(\.value)
             .sorted { $0.attempt < $1.attempt }
     }
 
@@ -51,11 +50,7 @@ extension StateView {
 extension Applier {
     /// The first report of an exit counts.
     func recordExit(_ exit: ContainerExit) throws {
-        guard try StateView(db: db).record(ContainerExit.kind, exit.container.raw) == nil else { return }
-        let value: String = String(decoding: try JSON.encodeExact(exit), as: UTF8.self)
-        _ = try changeRecords(
-            ChangeRecords(
-                [.put(ContainerExit.kind, exit.container.raw, value: value)],
-                keepNewest: [ContainerExit.kind: ContainerExit.keptMax]))
+        guard try StateView(db: db).version(ContainerExit.records, exit.container) == nil else { return }
+        _ = try changeRecords(ChangeRecords([try ContainerExit.records.put(exit.container, exit)]))
     }
 }

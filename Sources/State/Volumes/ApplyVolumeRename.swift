@@ -36,7 +36,7 @@ extension Applier {
             // A deleted volume may have left its backup targets under the new name.
             try dropBackupTargets(of: new)
             try forgetOldCopy(old)
-            try moveStandby(of: old, to: new)
+            try moveRecords(ofVolume: old, to: new)
         }
         for table in Self.tablesOfVolumes + (level >= .level6 ? ["further_volume_backups"] : []) {
             try db.run(

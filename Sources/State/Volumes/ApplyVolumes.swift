@@ -86,7 +86,7 @@ extension Applier {
             try forgetMove(of: change.volume)
             try forgetBackups(of: change.volume)
             try forgetOldCopy(change.volume)
-            try moveStandby(of: change.volume, to: nil)
+            try deleteRecords(ofVolume: change.volume)
             try forgetWeights(in: change.volume)
             try forgetFormerNames(ofVolume: change.volume)
         }

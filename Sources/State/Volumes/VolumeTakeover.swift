@@ -22,23 +22,37 @@ extension FeatureRecord {
 extension StateView {
     /// Sorted by namespace and name.
     public func volumesWithStandbys() throws -> [ObjectKey] {
-        try recordVersions(FeatureRecord.standbyKind).compactMap { record -> ObjectKey? in
-            let parts: [Substring] = record.name.split(separator: "/")
-            return parts.count == 2 ? ObjectKey(namespace: String(parts[0]), name: String(parts[1])) : nil
-        }.sorted()
+        try recordVersions(FeatureRecord.standbyKind).compactMap { ObjectKey(recordName: $0.name) }.sorted()
+    }
+
+    public func hasStandby(_ volume: ObjectKey) throws -> Bool {
+        try StateMachine.level(db) >= .level6 && recordVersion(RecordID(standbyOf: volume)) != nil
+    }
+}
+
+extension RecordID {
+    fileprivate init(standbyOf volume: ObjectKey) {
+        self.init(kind: FeatureRecord.standbyKind, name: volume.recordName)
     }
 }
 
 extension Applier {
-    /// - Parameter new: nil deletes the record.
-    func moveStandby(of volume: ObjectKey, to new: ObjectKey?) throws {
+    func deleteRecords(ofVolume volume: ObjectKey) throws {
         guard try StateMachine.level(db) >= .level6 else { return }
-        let (kind, name): (String, String) = (FeatureRecord.standbyKind, FeatureRecord.standbyName(of: volume))
-        guard let new else {
-            return try db.run("DELETE FROM feature_records WHERE kind = ? AND name = ?", [kind, name])
-        }
+        try deleteRecord(RecordID(standbyOf: volume))
+        try deleteRecords(ownedBy: .volume(volume))
+    }
+
+    /// Renames the standby's record. From level 7, the records of the volume also follow their owner.
+    func moveRecords(ofVolume old: ObjectKey, to new: ObjectKey) throws {
+        let (from, to) = (RecordID(standbyOf: old), RecordID(standbyOf: new))
         try db.run(
             "UPDATE OR REPLACE feature_records SET name = ?, version = ? WHERE kind = ? AND name = ?",
-            [FeatureRecord.standbyName(of: new), version, kind, name])
+            [to.name, version, from.kind, from.name])
+        if db.changesCount > 0 { touched.records.formUnion([from, to]) }
+        guard try StateMachine.level(db) >= .level7 else { return }
+        try db.run(
+            "UPDATE feature_records SET owner = ? WHERE owner = ?",
+            [RecordOwner.volume(new).text, RecordOwner.volume(old).text])
     }
 }

@@ -4,34 +4,167 @@ import Store
 import Testing
 
 @Suite struct FeatureRecordTests {
-    @Test func `a failed condition leaves every record of the command unchanged`() throws {
-        let fixture = try StateFixture()
-        let create = Change.changeRecords(ChangeRecords([.put("k", "a", value: "1", sealed: "s", if: .absent)]))
-        #expect(try fixture.refusal(create) != nil, "needs feature level 6")
-        #expect(try fixture.state.read { try $0.records("k") }.isEmpty)
-        try fixture.rise()
-        #expect(try fixture.apply(create).outcome == .done(.created))
-        let first = try #require(try fixture.state.read { try $0.record("k", "a") })
-        #expect(first.value == "1" && first.sealed == "s")
+    private static let notes: RecordType<ObjectKey, String> = type()
+    private static let revisions: RecordType<ObjectPart, NoValue> = RecordType(
+        "helm_revision", coding: .exact, level: .level6)
 
-        let stale = ChangeRecords([.put("k", "b", value: "2"), .delete("k", "a", if: .version(first.version - 1))])
-        #expect(try fixture.refusal(.changeRecords(stale))?.code == .preconditionFailed)
-        #expect(try fixture.state.read { try $0.records("k") } == [first])
-
-        try fixture.apply(
-            .changeRecords(ChangeRecords([.put("k", "b", value: "2"), .delete("k", "a", if: .version(first.version))])))
-        #expect(try fixture.state.read { try $0.records("k", after: first.version) }.map(\.name) == ["b"])
+    private static func type(
+        _ kind: String = "note", format: Int = 1, limits: RecordLimits = RecordLimits(), owner: RecordOwner? = nil
+    ) -> RecordType<ObjectKey, String> {
+        RecordType(kind, coding: .exact, level: .level6, format: format, limits: limits, owner: { _ in owner })
     }
 
-    @Test func `records are limited in size and number, and the oldest of a kind can be dropped`() throws {
+    private func key(_ name: String, in namespace: String = "team") -> ObjectKey {
+        ObjectKey(namespace: namespace, name: name)
+    }
+
+    private func change(_ items: ChangeRecords.Item...) -> Change { .changeRecords(ChangeRecords(items)) }
+
+    private func cluster(at level: FeatureLevel) throws -> StateFixture {
         let fixture = try StateFixture()
+        var node = StateFixture.node("node1", subnet: "10.210.0.0/24")
+        node.version = BuildInfo.version
+        try fixture.apply([.putNode(node), .raiseLevel(RaiseLevel(level: level))])
+        return fixture
+    }
+
+    private func thousandRevisions(in namespace: String) throws -> Change {
+        let release = key("web", in: namespace)
+        let items = try (1...1000).map { try Self.revisions.put(ObjectPart(release, "\($0)"), NoValue()) }
+        return .changeRecords(ChangeRecords(items))
+    }
+
+    @Test(arguments: [FeatureLevel.level6, .level7])
+    func `a failed condition leaves every record of the command unchanged`(level: FeatureLevel) throws {
+        let (notes, a, b) = (Self.notes, key("a"), key("b"))
+        let create = change(try notes.put(a, "1", sealed: "s", over: nil))
+        let old = try StateFixture()
+        #expect(try old.refusal(create) != nil, "needs feature level 6")
+        #expect(try old.state.read { try $0.list(notes) }.isEmpty)
+
+        let fixture = try cluster(at: level)
+        #expect(try fixture.apply(create).outcome == .done(.created))
+        let first = try #require(try fixture.state.read { try $0.get(notes, a) })
+        try fixture.apply(change(try first.replaced(by: "2")))
+        #expect(try fixture.refusal(change(try notes.put(b, "3"), first.deletion))?.code == .preconditionFailed)
+        let kept = try fixture.state.read { try $0.list(notes, in: "team") }
+        #expect(kept.map(\.value) == ["2"] && kept.map(\.sealed) == ["s"])
+
+        try fixture.apply(change(try notes.put(b, "3"), kept[0].deletion))
+        #expect(try fixture.state.read { try $0.list(notes, after: first.version) }.map(\.key) == [b])
+    }
+
+    @Test func `full namespaces block another one only below level 7`() throws {
+        let fixture = try cluster(at: .level6)
+        for number in 1...5 { try fixture.apply(try thousandRevisions(in: "team\(number)")) }
+        let sixth = try thousandRevisions(in: "team6")
+        #expect(try fixture.refusal(sixth)?.detail == "limit of 5000 helm_revision records reached")
         try fixture.rise()
-        let large = String(repeating: "x", count: FeatureRecord.bytesMax + 1)
-        #expect(try fixture.refusal(.changeRecords(ChangeRecords([.put("k", "a", value: large)])))?.code == .badRequest)
-        let many = (0..<FeatureRecord.countMaxPerKind).map { ChangeRecords.Item.put("k", "n\($0)", value: "") }
-        try fixture.apply(.changeRecords(ChangeRecords(many + [.put("other", "a", value: "")])))
-        #expect(try fixture.refusal(.changeRecords(ChangeRecords([.put("k", "z", value: "")])))?.code == .conflict)
-        try fixture.apply(.changeRecords(ChangeRecords([.put("k", "z", value: "")], keepNewest: ["k": 2])))
-        #expect(try fixture.state.read { try $0.records("k") + $0.records("other") }.map(\.name) == ["n0", "z", "a"])
+        #expect(try fixture.refusal(sixth) == nil)
+    }
+
+    @Test func `limits reject only growth, by namespace and by cluster`() throws {
+        let fixture = try cluster(at: .level7)
+        let large = String(repeating: "x", count: FeatureRecord.bytesMax)
+        #expect(try fixture.refusal(change(try Self.notes.put(key("a"), large)))?.code == .badRequest)
+        for name in ["a", "b", "c"] { try fixture.apply(change(try Self.notes.put(key(name), ""))) }
+
+        let tight = Self.type(limits: RecordLimits(perNamespace: 2, perCluster: 4))
+        let refusal = try fixture.refusal(change(try tight.put(key("d"), "")))
+        #expect(refusal?.detail == "limit of 2 note records reached in namespace `team`")
+        #expect(try fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("missing")))) != nil)
+        #expect(try fixture.refusal(change(try tight.put(key("a"), "changed"))) == nil)
+        #expect(try fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("b")))) == nil)
+        #expect(try fixture.refusal(change(try tight.put(key("a", in: "other"), ""))) == nil)
+        let full = try fixture.refusal(change(try tight.put(key("b", in: "other"), "")))
+        #expect(full?.detail == "limit of 4 note records reached in the cluster")
+        #expect(try fixture.state.read { try $0.list(tight, in: "team") }.map(\.key.name) == ["a", "c", "d"])
+    }
+
+    @Test(arguments: [FeatureLevel.level6, .level7])
+    func `the change set names the records that were written, deleted and dropped`(level: FeatureLevel) throws {
+        let fixture = try cluster(at: level)
+        let recent = Self.type(limits: RecordLimits(keepNewest: 2))
+        for name in ["a", "b"] { try fixture.apply(change(try recent.put(key(name), ""))) }
+        let last = change(
+            try recent.put(key("c"), ""), try recent.put(key("d"), ""), recent.delete(key("b")),
+            recent.delete(key("missing")), try Self.type("other").put(key("e"), ""))
+        let command = Command(at: fixture.now, change: last)
+        let input = StateMachine.Input(index: UInt64(fixture.log.count) + 1, term: 1, command: command)
+        #expect(try fixture.state.apply([input]).touched.keys(recent).map(\.name) == ["a", "b", "c", "d"])
+        #expect(try fixture.state.read { try $0.keys(recent) }.map(\.name) == ["c", "d"])
+    }
+
+    @Test func `an unreadable or newer record fails its own key and not the list`() throws {
+        let fixture = try cluster(at: .level7)
+        let numbers = RecordType<ObjectKey, Int>("note", coding: .exact, level: .level6)
+        let newer = change(try Self.type(format: 2).put(key("newer"), ""))
+        #expect(newer.level == .level7)
+        try fixture.apply([newer, change(try numbers.put(key("broken"), 1), try Self.notes.put(key("good"), "x"))])
+
+        let list = try fixture.state.read { try $0.list(Self.notes) }
+        #expect(list.map(\.value) == ["x"] && list.unreadable.map(\.key.name) == ["broken", "newer"])
+        #expect(throws: Problem.self) { try list.complete() }
+        for name in ["broken", "newer"] {
+            #expect(throws: Problem.self) { try fixture.state.read { try $0.get(Self.notes, key(name)) } }
+        }
+        #expect(try fixture.refusal(change(try Self.notes.put(key("newer"), "")))?.code == .conflict)
+        #expect(try fixture.refusal(change(Self.notes.delete(key("newer")), Self.notes.delete(key("broken")))) == nil)
+        #expect(try fixture.state.read { try $0.list(Self.notes).complete() }.count == 1)
+    }
+
+    @Test func `a record is deleted with its owner, and with its owner's owner`() throws {
+        let fixture = try cluster(at: .level7)
+        let (data, renamed) = (key("data"), key("renamed"))
+        let token = APITokenRow(
+            id: "t", name: "", hash: "00", role: .viewer, namespace: nil, createdAt: fixture.now,
+            expiresAt: fixture.now + 3_600_000)
+        let target = LogTargetRow(
+            name: "l", kind: .lokiTLS, host: "h", sealed: "AA==", apps: [], namespaces: [], createdAt: fixture.now)
+        try fixture.apply([
+            .putAPIToken(token), .putLogTarget(target), .putSecret(PutSecret(secret: data, sealedData: "AA==")),
+            .putVolume(PutVolume(volume: data, node: nil)),
+        ])
+        let removals: [(RecordOwner, [Change])] = [
+            (.apiToken("t"), [.removeAPIToken(APITokenChange(id: "t"))]),
+            (.logTarget("l"), [.removeLogTarget(LogTargetChange(name: "l"))]),
+            (.secret(data), [.deleteSecret(SecretChange(secret: data))]),
+            (
+                .volume(data),
+                [
+                    .renameVolume(RenameVolume(volume: data, name: renamed.name)),
+                    .deleteVolume(VolumeChange(volume: renamed)), .removeVolume(VolumeChange(volume: renamed)),
+                ]
+            ),
+        ]
+        for (number, removal) in removals.enumerated() {
+            let parent = Self.type(owner: removal.0)
+            let child = Self.type(owner: .record(parent.id(key("parent\(number)"))))
+            try fixture.apply(
+                change(try parent.put(key("parent\(number)"), ""), try child.put(key("child\(number)"), "")))
+        }
+        for (number, removal) in removals.enumerated() {
+            for step in removal.1 { #expect(try fixture.refusal(step) == nil) }
+            let left = try fixture.state.read { try $0.keys(Self.notes) }
+            #expect(left.count == 2 * (removals.count - number - 1), "after \(removal.0)")
+        }
+    }
+
+    @Test func `a command of level 6 has no labels, and gets the same ones before and after the level rises`()
+        async throws
+    {
+        let labelled = change(try Self.revisions.put(ObjectPart(key("web"), "1"), NoValue(), sealed: "AA=="))
+        let plain = try #require(labelled.withoutRecordLabels)
+        let bytes = try Command(at: Timestamp(milliseconds: 1), change: plain).encoded()
+        let body = #"{"items":[{"condition":{"none":{}},"kind":"helm_revision","name":"team/web/1","sealed":"AA==","#
+        #expect(String(decoding: bytes, as: UTF8.self).hasSuffix(body + #""value":"{}"}],"keepNewest":{}}"#))
+
+        let rise = Change.raiseLevel(RaiseLevel(level: .level7))
+        for order in [[plain, rise], [rise, plain]] {
+            let fixture = try cluster(at: .level6)
+            try fixture.apply(order)
+            let rows = try await fixture.state.query("SELECT namespace, owner, format FROM feature_records").rows
+            #expect(rows == [[.text("team"), .text("record:helm_release:team/web"), .integer(1)]])
+        }
     }
 }

@@ -329,7 +329,7 @@ public struct NodeCore {
     }
 
     private mutating func follow(_ touched: Touched, now: Timestamp, _ effects: inout [Effect]) throws {
-        guard !touched.isEmpty else { return }
+        guard touched.hasCoreObjects else { return }
         if !touched.tasks.isEmpty {
             var desired: [TaskID: TaskRow?] = [:]
             var ended: [TaskID] = []

@@ -31,7 +31,7 @@ extension CoreOwner {
         if change.level > .first { try await require(change.level) }
         let start = Clock.monotonic()
         let end = start + Int64(deadline / .milliseconds(1))
-        var command = Command(request: request, at: Clock.now(), change: change)
+        var command = Command(request: request, at: Clock.now(), change: try await fitted(change))
         command.act = act
         var payload = try command.encoded()
         // Once an answer was lost, no refusal that follows proves that nothing happened.
@@ -71,6 +71,13 @@ extension CoreOwner {
             }
             try await Task.sleep(for: .milliseconds(Self.retryMilliseconds))
         }
+    }
+
+    /// Below level 7, a command has the bytes that 0.3.0 would write. If the level rises before it is applied, the state
+    /// machine labels its records as the migration does.
+    private func fitted(_ change: Change) async throws -> Change {
+        guard let plain = change.withoutRecordLabels else { return change }
+        return try await state.read { try $0.meta().level } < .level7 ? plain : change
     }
 
     /// A removal is taken as long as it can be written at all: it is what makes room again.

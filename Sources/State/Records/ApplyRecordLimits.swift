@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+// Rejects commands that add too many records.
+extension Applier {
+    private struct Group: Hashable {
+        var kind: String
+        var namespace: String?
+    }
+
+    /// Only growth is rejected, so a namespace above its limit can still change, replace and delete its records.
+    func excess(of change: ChangeRecords) throws -> Problem? {
+        let (growth, limits) = try growth(by: change)
+        let groups = growth.keys.sorted { ($0.kind, $0.namespace ?? "") < ($1.kind, $1.namespace ?? "") }
+        let hint = "delete those that you no longer need"
+        for group in groups {
+            guard let added = growth[group], added > 0, let limit = limits[group.kind] else { continue }
+            let (kind, kept) = (group.kind, change.keepNewest[group.kind] ?? .max)
+            if kept > limit.perNamespace,
+                try recordCount("kind = ? AND namespace IS ?", [kind, group.namespace]) + added > limit.perNamespace
+            {
+                let place = group.namespace.map { " in namespace `\($0)`" } ?? ""
+                return Problem(.conflict, "limit of \(limit.perNamespace) \(kind) records reached\(place)", hint: hint)
+            }
+            let total = growth.reduce(0) { $0 + ($1.key.kind == kind ? $1.value : 0) }
+            if total > 0, kept > limit.perCluster, try recordCount("kind = ?", [kind]) + total > limit.perCluster {
+                return Problem(
+                    .conflict, "limit of \(limit.perCluster) \(kind) records reached in the cluster", hint: hint)
+            }
+        }
+        return nil
+    }
+
+    /// The records that the command adds, less those that it deletes, and the limits by kind.
+    private func growth(by change: ChangeRecords) throws -> ([Group: Int], [String: RecordLimits]) {
+        var growth: [Group: Int] = [:]
+        var limits: [String: RecordLimits] = [:]
+        var seen: Set<RecordID> = []
+        // The last item of a record decides whether it exists afterwards.
+        for item in change.items.reversed() where seen.insert(item.id).inserted {
+            if item.value == nil {
+                let sql = "SELECT namespace FROM feature_records WHERE kind = ? AND name = ?"
+                guard let row = try db.row(sql, [item.kind, item.name]) else { continue }
+                growth[Group(kind: item.kind, namespace: row.optionalText("namespace")), default: 0] -= 1
+            } else if try StateView(db: db).recordVersion(item.id) == nil {
+                let label = item.label ?? RecordLabel(level6: item.id)
+                growth[Group(kind: item.kind, namespace: label.namespace), default: 0] += 1
+                limits[item.kind] = label.limits
+            }
+        }
+        return (growth, limits)
+    }
+
+    /// - Parameter added: the names of the new records, by kind.
+    func excessAtLevel6(of change: ChangeRecords, _ added: [String: Set<String>]) throws -> Problem? {
+        for (kind, names) in added.sorted(by: { $0.key < $1.key }) {
+            let count = min(try recordCount("kind = ?", [kind]) + names.count, change.keepNewest[kind] ?? .max)
+            guard count > FeatureRecord.countMaxPerKind else { continue }
+            return Problem(
+                .conflict, "limit of \(FeatureRecord.countMaxPerKind) \(kind) records reached",
+                hint: "delete those that you no longer need")
+        }
+        return nil
+    }
+
+    private func recordCount(_ condition: String, _ arguments: StatementArguments) throws -> Int {
+        try db.row("SELECT count(*) AS n FROM feature_records WHERE \(condition)", arguments)?.integer("n") ?? 0
+    }
+}
