@@ -76,6 +76,8 @@ public struct ComposeCheckView: Hashable, Codable, Sendable {
     public var files: [GivenFile]
     /// Services that only a profile turns on: what runs of them already is to stay.
     public var leftOut: [String]
+    /// For `PUT /v1/apps/{name}`.
+    public var volumes: VolumeClaims?
     /// In the order of the file.
     public var findings: [Finding]
 
@@ -89,6 +91,19 @@ public struct ComposeCheckView: Hashable, Codable, Sendable {
         self.files = isRefused ? [] : files
         self.leftOut = leftOut
         self.findings = findings
+    }
+}
+
+/// The volumes that a Compose project regards as its own. A service's spec cannot tell them from shared volumes.
+public struct VolumeClaims: Hashable, Codable, Sendable {
+    /// Volumes whose names are derived from the project's name. The deploy is rejected if another project owns one.
+    public var project: [String]?
+    /// Those that stand for mounts without a source.
+    public var anonymous: [String]?
+
+    public init(project: [String], anonymous: [String] = []) {
+        self.project = project
+        self.anonymous = anonymous
     }
 }
 

@@ -17,6 +17,8 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var skipApps: [String]?
     /// For a plan: reject what the deploy rejects, also a missing image and a blue-green release with too little capacity.
     public var strict: Bool?
+    /// Set for a Compose project.
+    public var volumes: VolumeClaims?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

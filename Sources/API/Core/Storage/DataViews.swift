@@ -27,6 +27,10 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var oldCopyOf: String?
     /// Set if another node keeps a copy of the volume.
     public var standby: StandbyStatus?
+    /// The app of the Compose project that owns the volume, even if that app is deleted.
+    public var project: String?
+    /// True if the volume was created for an image's `VOLUME` or a mount without a source. Nil if not, or if that is unknown.
+    public var anonymous: Bool?
 
     public init(
         name: String, namespace: String, driver: String, node: String, path: String, sizeBytes: Int64,
@@ -46,7 +50,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, driver, node, path, sizeBytes, usedBytes, usedBy, createdAt, proof
-        case lost, lastBackupAt, oldCopyOf, standby
+        case lost, lastBackupAt, oldCopyOf, standby, project, anonymous
     }
 
     /// Absent values are written as null: every name of 0.1.0 is always there.
@@ -66,6 +70,8 @@ public struct VolumeView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(lastBackupAt, forKey: .lastBackupAt)
         try container.encodeIfPresent(oldCopyOf, forKey: .oldCopyOf)
         try container.encodeIfPresent(standby, forKey: .standby)
+        try container.encodeIfPresent(project, forKey: .project)
+        try container.encodeIfPresent(anonymous, forKey: .anonymous)
     }
 }
 

@@ -49,6 +49,8 @@ package struct HelmRelease: Hashable, Codable, Sendable {
     /// The oldest first.
     package var history: [Revision] = []
     package var objects: [HelmObject] = []
+    /// Objects that the release created, but whose names now belong to objects of others. Never stored.
+    package var replaced: [HelmObject]?
     /// A revision has had objects in another namespace.
     package var spansNamespaces: Bool = false
     package var operation: Operation?
