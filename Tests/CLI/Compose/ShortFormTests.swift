@@ -60,6 +60,14 @@ import Testing
                 "more than 100000 ports are published"))
     }
 
+    @Test func `port ranges are counted before they are expanded, across documents too`() {
+        // Expanded, these would be 327 million entries.
+        let many = web("ports: [\(String(repeating: "1-65535,", count: 5000))]")
+        #expect(fault(many).contains("more than 100000 ports are published"))
+        let documents = String(repeating: "---\n" + web("ports: [1-60000]"), count: 1000)
+        #expect(fault(documents).contains("more than 100000 ports are published"))
+    }
+
     // MARK: Volumes
 
     @Test func `a volume is written in many ways`() throws {

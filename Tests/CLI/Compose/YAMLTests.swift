@@ -112,11 +112,30 @@ import Testing
         #expect(fault(text + web("tty: true")).contains("more than 1000000 values after expanding anchors"))
     }
 
-    @Test(arguments: ["? *a40\n: b", "x-b: {*a40 : b}", "x-b: [*a40:b]", "x-b: [*a40 :b]", "? [*a40]\n: b"])
+    @Test(arguments: ["? *a15\n: b", "x-b: {*a15 : b}", "x-b: [*a15:b]", "x-b: [*a15 :b]", "? [*a15]\n: b"])
     func `what multiplies itself is no key, and is not compared`(key: String) {
         var text = "x-0: &a0 [x]\n"
-        for level in 1...40 { text += "x-\(level): &a\(level) [*a\(level - 1), *a\(level - 1)]\n" }
+        for level in 1...15 { text += "x-\(level): &a\(level) [*a\(level - 1), *a\(level - 1)]\n" }
         #expect(fault(text + key).contains("a key must be a string"))
+    }
+
+    @Test(arguments: [("[", "]", 990), ("[", "]", 90), ("{a: ", "}", 90), ("[k: ", "]", 40), ("{<<: ", "}", 90)])
+    func `depth counts through aliases and merge keys`(opening: String, closing: String, depth: Int) {
+        let (before, after) = (String(repeating: opening, count: depth), String(repeating: closing, count: depth))
+        let text = "x-0: &a0 {a: 1}\n" + (1...100).map { "x-\($0): &a\($0) \(before)*a\($0 - 1) \(after)\n" }.joined()
+        #expect(fault(text).contains("more than 100 levels deep"))
+        let error = #expect(throws: ComposeError.self) { try PlainDocuments.read(Array(text.utf8), file: "m.yaml") }
+        #expect(error?.description.contains("more than 100 levels deep") == true)
+    }
+
+    @Test func `the size counts across merges, documents and included files`() {
+        let keys = (1...20_000).map { "k\($0): 1" }.joined(separator: ", ")
+        let merges = "x-a: &a {\(keys)}\nx-b: [\(String(repeating: "{<<: *a},", count: 20_000))]"
+        #expect(fault(merges).contains("more than 1000000 values after expanding anchors"))
+        let shared = "x-a: &a [\(String(repeating: "1,", count: 700))]\nx-b: &b [\(String(repeating: "*a,", count: 700))]\n"
+        #expect(fault(shared + String(repeating: "---\nx-c: *b\n", count: 500)).contains("more than 1000000 values"))
+        let including = "include: [{path: [\(String(repeating: "a.yaml,", count: 500))]}]"
+        #expect(Samples(["compose.yaml": including, "a.yaml": shared]).fault().contains("included and extended files"))
     }
 
     @Test func `a text with an anchor may be a key`() throws {

@@ -6,6 +6,11 @@ import Testing
 @testable import Parse
 
 struct ParserTests {
+    @Test func `the port flags of one service share one limit`() throws {
+        #expect(try PortParser.ports(of: ["1-100", "101-200"]).count == 200)
+        #expect(throws: CLIError.self) { try PortParser.ports(of: ["1-100", "101-201"]) }
+    }
+
     @Test(
         arguments: [
             ("80", PortSpec(hostPort: nil, containerPort: 80)),

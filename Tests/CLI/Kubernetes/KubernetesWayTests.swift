@@ -224,6 +224,13 @@ import Testing
         #expect(plan.closed == [nil] && plan.policies.map(\.spec.from) == [[.app("api", service: nil)]])
     }
 
+    @Test func `the peers and port ranges of policies are counted before they are expanded`() throws {
+        let peers = String(repeating: "{podSelector: {}},", count: 2000)
+        let ports = String(repeating: "{port: 1, endPort: 32},", count: 2000)
+        let plan = try Self.plan(Self.policy("wide", "\(Self.api), ingress: [{from: [\(peers)], ports: [\(ports)]}]"))
+        #expect(plan.findings.contains { $0.verdict == .refused && $0.message.contains("pairs of peer and port") })
+    }
+
     private static let everyone = "0.0.0.0/0 ::/0 namespace:*"
 
     @Test(

@@ -42,6 +42,8 @@ COMPANIONS = {
     "HummingbirdCore": {"NIOHTTPTypes"},
     "NIOWebSocket": {"NIOHTTP1"},
     "X509": {"SwiftASN1"},
+    # Its libyaml, whose events Yams does not expose.
+    "Yams": {"CYaml"},
 }
 # Libraries that stay behind one module's interface. A module that imports one must declare it itself.
 NOT_INHERITED = ("GRDB", "GRPC", "Hummingbird", "JWTKit", "SwiftProtobuf", "Yams")

@@ -20,6 +20,8 @@ package struct KubeDraft: Sendable {
     var addresses = KubeAddresses()
     /// Secrets of hooks. An upgrade may keep their old content, so it must not be copied anywhere.
     var hookSecrets: Set<String> = []
+    /// The pairs of peer and port that the rules of all network policies expand to.
+    var policyPairs: Int = 0
     package private(set) var files: [KubePlan.File] = []
     package private(set) var needs: Set<Need> = []
     private var made: [(namespace: String?, name: String, text: String)] = []

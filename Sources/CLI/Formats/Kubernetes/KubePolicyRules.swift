@@ -8,6 +8,7 @@ struct KubePolicyRules: Sendable {
     static let everyone: [PolicyCaller] = [.allNamespaces] + IPSubnet.everywhere.map { .clients($0) }
     /// A range of ports becomes one entry for each port.
     private static let rangeMax = 32
+    private static let pairsMax: Int = 200_000
     private static let exceptionsMax = 32
 
     let object: KubeObject
@@ -35,6 +36,14 @@ struct KubePolicyRules: Sendable {
     func goals(of rule: KubeNode, for subject: KubePolicies.Subject, _ draft: inout KubeDraft) -> [PolicyGoal] {
         let places = peers(rule).isEmpty ? Self.everyone : peers(rule).flatMap { self.places($0, &draft) }
         let entries = rule["ports"]?.items ?? []
+        let portCount = entries.reduce(0) { $0 + ($1["endPort"] == nil ? 1 : Self.rangeMax) }
+        draft.policyPairs += places.count * max(1, portCount)
+        guard draft.policyPairs <= Self.pairsMax else {
+            draft.say(
+                .refused, rule,
+                "the network policies have more than \(Self.pairsMax) pairs of peer and port; use fewer peers or ranges")
+            return []
+        }
         return places.flatMap { place -> [PolicyGoal] in
             guard !entries.isEmpty else { return [PolicyGoal(place)] }
             // Named ports are those of the pod that is called.

@@ -176,7 +176,7 @@ package struct ServiceOptions: ParsableArguments {
         }
         let replicas = try checkedReplicas()
         let directory = terminal.workingDirectory
-        let ports: [PortSpec] = try (port + docker.publish).flatMap { try PortParser.ports($0) }
+        let ports: [PortSpec] = try PortParser.ports(of: port + docker.publish)
         var made = ServiceSpec(
             name: name,
             image: image,

@@ -15,6 +15,20 @@ package enum PortParser {
         text.contains("=") ? try long(text) : try short(text, within: text)
     }
 
+    /// The ports of all flags of one service. It stops at the limit, so that many ranges are not expanded.
+    package static func ports(of texts: [String]) throws(CLIError) -> [PortSpec] {
+        var all: [PortSpec] = []
+        for text in texts {
+            all += try ports(text)
+            guard all.count <= rangeMax else {
+                throw .usage(
+                    "--port `\(text)`: a service cannot publish more than \(rangeMax) ports",
+                    hint: "use --network host to let the container use all ports of its node")
+            }
+        }
+        return all
+    }
+
     /// What `text` publishes: one port, or each of a range as `8000-8010:8000-8010/udp`.
     package static func ports(_ text: String) throws(CLIError) -> [PortSpec] {
         guard !text.contains("="), text.contains("-") else { return [try port(text)] }

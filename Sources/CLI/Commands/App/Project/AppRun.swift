@@ -205,7 +205,7 @@ struct AppRun: AsyncParsableCommand {
             spec.mounts.append(mount)
         }
         if servicePorts { spec.ports = service.ports }
-        for text in publish { spec.ports += try PortParser.ports(text) }
+        spec.ports += try PortParser.ports(of: publish)
         return spec
     }
 

@@ -7,7 +7,7 @@ extension Reading {
     mutating func ports(_ value: Value) -> Value? {
         guard let list = value.list else { return wrong(value, "a list", hint: "use the format `- \"8080:80\"`") }
         var ports: [Value] = []
-        for (index, entry) in list.enumerated() {
+        for (index, entry) in list.enumerated() where self.ports <= Self.portsMax {
             trail.enter(index)
             defer { trail.leave() }
             if entry.isNull {
@@ -19,9 +19,9 @@ extension Reading {
                 if map["mode"] == nil { map["mode"] = Value(.text("ingress"), at: port.place) }
                 port.content = .map(map)
                 ports.append(port)
+                self.ports += 1
             }
         }
-        self.ports += ports.count
         guard self.ports <= Self.portsMax else {
             findings.fail(
                 .tooLarge, "more than \(Self.portsMax) ports are published", key: trail, at: value.place,
@@ -62,7 +62,9 @@ extension Reading {
                 text, "the host and container port ranges differ in size (\(outside.count) and \(inside.count))",
                 at: place)
         }
-        guard inside.count + ports <= Self.portsMax else { return refuse(text, "too many ports", at: place) }
+        // Counted before the range is expanded. The caller reports the limit.
+        ports += inside.count
+        guard ports <= Self.portsMax else { return [] }
         return inside.enumerated().map { offset, port in
             var map = Mapping()
             map["mode"] = Value(.text("ingress"), at: place)

@@ -80,7 +80,7 @@ extension ModelLoader {
         _ path: String, _ scope: Scope, asker: Value, _ trail: Trail
     ) throws(ComposeError) -> Mapping {
         if let known = extended[path] { return known }
-        let document = try Documents(access.text(path, asker: asker, key: trail), file: path)
+        let document = try open(path, asker: asker, trail)
         var model = Value(.map(Mapping()), at: Place(file: path, line: 1))
         for value in try read(document, scope) { model = Merge.merge(model, with: value, as: .keys(Schema.file)) }
         try findings.throwFaults()

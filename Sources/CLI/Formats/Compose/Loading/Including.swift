@@ -62,7 +62,7 @@ extension ModelLoader {
             try inner.variables.addDefault(in: directory, access, &findings)
         }
         var documents: [Documents] = []
-        for path in paths { documents.append(try Documents(access.text(path, asker: entry, key: trail), file: path)) }
+        for path in paths { documents.append(try open(path, asker: entry, trail)) }
         let model = try load(documents, inner).settled
         return filled(model, inner.variables)
     }

@@ -23,6 +23,10 @@ struct ModelLoader {
     /// Variables that secrets and configs of included projects are made of, by section, name and variable.
     var included: [[String]: String] = [:]
     private var filesRead = 0
+    /// Of all files that `include` and `extends` have named.
+    private var opened: (written: Int, expanded: Int) = (0, 0)
+    /// Published ports of all files and documents.
+    private var ports: Int = 0
     private static let filesMax = 1000
 
     init(access: FileAccess, home: String?, findings: Findings) {
@@ -47,6 +51,20 @@ struct ModelLoader {
             model = Merge.merge(model, with: part, as: .keys(Schema.file))
         }
         return withBuildDefaults(model, scope.directory)
+    }
+
+    /// Parses a file that another file names. These files share one limit, because one file can be named many times.
+    mutating func open(_ path: String, asker: Value, _ trail: Trail) throws(ComposeError) -> Documents {
+        let document = try Documents(access.text(path, asker: asker, key: trail), file: path)
+        opened = (opened.written + document.size.written, opened.expanded + document.size.expanded)
+        guard opened.written <= 2 * Documents.valuesMax, opened.expanded <= Documents.expandedMax else {
+            throw fault(
+                .tooLarge,
+                "the included and extended files have more than \(2 * Documents.valuesMax) values together, or more "
+                    + "than \(Documents.expandedMax) after expanding anchors", trail, asker,
+                hint: "split the project")
+        }
+        return document
     }
 
     /// The documents of a file in the long form. Faults are noted.
@@ -75,7 +93,9 @@ struct ModelLoader {
                 continue
             }
             var reading = Reading(directory: scope.directory, home: home)
+            reading.ports = ports
             if let value = reading.read(value, as: .keys(Schema.file)) { read.append(value) }
+            ports = reading.ports
             findings.add(reading.findings)
         }
         return read

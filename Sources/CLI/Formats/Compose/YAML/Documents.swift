@@ -4,7 +4,8 @@ import Yams
 /// The YAML documents of one file. Yams gives the nodes; what they mean is decided here and by their keys.
 struct Documents {
     let file: String
-    private let text: String
+    /// The written values, and the size with all aliases expanded.
+    let size: (written: Int, expanded: Int)
     private let roots: [Yams.Node]
     /// Anchors live as long as it does.
     private let parser: Yams.Parser
@@ -18,18 +19,16 @@ struct Documents {
 
     init(_ text: String, file: String) throws(ComposeError) {
         self.file = file
-        self.text = text
         let (aliases, separators) = Self.count(in: text)
         if aliases > Self.valuesMax { throw Self.tooLarge(file, "uses of anchors") }
         if separators > Self.separatorsMax { throw Self.tooLarge(file, "values") }
+        let extent = try YAMLExtent(text, file: file)
+        size = (extent.written, extent.expanded)
         do {
-            try AnchoredKeys.check(text, file: file)
             parser = try Yams.Parser(yaml: text, resolver: .basic, encoding: .utf8)
             var roots: [Yams.Node] = []
             while let root = try parser.nextRoot() { roots.append(root) }
             self.roots = roots
-        } catch let error as ComposeError {
-            throw error
         } catch let error as YamlError {
             throw ComposeError([SyntaxFault.make(error, text: text, file: file)])
         } catch {
@@ -49,17 +48,18 @@ struct Documents {
         var builder = ValueBuilder(file: file, interpolation: interpolation, findings: findings)
         defer { findings = builder.findings }
         var values: [Value] = []
+        // Variables can make the values larger than the text was.
+        var total = 0
         for root in roots {
-            guard let (value, size) = builder.build(root) else { continue }
-            if builder.count > Self.valuesMax { throw Self.tooLarge(file, "values") }
-            if size > Self.expandedMax { throw Self.tooLarge(file, "values after expanding anchors") }
+            guard let (value, size) = builder.build(root) else { break }
+            total += size
+            if total > Self.expandedMax { throw Self.tooLarge(file, "values after expanding anchors") }
             values.append(value)
         }
-        if builder.count > Self.valuesMax { throw Self.tooLarge(file, "values") }
         return withExtendedLifetime(parser) { values }
     }
 
-    private static func tooLarge(_ file: String, _ what: String) -> ComposeError {
+    static func tooLarge(_ file: String, _ what: String) -> ComposeError {
         let most = what == "values" || what == "uses of anchors" ? valuesMax : expandedMax
         return ComposeError([
             Fault(

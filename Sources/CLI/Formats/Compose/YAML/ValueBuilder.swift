@@ -8,8 +8,6 @@ struct ValueBuilder {
     /// Nil: the file has no variables, and scalars are what they look like, whatever their key.
     var interpolation: Interpolation?
     var findings: Findings
-    /// Values that are written, and uses of anchors.
-    private(set) var count = 0
 
     private var trail = Trail()
     /// What has an anchor is built once: uses share it, so a file that multiplies itself costs no memory.
@@ -23,18 +21,10 @@ struct ValueBuilder {
         self.findings = findings
     }
 
-    /// - Returns: the value, and how many it consists of; nil when there are too many or after a fault that says so.
+    /// - Returns: the value, and how many it consists of; nil after a fault that says that there are too many.
     @inline(never) mutating func build(_ node: Yams.Node) -> (value: Value, size: Int)? {
-        count += 1
-        guard count <= Documents.valuesMax else { return nil }
         let anchor = node.anchor.map { ObjectIdentifier($0) }
         if let anchor, let known = anchored[anchor] { return known }
-        guard trail.steps.count <= Documents.depthMax else {
-            findings.fail(
-                .tooLarge, "values are nested more than \(Documents.depthMax) levels deep", at: place(node),
-                hint: "check the indentation and the brackets")
-            return nil
-        }
         guard let built = content(of: node) else { return nil }
         if let anchor { anchored[anchor] = built }
         return built
