@@ -74,14 +74,17 @@ struct DailyVerbTests {
     }
 
     @Test func `rm -v takes the volumes that images asked for, and no others`() async {
-        let volumes = ["mine", "web-data"].map { name in
-            VolumeView(
+        let volumes = ["mine", "web-data", "web-files"].map { name in
+            var volume = VolumeView(
                 name: name, namespace: "default", driver: "local", node: "alpha", path: "/v", sizeBytes: 0,
                 usedBytes: nil, usedBy: ["web"], createdAt: Sample.start)
+            volume.anonymous = name == "web-data" ? true : nil
+            return volume
         }
         let spec = ServiceSpec(
             name: "web", image: "x",
             mounts: [
+                MountSpec(source: .volume("web-files"), target: "/files"),
                 MountSpec(source: .volume("web-data"), target: "/data"),
                 MountSpec(source: .volume("mine"), target: "/x"),
             ])
@@ -89,7 +92,8 @@ struct DailyVerbTests {
             .on("GET /v1/apps/web", .ok(Sample.app(of: spec)), .problem(Problem(.notFound, "no app")))
             .on("DELETE /v1/apps/web", APIReply(status: 202, body: [])).on("DELETE /v1/volumes/web-data", .empty)
         let result = await hivemind("rm", "-fv", "web", daemon: daemon)
-        #expect(result.status == 0 && result.err.contains("data is kept in volume mine"), "\(result)")
+        #expect(result.status == 0 && result.err.contains("data is kept in volumes mine, web-files"), "\(result)")
+        #expect(result.err.contains("`web-files` is kept, because it is not known to have been created for the image"))
         #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-data"])
     }
 

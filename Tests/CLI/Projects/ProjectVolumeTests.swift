@@ -87,6 +87,35 @@ import Testing
         #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/web-more"])
     }
 
+    @Test func `a project claims only the volumes whose names are derived from its own`() throws {
+        let text = """
+            name: shop
+            services: {db: {image: a, volumes: ["db_data:/data", "shared:/s", "outer:/o", "/cache"]}}
+            volumes: {db_data: {}, shared: {name: shop-shared}, outer: {external: true}}
+            """
+        let claims = VolumeClaims(project: ["shop-db-cache", "shop-db-data"], anonymous: ["shop-db-cache"])
+        #expect(try Self.plan(text).volumeClaims == claims)
+        #expect(SentProject.check(ComposeCheckRequest(text: text), volumes: ["outer"]).volumes == claims)
+    }
+
+    @Test func `down keeps a volume of the same name that another project owns`() async throws {
+        let directory = try TemporaryDirectory("down-owner")
+        defer { directory.remove() }
+        let text = "name: shop-test\nservices: {a: {image: a, volumes: [data:/d, own:/o]}}\nvolumes: {data: , own: }\n"
+        try directory.write(text, to: "compose.yaml")
+        let volumes = [("shop-test-data", "shop"), ("shop-test-own", "shop-test")].map { name, project in
+            var volume = Sample.volume
+            (volume.name, volume.usedBy, volume.project) = (name, [], project)
+            return volume
+        }
+        let daemon = FakeDaemon().on("GET /v1/volumes", .ok(ItemList(items: volumes, index: 1)))
+            .on("GET /v1/apps", .ok(ItemList<AppView>(items: [], index: 1)))
+            .on("DELETE /v1/volumes/shop-test-own", .empty)
+        let result = await hivemind("down", directory.path, "--volumes", daemon: daemon)
+        #expect(result.status == 0 && result.err.contains("it belongs to project `shop`"), "\(result)")
+        #expect(daemon.log.filter { $0.hasPrefix("DELETE /v1/volumes") } == ["DELETE /v1/volumes/shop-test-own"])
+    }
+
     @Test func `down succeeds when a one-off container removes itself meanwhile`() async throws {
         let directory = try TemporaryDirectory("down-run")
         defer { directory.remove() }

@@ -68,6 +68,10 @@ package struct ProjectPlan: Sendable {
     /// Volumes of the project's own, and those it takes from elsewhere.
     package private(set) var volumes: [String] = []
     package private(set) var externalVolumes: [String] = []
+    /// The volumes that the file lists under `volumes`.
+    private var declaredNames: Set<String> = []
+    /// Those that the file names with `name:`, which other projects may share.
+    private var chosenNames: Set<String> = []
     private(set) var anonymous: [AnonymousVolume] = []
     private(set) var directoryMounts: [DirectoryMount] = []
     /// Domains that lead to its services.
@@ -76,6 +80,13 @@ package struct ProjectPlan: Sendable {
     package private(set) var findings: [KeyFinding] = []
 
     package var refused: [KeyFinding] { findings.filter { $0.verdict == .refused } }
+
+    /// For the deploy request; nil for a project without volumes of its own.
+    package var volumeClaims: VolumeClaims? {
+        guard !volumes.isEmpty else { return nil }
+        let derived = volumes.filter { chosenNames.isDisjoint(with: [$0, DatabaseService.baseName(ofVolume: $0)]) }
+        return VolumeClaims(project: derived, anonymous: derived.filter { isAnonymous($0) && !declaredNames.contains($0) })
+    }
 
     package init(_ project: Project, on ground: Ground) {
         app = ObjectName.make(project.name)
@@ -89,6 +100,8 @@ package struct ProjectPlan: Sendable {
         }
         let known = ProjectVolumes(project, app: app, services: names, on: ground)
         (volumes, externalVolumes) = (known.own, known.external)
+        declaredNames = Set(project.volumes.map(\.nameHere))
+        chosenNames = Set(project.volumes.filter { $0.realName != "\(project.name)_\($0.name)" }.map(\.nameHere))
         findings += known.findings
         let networks = ProjectNetworks(project)
         findings += project.networks.flatMap(ProjectNetworks.findings)

@@ -70,13 +70,15 @@ package enum SentProject {
                         line: service.place.line))
             }
         }
-        return ComposeCheckView(
+        var view = ComposeCheckView(
             app: plan.app, services: services,
             files: plan.files.map { given in
                 ComposeCheckView.GivenFile(
                     given.kind, name: given.name, data: Secret(String(decoding: given.content.bytes, as: UTF8.self)),
                     isShared: given.isShared ? true : nil)
             }, leftOut: project.leftOut.map { ObjectName.make($0) }, findings: findings)
+        view.volumes = plan.volumeClaims
+        return view
     }
 
     private static func tooLarge(_ message: String) -> ComposeCheckView {

@@ -42,6 +42,18 @@ package struct AppDelete: AsyncParsableCommand {
         }
     }
 
+    /// - Returns: the app's volumes that were created for an image or an anonymous mount, and those that only have such a name.
+    private func anonymousVolumes(of name: String, _ client: Client) async throws -> ([String], [String]) {
+        guard let app = try await CurrentApp.find(name, client) else { return ([], []) }
+        let volumes = try await client.call(VolumeAPI.list).value.items.filter {
+            $0.namespace == app.namespace && $0.usedBy.contains(name)
+        }
+        // The app may also mount the anonymous volume of another app by its name.
+        let named = app.imageVolumes
+        let own = volumes.filter { $0.anonymous == true && (named.contains($0.name) || $0.project == name) }.map(\.name)
+        return (own, named.filter { !own.contains($0) })
+    }
+
     package func run() async throws {
         let terminal = Terminal.current
         let words = try apps.required()
@@ -73,7 +85,7 @@ package struct AppDelete: AsyncParsableCommand {
     private func delete(_ name: String, _ client: Client, _ output: Output) async throws {
         let terminal = output.terminal
         var kept = await volumes(of: name, client)
-        let going = deletesVolumes ? try await CurrentApp.find(name, client)?.imageVolumes ?? [] : []
+        let (going, doubtful) = deletesVolumes ? try await anonymousVolumes(of: name, client) : ([], [])
         let started = terminal.elapsed()
         let reply = try await client.send(AppAPI.delete, name)
         if !wait.isNotWaiting {
@@ -96,6 +108,11 @@ package struct AppDelete: AsyncParsableCommand {
             _ = try await client.send(VolumeAPI.delete, volume)
             kept.removeAll { $0 == volume }
             output.note("volume `\(volume)` deleted with all its data")
+        }
+        for volume in kept where doubtful.contains(volume) {
+            output.note(
+                "note: volume `\(volume)` is kept, because it is not known to have been created for the image; to "
+                    + "delete it: hivemind volume rm \(volume)\(output.context)")
         }
         if !kept.isEmpty {
             output.note(

@@ -142,7 +142,7 @@ struct AppRun: AsyncParsableCommand {
             if !isThere { made.append(file) }
         }
         let hasOwnProgram = !command.isEmpty || entrypoint != nil
-        do { try await run(spec, hasOwnProgram: hasOwnProgram, client, terminal) } catch {
+        do { try await run(spec, plan.volumeClaims, hasOwnProgram: hasOwnProgram, client, terminal) } catch {
             await remove(made, after: spec.name, client, terminal)
             throw error
         }
@@ -210,13 +210,14 @@ struct AppRun: AsyncParsableCommand {
     }
 
     private func run(
-        _ spec: ServiceSpec, hasOwnProgram: Bool, _ client: Client, _ terminal: Terminal
+        _ spec: ServiceSpec, _ volumes: VolumeClaims?, hasOwnProgram: Bool, _ client: Client, _ terminal: Terminal
     ) async throws {
         var spec = spec
         // Another program on the same files is what is asked for; a second one like the first may be a database.
-        let run = SingleRun(
+        var run = SingleRun(
             client: client, terminal: terminal, app: spec.name, isRemoved: isRemoved,
             warnsOfSharedVolumes: !hasOwnProgram)
+        run.volumes = volumes
         if detach {
             try await run.begin(spec)
             terminal.print(spec.name)

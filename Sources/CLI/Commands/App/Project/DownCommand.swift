@@ -100,11 +100,14 @@ package struct DownCommand: AsyncParsableCommand {
             }
         }
         let there = try await client.call(VolumeAPI.list)
-        let declared = there.value.items.filter { volume in
+        let named = there.value.items.filter { volume in
             let isNamed = names.contains { ReplicaVolumes.stands($0, for: volume.name) }
             let isAnonymous = plan?.isAnonymous(volume.name) == true && !others.contains(volume.name)
             return volume.namespace == namespace && (isNamed || isAnonymous)
         }
+        let ownNames = [app] + (current?.formerNames ?? [])
+        let foreign = named.filter { volume in volume.project.map { !ownNames.contains($0) } ?? false }
+        let declared = named.filter { !foreign.contains($0) }
         let own = declared.filter { DryRun.remaining($0.usedBy).isEmpty }.map(\.name)
         if volumes {
             for name in own { _ = try await client.send(VolumeAPI.delete, name) }
@@ -132,6 +135,9 @@ package struct DownCommand: AsyncParsableCommand {
                     ? "deleted with all their data: \(own.joined(separator: ", "))"
                     : "the app's data is kept in \(kept.joined(separator: ", ")); to delete it: hivemind volume rm "
                         + "\(kept.joined(separator: " "))")
+        }
+        for volume in foreign where volumes {
+            output.note("note: volume `\(volume.name)` is kept: it belongs to project `\(volume.project ?? "")`")
         }
         if volumes, let kept = declared.first(where: { !own.contains($0.name) }) {
             let users = DryRun.remaining(kept.usedBy)

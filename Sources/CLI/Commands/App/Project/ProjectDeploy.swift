@@ -67,6 +67,7 @@ struct ProjectDeploy: Sendable {
         for image in open { given["image/\(image.image)"] = "built" }
         var request = PutAppRequest(services: services, given: given)
         request.pull = policies
+        request.volumes = plan.volumeClaims
         try await FileUploads(files: plan.files).describe(in: &request, client)
         return request
     }

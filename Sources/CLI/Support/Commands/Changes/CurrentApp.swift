@@ -13,7 +13,7 @@ package struct CurrentApp: Sendable {
     package let version: UInt64
     /// With the replicas of the last scaling.
     package let services: [ServiceSpec]
-    let formerNames: [String]
+    package let formerNames: [String]
     /// Names of services that people have stopped.
     package let stopped: Set<String>
     private let body: [UInt8]
@@ -79,7 +79,7 @@ package struct CurrentApp: Sendable {
         ImageVolumes.made(mount, service: service, app: name, formerly: formerNames)
     }
 
-    /// Volumes that images of its services asked for.
+    /// Volumes that are named as if an image had asked for them. Only `VolumeView.anonymous` tells whether one has.
     package var imageVolumes: [String] {
         services.flatMap { service in
             service.mounts.compactMap { mount -> String? in

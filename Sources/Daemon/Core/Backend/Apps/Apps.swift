@@ -43,7 +43,7 @@ extension NodeBackend {
     /// - Parameter canary: how many replicas get the release for now; nil for all.
     package func putApp(
         _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy],
-        files: DeployFiles = DeployFiles(), exactSize: Bool = false
+        files: DeployFiles = DeployFiles(), exactSize: Bool = false, volumes: VolumeClaims? = nil
     ) async throws -> Written<AppView> {
         // Before the images are looked up, so that a denied registry is not contacted.
         try await enforcePolicies(on: .putApp(PutApp(spec: spec)), judgesScans: false)
@@ -51,15 +51,16 @@ extension NodeBackend {
         let spec = try await withImageOwners(spec, pull: pull)
         return try await put(
             try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary, files: files,
-            exactSize: exactSize)
+            exactSize: exactSize, volumes: volumes)
     }
 
     /// Writes an app whose images are chosen.
     package func put(
         _ chosen: ChosenApp, _ condition: Precondition, canary: CanaryShare? = nil, files: DeployFiles = DeployFiles(),
-        exactSize: Bool = false
+        exactSize: Bool = false, volumes: VolumeClaims? = nil
     ) async throws -> Written<AppView> {
         let key = chosen.spec.key
+        let newVolumes = try await checkVolumeOwners(chosen, volumes)
         let taken: [Reason] = try await takenPorts(chosen.spec.services)
         let doubts = chosen.doubts + (try await sharedVolumes(key, chosen.spec.services)) + taken
         if canary == nil { try await refuseWithoutRoom(for: chosen.spec, files: files) }
@@ -67,6 +68,7 @@ extension NodeBackend {
         // Only where it matters, because the field needs feature level 6.
         if exactSize, try await !state.read({ try $0.serviceSizes(of: key) }).isEmpty { deploy.exactSize = true }
         let (at, effect) = try await write(files.change(deploy))
+        try await recordVolumeOwners(chosen, volumes, created: newVolumes)
         var view = try await app(key)
         if !doubts.isEmpty { view.warnings = (view.warnings ?? []) + doubts }
         switch effect {
@@ -79,6 +81,8 @@ extension NodeBackend {
     package struct ChosenApp: Sendable {
         package var spec: AppSpec
         var doubts: [Reason] = []
+        /// The volumes that were added for the images' `VOLUME` paths.
+        var imageVolumes: [String] = []
     }
 
     /// The tag is resolved here, once: every replica and every later restart runs the same image. Whoever sends back the digest that
@@ -119,8 +123,9 @@ extension NodeBackend {
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
             let kept = running.first { $0.name == sent.name }?.mounts
             let paths = ImageVolumes.paths(image?.volumes ?? [], for: sent, among: spec.services, kept: kept ?? [])
-            chosen.spec.services[index].mounts += ImageVolumes.mounts(
-                paths, for: sent, of: key.name, kept: kept ?? [])
+            let added = ImageVolumes.mounts(paths, for: sent, of: key.name, kept: kept ?? [])
+            chosen.spec.services[index].mounts += added
+            for case .volume(let name) in added.map(\.source) { chosen.imageVolumes.append(name) }
         }
         for (index, service) in chosen.spec.services.enumerated() {
             let old = running.first { $0.name == service.name }
@@ -271,7 +276,10 @@ extension NodeBackend {
 
     /// Starts the removal; the app is listed as `deleting` until its last task is gone.
     package func deleteApp(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
-        try await write(.deleteApp(AppChange(app: key, condition: condition))).index
+        let origins = try await state.read { try $0.unrecordedOrigins(of: key) }
+        let index = try await write(.deleteApp(AppChange(app: key, condition: condition))).index
+        await record(origins)
+        return index
     }
 
     package func operation(_ id: String) async throws -> OperationView {

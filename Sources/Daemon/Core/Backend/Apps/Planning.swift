@@ -49,6 +49,7 @@ extension NodeBackend {
         // An image without a digest is not built yet, or the plan reports why it was not found.
         try await enforceScans(
             of: chosen.spec.services.flatMap(\.containers).filter { $0.imageDigest != nil }, in: spec.key.namespace)
+        try await checkVolumeOwners(chosen, request.volumes)
         var images = asked.withLock { $0 }
         let news = try await news(among: given, in: spec.key.namespace)
         let outlook = try await outlook(of: &chosen.spec, news, files: files, then: routes)
@@ -84,7 +85,7 @@ extension NodeBackend {
     package func putApp(
         _ spec: AppSpec, _ condition: Precondition, plan id: String, given: [String: String],
         pull: [String: PullPolicy],
-        files: DeployFiles
+        files: DeployFiles, volumes: VolumeClaims? = nil
     ) async throws -> Written<AppView> {
         try await catchUp()
         try await refuseTakenPorts(of: spec.services)
@@ -94,7 +95,7 @@ extension NodeBackend {
         try outlook.facts(asked: spec, given, chosen: chosen.spec, salt: identity.clusterID).check(id, of: spec.key)
         // Nobody comes in between: the app must still be the one that was looked at.
         let isThere = outlook.version.map(Precondition.version) ?? .absent
-        return try await put(chosen, condition == .none ? isThere : condition, files: files)
+        return try await put(chosen, condition == .none ? isThere : condition, files: files, volumes: volumes)
     }
 
     /// Without secrets that say the same already: they get no new version. A node without the cluster's key cannot tell.

@@ -73,6 +73,8 @@ extension NodeBackend {
                     usedBy: row.users.filter { !over.contains(ObjectKey(namespace: row.key.namespace, name: $0)) },
                     createdAt: row.createdAt)
                 view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
+                let origin = try state.origin(of: row)
+                (view.project, view.anonymous) = (origin.project, origin.anonymous)
                 view.standby = statuses[row.key]
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
                 if backedUp.contains(row.key) {

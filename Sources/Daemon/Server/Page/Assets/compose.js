@@ -62,7 +62,7 @@ const deploy = () => step(async say => {
   say('Resolving images');
   // What a profile has brought up goes on.
   const others = (old?.services ?? []).filter(service => plan.left_out.includes(service.name) && !plan.services.some(other => other.name === service.name));
-  const app = await ask('PUT', at('apps', plan.app), { query, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body: { services: [...plan.services, ...others.map(service => service.spec)], files } });
+  const app = await ask('PUT', at('apps', plan.app), { query, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body: { services: [...plan.services, ...others.map(service => service.spec)], files, volumes: plan.volumes } });
   keep('app', app);
   draft.plan = null;
   tell(`Deploying \`${plan.app}\`.`);

@@ -45,11 +45,11 @@ package enum AppRoutes {
                             hint: "omit `canary` or `plan`")
                     }
                     written = try await backend.putApp(
-                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files)
+                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files, volumes: body.volumes)
                 } else {
                     written = try await backend.putApp(
                         spec, condition, canary: canary, pull: body.pull ?? [:], files: files,
-                        exactSize: try request.flag("exact_size"))
+                        exactSize: try request.flag("exact_size"), volumes: body.volumes)
                 }
                 for (key, data) in credentials { _ = try await backend.putSecret(key, data) }
                 return try accepted(written, written.operation == nil ? .ok : .accepted)

@@ -16,6 +16,8 @@ package struct SingleRun: Sendable {
     var warnsOfSharedVolumes: Bool
     /// Nil leaves the choice to the daemon.
     let pull: PullPolicy?
+    /// Set for a service of a Compose project.
+    package var volumes: VolumeClaims?
 
     package init(
         client: Client, terminal: Terminal, app: String, isRemoved: Bool, warnsOfSharedVolumes: Bool = true,
@@ -55,6 +57,7 @@ package struct SingleRun: Sendable {
     private func request(for spec: ServiceSpec) -> PutAppRequest {
         var request = PutAppRequest(services: [spec])
         request.pull = pull.map { [spec.name: $0] }
+        request.volumes = volumes
         return request
     }
 

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Logging
+internal import Model
+internal import Store
+
+/// Why a volume exists. Its name cannot tell: a user, an image and two Compose projects can all arrive at `shop-db-data`.
+struct VolumeOrigin: Codable, Hashable, Sendable {
+    static let kind: String = "volume_origin"
+    /// All namespaces share the limit of `FeatureRecord.countMaxPerKind`.
+    static let namespaceMax: Int = 2000
+
+    /// Of the volume, so that the record does not apply to a later volume of the same name.
+    var createdAt: Timestamp
+    /// The app of the Compose project that owns it.
+    var project: String?
+    /// It was created for an image's `VOLUME` or a mount without a source.
+    var anonymous: Bool?
+
+    static func recordName(_ volume: ObjectKey) -> String { "\(volume.namespace)/\(volume.name)" }
+}
+
+extension AppSpec {
+    /// The app of the Compose project that these services belong to. It differs from `key` for `app run`.
+    fileprivate var project: String? {
+        if let run = services.lazy.compactMap(RunOf.init).first { return run.app }
+        return services.contains(where: \.isOfComposeFile) ? key.name : nil
+    }
+}
+
+extension ServiceSpec {
+    fileprivate var isOfComposeFile: Bool { standalone == nil && labels["com.docker.compose.project"] != nil }
+
+    fileprivate var volumeNames: [String] {
+        mounts.compactMap { mount in if case .volume(let name) = mount.source { name } else { nil } }
+    }
+}
+
+extension StateView {
+    /// A volume without a record, such as one of version 0.3.0, belongs to a project that mounts it and is named like it.
+    func origin(of volume: VolumeRow) throws -> VolumeOrigin {
+        if let recorded = try recordedOrigin(of: volume) { return recorded }
+        let projects = try volume.users.filter { volume.key.name.hasPrefix("\($0)-") }.compactMap { name -> AppRow? in
+            let key = ObjectKey(namespace: volume.key.namespace, name: name)
+            return try services(of: key).contains(where: \.spec.isOfComposeFile) ? try app(key) : nil
+        }
+        let owner =
+            projects.first { $0.createdAt == volume.createdAt } ?? projects.max { $0.key.name.count < $1.key.name.count }
+        return VolumeOrigin(createdAt: volume.createdAt, project: owner?.key.name)
+    }
+
+    private func recordedOrigin(of volume: VolumeRow) throws -> VolumeOrigin? {
+        guard let record = try record(VolumeOrigin.kind, VolumeOrigin.recordName(volume.key)) else { return nil }
+        let origin = try JSON.decode(VolumeOrigin.self, from: Data(record.value.utf8))
+        return origin.createdAt == volume.createdAt ? origin : nil
+    }
+
+    /// The existing volumes of these names, which may be templates such as `data-{replica}`.
+    private func volumes(named names: Set<String>, in namespace: String) throws -> [VolumeRow] {
+        guard names.contains(where: ReplicaVolumes.isOwn) else {
+            return try names.sorted().compactMap { try volume(ObjectKey(namespace: namespace, name: $0)) }
+        }
+        return try volumes(namespace: namespace).filter { row in
+            names.contains { ReplicaVolumes.stands($0, for: row.key.name) }
+        }
+    }
+
+    /// Rejects a deploy in which a derived volume name would give the app the data of another Compose project.
+    /// - Parameter derived: the names that the user did not choose.
+    /// - Returns: the names of the app's volumes that do not exist yet.
+    fileprivate func checkVolumes(of spec: AppSpec, derived: Set<String>) throws -> Set<String> {
+        let mounted = Set(spec.services.flatMap(\.volumeNames))
+        let app = ObjectKey(namespace: spec.key.namespace, name: spec.project ?? spec.key.name)
+        // An app keeps a volume that it mounts already.
+        for row in try volumes(named: derived.intersection(mounted), in: app.namespace)
+        where !row.users.contains(app.name) {
+            guard let owner = try origin(of: row).project, owner != app.name, try !formerNames(of: app).contains(owner)
+            else { continue }
+            throw Problem(
+                .conflict,
+                "volume `\(row.key.name)` belongs to Compose project `\(owner)`, and `\(app.name)` would use the same "
+                    + "name for a volume of its own",
+                hint: "mount a volume with another name; to share the data, set `name: \(row.key.name)` on the volume "
+                    + "in the Compose file")
+        }
+        return try mounted.filter { try volume(ObjectKey(namespace: app.namespace, name: $0)) == nil }
+    }
+
+    /// The origins that are not recorded yet, of the volumes that an app mounts.
+    fileprivate func newOrigins(
+        of spec: AppSpec, created: Set<String>, claimed: Set<String>, anonymous: Set<String>
+    ) throws -> [ObjectKey: VolumeOrigin] {
+        var origins: [ObjectKey: VolumeOrigin] = [:]
+        let project = spec.project
+        for row in try volumes(named: Set(spec.services.flatMap(\.volumeNames)), in: spec.key.namespace)
+        where try recordedOrigin(of: row) == nil {
+            var origin = try origin(of: row)
+            if created.contains(row.key.name) {
+                origin.project = project
+                if anonymous.contains(row.key.name) { origin.anonymous = true }
+            } else if claimed.contains(where: { ReplicaVolumes.stands($0, for: row.key.name) }) {
+                origin.project = origin.project ?? project
+            } else {
+                continue
+            }
+            if origin.project != nil || origin.anonymous != nil { origins[row.key] = origin }
+        }
+        return origins
+    }
+
+    /// The volumes that a project owns only by mounting them. That evidence ends with its app.
+    func unrecordedOrigins(of app: ObjectKey) throws -> [ObjectKey: VolumeOrigin] {
+        let specs = try services(of: app).map(\.spec).filter(\.isOfComposeFile)
+        var origins: [ObjectKey: VolumeOrigin] = [:]
+        for row in try volumes(named: Set(specs.flatMap(\.volumeNames)), in: app.namespace)
+        where try recordedOrigin(of: row) == nil {
+            let origin = try origin(of: row)
+            if origin.project == app.name { origins[row.key] = origin }
+        }
+        return origins
+    }
+}
+
+extension NodeBackend {
+    /// - Returns: the names of the app's volumes that the deploy will create.
+    /// - Throws: `conflict` if a derived name is that of another project's volume.
+    @discardableResult
+    func checkVolumeOwners(_ chosen: ChosenApp, _ claims: VolumeClaims?) async throws -> Set<String> {
+        guard chosen.spec.services.contains(where: { !$0.volumeNames.isEmpty }) else { return [] }
+        let derived = Set((claims?.project ?? []) + chosen.imageVolumes)
+        return try await state.read { try $0.checkVolumes(of: chosen.spec, derived: derived) }
+    }
+
+    /// Call it after the deploy.
+    /// - Parameter created: the result of `checkVolumeOwners`.
+    func recordVolumeOwners(_ chosen: ChosenApp, _ claims: VolumeClaims?, created: Set<String>) async throws {
+        guard !created.isEmpty || claims != nil else { return }
+        let anonymous = Set((claims?.anonymous ?? []) + chosen.imageVolumes)
+        let origins = try await state.read {
+            try $0.newOrigins(
+                of: chosen.spec, created: created, claimed: Set(claims?.project ?? []), anonymous: anonymous)
+        }
+        await record(origins)
+    }
+
+    /// A failure is only logged: the app has changed already, and a volume without a record is kept by `rm --volumes`.
+    func record(_ origins: [ObjectKey: VolumeOrigin]) async {
+        guard let namespace = origins.keys.first?.namespace else { return }
+        do {
+            let (stale, live) = try await state.read { view -> ([ChangeRecords.Item], Int) in
+                let names = Set(try view.volumes().map { VolumeOrigin.recordName($0.key) })
+                let records = try view.recordVersions(VolumeOrigin.kind)
+                return (
+                    records.filter { !names.contains($0.name) }.prefix(500).map {
+                        .delete(VolumeOrigin.kind, $0.name, if: .version($0.version))
+                    }, records.count { names.contains($0.name) && $0.name.hasPrefix("\(namespace)/") }
+                )
+            }
+            let items = try origins.map { key, origin in
+                ChangeRecords.Item.put(
+                    VolumeOrigin.kind, VolumeOrigin.recordName(key),
+                    value: String(decoding: try JSON.encode(origin), as: UTF8.self))
+            }
+            // The request's idempotency key belongs to the change of the app.
+            try await Self.$writeKey.withValue(nil) {
+                // A write of its own, because a concurrent deploy may have deleted the same records.
+                if !stale.isEmpty { _ = try? await write(.changeRecords(ChangeRecords(stale))) }
+                guard live + items.count <= VolumeOrigin.namespaceMax else {
+                    throw Problem(.conflict, "limit of \(VolumeOrigin.namespaceMax) records reached")
+                }
+                try await write(.changeRecords(ChangeRecords(items)))
+            }
+        } catch {
+            log.warning("cannot record the owners of volumes", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
+        }
+    }
+}
