@@ -132,7 +132,8 @@ import Testing
         let keys = (1...20_000).map { "k\($0): 1" }.joined(separator: ", ")
         let merges = "x-a: &a {\(keys)}\nx-b: [\(String(repeating: "{<<: *a},", count: 20_000))]"
         #expect(fault(merges).contains("more than 1000000 values after expanding anchors"))
-        let shared = "x-a: &a [\(String(repeating: "1,", count: 700))]\nx-b: &b [\(String(repeating: "*a,", count: 700))]\n"
+        let shared =
+            "x-a: &a [\(String(repeating: "1,", count: 700))]\nx-b: &b [\(String(repeating: "*a,", count: 700))]\n"
         #expect(fault(shared + String(repeating: "---\nx-c: *b\n", count: 500)).contains("more than 1000000 values"))
         let including = "include: [{path: [\(String(repeating: "a.yaml,", count: 500))]}]"
         #expect(Samples(["compose.yaml": including, "a.yaml": shared]).fault().contains("included and extended files"))

@@ -52,6 +52,24 @@ class Helm(HelmTest):
         )
         self.helm("install", "shop", self.path)
 
+    def test_replaced_objects_are_left_alone(self):
+        def cli(*words, **options):
+            return self.first.cli(*words, "-n", self.space, **options)
+
+        files = "".join(data(kind, name, "x") for kind in ("ConfigMap", "Secret") for name in ("edited", "taken"))
+        chart(self.path, {"all.yaml": files + deployment("web") + deployment("own")})
+        self.helm("install", "shop", self.path)
+        cli("app", "delete", "web", "--yes")
+        cli("app", "deploy", "web", "--image", "hivemind/hello:1.0")
+        for kind in ("config", "secret"):
+            cli(kind, "rm", "taken.key", "--yes")
+            for name in ("edited.key", "taken.key"):
+                self.first.api("PUT", f"/v1/{kind}s/{name}?namespace={self.space}", {"data": "mine"})
+        for verb in [("upgrade", "shop", self.path), ("rollback", "shop", 1)]:
+            self.assertIn("app `web` exists and is not part of release", self.helm(*verb, code=7).stderr)
+        self.assertIn("app `web` is kept", self.helm("uninstall", "shop").stderr)
+        self.assertEqual(self.names("apps", "configs", "secrets"), ["taken.key", "taken.key", "web"])
+
     def test_bad_input_changes_nothing(self):
         good = data("ConfigMap", "first", "x")
         webhook = "kind: ValidatingWebhookConfiguration\napiVersion: v1\nmetadata: {name: w}"

@@ -112,6 +112,12 @@ package struct HelmObject: Hashable, Codable, Sendable {
         self.keep = keep
     }
 
+    package init?(id: String) {
+        let parts = id.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+        guard parts.count == 3, let kind = Kind(rawValue: parts[0]) else { return nil }
+        self.init(kind, parts[1], parts[2])
+    }
+
     /// Identifies the object, whatever `keep` is.
     package var id: String { "\(kind.rawValue)/\(namespace)/\(name)" }
 }

@@ -117,6 +117,19 @@ struct HelmCluster: Sendable {
         }
     }
 
+    /// Those of the objects that exist and are not among `owned`.
+    func foreign(_ objects: [HelmObject], besides owned: [HelmObject]) async throws -> [HelmObject] {
+        var found: [HelmObject] = []
+        for object in objects.without(owned) where try await exists(object) { found.append(object) }
+        return found
+    }
+
+    func reportReplaced(in release: HelmRelease) {
+        for object in release.replaced ?? [] {
+            output.note("note: \(Self.text(object)) is kept; it was replaced outside release `\(key.name)`")
+        }
+    }
+
     /// Deletes the objects, except those to keep and those that another release has too.
     /// - Returns: the configs and secrets that are still in use.
     func remove(_ objects: [HelmObject], timeout: Duration?) async throws -> [HelmObject] {

@@ -258,6 +258,11 @@ struct HelmDeploy: Sendable {
         let objects: [HelmObject] = current.inventory.objects.map { object in
             release.objects.first { $0.id == object.id } ?? object
         }
+        // `claim` has checked only the objects of the failed revision.
+        let foreign = try await cluster.foreign(objects, besides: release.objects + target.inventory.objects)
+        if let taken = foreign.first {
+            throw CLIError(.conflict, "\(HelmCluster.text(taken)) exists and is not part of release `\(name)`")
+        }
         var next: HelmBegin = request(
             lock, .rollback, current, after: release.revision + 1, "Rollback to \(number)", objects)
         next.failure = failure

@@ -15,8 +15,9 @@ final class HelmLock: Sendable {
 
     init(cluster: HelmCluster) { self.cluster = cluster }
 
-    func begin(_ request: HelmBegin) async throws {
-        _ = try await cluster.client(nil).call(HelmAPI.begin, cluster.key.name, body: request)
+    @discardableResult
+    func begin(_ request: HelmBegin) async throws -> HelmRelease {
+        try await cluster.client(nil).call(HelmAPI.begin, cluster.key.name, body: request).value
     }
 
     /// Renews the lock while `work` runs, and cancels the work if another command has taken the lock.

@@ -46,6 +46,7 @@ struct HelmUninstall: AsyncParsableCommand {
             guard ignoreNotFound else { throw CLIError(HelmRelease.unknown(name)) }
             return output.note("release `\(name)` is not installed")
         }
+        cluster.reportReplaced(in: release)
         if dryRun {
             let going: [HelmObject] = release.objects.filter { !$0.keep }
             try output.show(json: Array(try JSON.encode(["objects": going])), names: going.map(\.id)) { _ in
@@ -61,10 +62,11 @@ struct HelmUninstall: AsyncParsableCommand {
         }
         let abandoned: KubePlan? = try await HelmManifest.abandoned(by: release, cluster)
         let lock: HelmLock = HelmLock(cluster: cluster)
-        try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: release.revision))
-        try await lock.holding { [manifest, release] in
+        // An object may have been replaced while the question was open.
+        let objects = try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: release.revision)).objects
+        try await lock.holding { [manifest] in
             if let abandoned { try await KubeJobRuns.cancelHooks(of: abandoned, cluster.client, terminal) }
-            try await remove(release.objects, manifest, lock, cluster, limit)
+            try await remove(objects, manifest, lock, cluster, limit)
         }
         (release.status, release.objects) = (.uninstalled, [])
         try output.show(json: Array(try JSON.encode(release)), names: [name]) { _ in "release `\(name)` uninstalled\n" }
@@ -79,9 +81,16 @@ struct HelmUninstall: AsyncParsableCommand {
         let files: [HelmObject] = objects.filter { $0.kind == .config || $0.kind == .secret }
         var end: HelmEnd = HelmEnd(id: lock.id), failure: CLIError?
         do {
+            var temporary: [HelmObject] = []
             if let manifest {
+                // The hooks must neither overwrite nor clean up a file of others.
+                var plan = manifest.plan
+                let foreign = try await cluster.foreign(
+                    plan.fileHooks.keys.map { HelmInventory.object($0, plan) }, besides: objects)
+                plan.files.removeAll { foreign.contains(HelmInventory.object($0, manifest.plan)) }
+                temporary = manifest.inventory.temporary.without(foreign)
                 hooks = try await KubeHookRunner(
-                    manifest.plan, release: .delete, output: cluster.output, timeout: limit, client: cluster.client)
+                    plan, release: .delete, output: cluster.output, timeout: limit, client: cluster.client)
             }
             try await hooks?.runBefore()
             let volumes: Set<ObjectKey> = try await cluster.volumes(of: objects.filter { !$0.keep })
@@ -93,7 +102,7 @@ struct HelmUninstall: AsyncParsableCommand {
                     error.exit, "release `\(name)` is uninstalled, but \(error.message)", hint: error.hint)
             }
             if let manifest { try await KubeJobRuns.cancelHooks(of: manifest.plan, cluster.client, cluster.terminal) }
-            _ = try await cluster.remove(files + (manifest?.inventory.temporary ?? []).without(files), timeout: limit)
+            _ = try await cluster.remove(files + temporary.without(files), timeout: limit)
             (end.objects, end.purge) = ([], !keepHistory)
         } catch let error as CLIError {
             try Task.checkCancellation()

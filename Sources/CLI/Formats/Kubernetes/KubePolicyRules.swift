@@ -41,7 +41,8 @@ struct KubePolicyRules: Sendable {
         guard draft.policyPairs <= Self.pairsMax else {
             draft.say(
                 .refused, rule,
-                "the network policies have more than \(Self.pairsMax) pairs of peer and port; use fewer peers or ranges")
+                "the network policies have more than \(Self.pairsMax) pairs of peer and port; use fewer peers or ranges"
+            )
             return []
         }
         return places.flatMap { place -> [PolicyGoal] in

@@ -85,7 +85,8 @@ package struct ProjectPlan: Sendable {
     package var volumeClaims: VolumeClaims? {
         guard !volumes.isEmpty else { return nil }
         let derived = volumes.filter { chosenNames.isDisjoint(with: [$0, DatabaseService.baseName(ofVolume: $0)]) }
-        return VolumeClaims(project: derived, anonymous: derived.filter { isAnonymous($0) && !declaredNames.contains($0) })
+        return VolumeClaims(
+            project: derived, anonymous: derived.filter { isAnonymous($0) && !declaredNames.contains($0) })
     }
 
     package init(_ project: Project, on ground: Ground) {

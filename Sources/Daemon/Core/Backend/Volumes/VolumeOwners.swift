@@ -47,7 +47,8 @@ extension StateView {
             return try services(of: key).contains(where: \.spec.isOfComposeFile) ? try app(key) : nil
         }
         let owner =
-            projects.first { $0.createdAt == volume.createdAt } ?? projects.max { $0.key.name.count < $1.key.name.count }
+            projects.first { $0.createdAt == volume.createdAt }
+            ?? projects.max { $0.key.name.count < $1.key.name.count }
         return VolumeOrigin(createdAt: volume.createdAt, project: owner?.key.name)
     }
 
@@ -93,8 +94,9 @@ extension StateView {
         of spec: AppSpec, created: Set<String>, claimed: Set<String>, anonymous: Set<String>
     ) throws -> [ObjectKey: VolumeOrigin] {
         var origins: [ObjectKey: VolumeOrigin] = [:]
-        let project = spec.project
-        for row in try volumes(named: Set(spec.services.flatMap(\.volumeNames)), in: spec.key.namespace)
+        let project = spec.project, mounted = Set(spec.services.flatMap(\.volumeNames))
+        let claimed = claimed.intersection(mounted)
+        for row in try volumes(named: mounted, in: spec.key.namespace)
         where try recordedOrigin(of: row) == nil {
             var origin = try origin(of: row)
             if created.contains(row.key.name) {
@@ -173,7 +175,8 @@ extension NodeBackend {
                 try await write(.changeRecords(ChangeRecords(items)))
             }
         } catch {
-            log.warning("cannot record the owners of volumes", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
+            log.warning(
+                "cannot record the owners of volumes", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
         }
     }
 }

@@ -45,7 +45,8 @@ package enum AppRoutes {
                             hint: "omit `canary` or `plan`")
                     }
                     written = try await backend.putApp(
-                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files, volumes: body.volumes)
+                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files,
+                        volumes: body.volumes)
                 } else {
                     written = try await backend.putApp(
                         spec, condition, canary: canary, pull: body.pull ?? [:], files: files,

@@ -38,12 +38,21 @@ struct HelmRecords: Sendable {
     let backend: NodeBackend
 
     func all(in namespace: String?) async throws -> [HelmRelease] {
-        try await records(in: namespace).map { try $0.decoded(HelmRelease.self) }
+        let now = Clock.now()
+        return try await backend.state.read { view in
+            try view.records(Self.releaseKind, prefix: namespace.map { "\($0)/" } ?? "").map {
+                try HelmOwnership.release($0, at: now, view)
+            }
+        }
     }
 
     func find(_ key: ObjectKey) async throws -> (release: HelmRelease, version: UInt64)? {
-        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.releaseKind, Self.name(key)) }
-        return try record.map { (try $0.decoded(HelmRelease.self), $0.version) }
+        let now = Clock.now()
+        return try await backend.state.read { view in
+            try view.record(Self.releaseKind, Self.name(key)).map {
+                (try HelmOwnership.release($0, at: now, view), $0.version)
+            }
+        }
     }
 
     /// Writes the changed release, the content of its new revision and the deletion of old ones in one step.
@@ -56,6 +65,7 @@ struct HelmRecords: Sendable {
             let found: (release: HelmRelease, version: UInt64)? = try await find(key)
             let before: HelmRelease = found?.release ?? HelmRelease(key)
             var release: HelmRelease = before
+            release.replaced = nil
             try edit(&release)
             let condition: Precondition = found.map { .version($0.version) } ?? .absent
             let head: ChangeRecords.Item =
@@ -116,8 +126,13 @@ struct HelmRecords: Sendable {
     }
 
     private func kept(by key: ObjectKey) async throws -> [String] {
-        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.keptKind, Self.name(key)) }
-        return try record?.decoded([String].self) ?? []
+        try await backend.state.read { view -> [String] in
+            guard let record = try view.record(Self.keptKind, Self.name(key)) else { return [] }
+            let ownership = HelmOwnership(after: record, view)
+            return try record.decoded([String].self).filter { id in
+                try HelmObject(id: id).map { try ownership.verdict(on: $0) } != .replaced
+            }
+        }
     }
 
     func content(_ key: ObjectKey, revision: Int) async throws -> HelmContent {
@@ -161,10 +176,8 @@ struct HelmRecords: Sendable {
         return Secret(try key.open(sealed))
     }
 
-    private func records(in namespace: String?) async throws -> [FeatureRecord] {
-        try await backend.state.read { view in
-            try namespace.map { try view.records(Self.releaseKind, prefix: "\($0)/") } ?? view.records(Self.releaseKind)
-        }
+    private func records(in namespace: String) async throws -> [FeatureRecord] {
+        try await backend.state.read { try $0.records(Self.releaseKind, prefix: "\(namespace)/") }
     }
 
     private func checkSpace(for release: HelmRelease, _ key: ObjectKey) async throws {

@@ -96,6 +96,7 @@ extension APIRequest {
     fileprivate func view(of stored: HelmRelease) -> HelmRelease {
         var release: HelmRelease = stored.at(Clock.now())
         release.objects.removeAll { !isVisible($0.namespace) }
+        release.replaced?.removeAll { !isVisible($0.namespace) }
         return release
     }
 
