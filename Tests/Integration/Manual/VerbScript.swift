@@ -26,10 +26,13 @@ struct VerbScript: Sendable {
     }
 
     static let path = "Tests/Verbs/steps.txt"
+    static let helmPath: String = "Tests/Verbs/helm.txt"
+    let path: String
     let steps: [Step]
 
-    init() throws {
-        let lines = try Repository.text(Self.path).split(separator: "\n", omittingEmptySubsequences: false)
+    init(_ path: String = Self.path) throws {
+        self.path = path
+        let lines = try Repository.text(path).split(separator: "\n", omittingEmptySubsequences: false)
         steps = try zip(1..., lines).filter { !$1.isEmpty && !$1.hasPrefix("#") }.map { number, line in
             if line.hasPrefix("$ ") || line.hasPrefix("? ") {
                 let kind: Step.Kind = line.hasPrefix("$") ? .preparation : .condition
@@ -41,7 +44,7 @@ struct VerbScript: Sendable {
                 return Step(line: number, command: parts[0], kind: .runsUntil(String(result.dropFirst(6))))
             }
             guard let code = Int32(result) else {
-                throw TestFailure("\(Self.path):\(number): expected an exit code or `until TEXT` after `=>`")
+                throw TestFailure("\(path):\(number): expected an exit code or `until TEXT` after `=>`")
             }
             return Step(line: number, command: parts[0], kind: .exits(code))
         }
@@ -71,7 +74,7 @@ struct VerbScript: Sendable {
                     try await check(program, step.kind)
                 }
             } catch let failure as TestFailure {
-                failures.append("\(Self.path):\(step.line) (\(destination)): \(step.command): \(failure)")
+                failures.append("\(path):\(step.line) (\(destination)): \(step.command): \(failure)")
             }
         }
         return failures

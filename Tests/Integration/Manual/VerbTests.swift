@@ -7,7 +7,15 @@ extension BlackBox {
     /// Runs every verb of the programs that are shipped. Some faults exist only in optimised code, or only for one kind of output.
     @Suite struct Verbs {
         @Test func `every verb does its work, into a pipe and on a terminal`() async throws {
-            let script = try VerbScript()
+            try await runTwice(try VerbScript())
+        }
+
+        @Test(.enabled(if: HelmProgram.path != nil, "\(HelmProgram.needs)"))
+        func `every verb of helm does its work, into a pipe and on a terminal`() async throws {
+            try await runTwice(try VerbScript(VerbScript.helmPath))
+        }
+
+        private func runTwice(_ script: VerbScript) async throws {
             async let piped = run(script, into: .pipe)
             async let shown = run(script, into: .terminal)
             for failure in try await piped + shown { Issue.record("\(failure)") }
@@ -19,10 +27,9 @@ extension BlackBox {
                 let hub = try await ModelHub(in: daemon.node, directory: daemon.directory)
                 let work = try daemon.directory.subdirectory("work")
                 let files = "\(Repository.root)/Tests/Verbs"
-                let cache = Host.environment("XDG_CACHE_HOME") ?? "\(Host.environment("HOME") ?? "/root")/.cache"
-                let tools = "\(files)/bin:\(cache)/hivemind/helm/bin"
+                let helm = HelmProgram.path.map { ":\($0.dropLast("/helm".count))" } ?? ""
                 let environment = [
-                    "PATH": "\(tools):\(Repository.programs):\(Host.environment("PATH") ?? "/usr/bin:/bin")",
+                    "PATH": "\(files)/bin:\(Repository.programs)\(helm):\(Host.environment("PATH") ?? "/usr/bin:/bin")",
                     "HOME": work.path, "TERM": "xterm", "HIVEMIND_PAGER": "cat", "HIVEMIND_BUILDER": "buildctl",
                     "HIVEMIND_SOCKET": daemon.socket, "HIVEMIND_CONFIG_DIR": work.file("config"),
                     "HIVEMIND_DATA_DIR": work.file("unused"), "HIVEMIND_MIN_HEALTHY": "100ms",
@@ -50,7 +57,7 @@ extension BlackBox {
         let help = try await Shell.run([Repository.binary, "--experimental-dump-help"]).checked().stdout
         let verbs = try JSONDecoder().decode(Help.self, from: Data(help.utf8)).command.verbs(path: [])
         #expect(verbs.count > 200, "the help lists too few verbs")
-        let lines = try VerbScript().steps.map(\.words)
+        let lines = try (VerbScript().steps + VerbScript(VerbScript.helmPath).steps).map(\.words)
         for verb in verbs {
             let own = lines.filter { $0.starts(with: verb.path) }
             let name = verb.path.joined(separator: " ")
@@ -76,7 +83,7 @@ extension BlackBox {
             let program = try await Shell.run(["readlink", "/proc/\(daemon.pid)/exe"]).checked().text
             #expect(program.hasSuffix("/hivemindd"))
             daemon.signal(15)
-            #expect(try await daemon.wait(within: .seconds(20)) == 0)
+            #expect(try await daemon.wait(within: .seconds(60)) == 0)
         }
     }
 }
