@@ -80,7 +80,7 @@ extension RealNetwork {
                 #expect(throws: NetworkError.self) { try waiting.connect(node.vip(2), 80) }
                 try await program(b, 2)
                 // The client's kernel asks again after a second.
-                try await eventually("it is connected", within: .seconds(20)) {
+                try await eventually("it is connected") {
                     var entry = pollfd(fd: waiting.raw, events: Int16(POLLOUT), revents: 0)
                     return poll(&entry, 1, 0) == 1
                 }

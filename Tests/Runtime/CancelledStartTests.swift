@@ -32,7 +32,7 @@ extension ContainerdTests {
                 _ = try await startAndRemove("cancelled\(step)", cancellingAfter: whole * (step * step) / 900)
             }
 
-            try await eventually("nothing is left", within: .seconds(20), every: .milliseconds(200)) {
+            try await eventually("nothing is left", every: .milliseconds(200)) {
                 var left = try await runtime.containers().map { "container \($0.id)" }
                 left += try await runtime.tasksWithFiles().map { "snapshot \($0)" }
                 left += runtime.remains.shims().filter { $0.id.hasPrefix("cancelled") }.map { "shim \($0.id)" }

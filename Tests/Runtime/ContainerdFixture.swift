@@ -86,7 +86,7 @@ struct ContainerdFixture: Sendable {
     }
 
     /// Waits for the end of a container.
-    func exit(of id: ContainerID, within limit: Duration = .seconds(20)) async throws -> Model.ExitStatus {
+    func exit(of id: ContainerID, within limit: Duration = .seconds(60)) async throws -> Model.ExitStatus {
         let deadline = ContinuousClock.now + limit
         while ContinuousClock.now < deadline {
             if case .exited(let status) = try await state(id) { return status }

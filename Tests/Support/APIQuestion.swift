@@ -15,10 +15,15 @@ enum APIQuestion {
     static func ask(
         _ method: String, _ path: String, body: String?, socket: String
     ) async throws -> JSONValue {
+        let answer = try await text(method, path, body: body, socket: socket)
+        return answer.allSatisfy(\.isWhitespace) ? .null : try JSONValue(parsing: answer)
+    }
+
+    /// The same for a body that is not JSON.
+    static func text(_ method: String, _ path: String, body: String?, socket: String) async throws -> String {
         var command = ["curl", "-sS", "--fail-with-body", "--max-time", "60", "--unix-socket", socket, "-X", method]
         if body != nil { command += ["-H", "Content-Type: application/json", "--data-binary", "@-"] }
         command.append("http://localhost\(path)")
-        let answer = try await Shell.run(command, input: body, timeout: .seconds(70)).checked()
-        return answer.text.isEmpty ? .null : try JSONValue(parsing: answer.stdout)
+        return try await Shell.run(command, input: body, timeout: .seconds(70)).checked().stdout
     }
 }

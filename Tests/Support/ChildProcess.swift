@@ -117,7 +117,7 @@ public final class ChildProcess: Sendable {
     /// SIGKILL for the whole group, and the child is reaped.
     public func kill9() async throws {
         signalGroup(SIGKILL)
-        guard try await wait(within: .seconds(10)) != nil else { throw TestFailure("process \(pid) survived SIGKILL") }
+        guard try await wait(within: .seconds(60)) != nil else { throw TestFailure("process \(pid) survived SIGKILL") }
     }
 
     public func waitBlocking(timeout: Duration) -> Int32? {

@@ -121,6 +121,11 @@ public final class TestCluster: Sendable {
 
     public func start() async throws { try await start(indices) }
 
+    /// Waits until the running members have settled: see `waitUntilSettled`.
+    public func settled() async throws {
+        try await waitUntilSettled(sockets: members.filter(\.isRunning).map(\.socket))
+    }
+
     /// SIGKILL for all of them before the first is waited for.
     public func kill9(_ which: some Sequence<Int>) async throws {
         let which = Array(which)
@@ -289,6 +294,7 @@ public func withTestCluster<Result>(
         name: name, nodes: nodes, diskMebibytes: diskMebibytes, arguments: arguments)
     do {
         try await cluster.start()
+        try await cluster.settled()
         let result = try await body(cluster)
         await cluster.tearDown()
         return result

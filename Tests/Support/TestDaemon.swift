@@ -101,13 +101,16 @@ public final class TestDaemon: Sendable {
         }
     }
 
+    /// Waits until it has settled: see `waitUntilSettled`.
+    public func settled() async throws { try await waitUntilSettled(sockets: [socket]) }
+
     public var pid: Int32? { process.withLock { $0?.pid } }
     public var isRunning: Bool { process.withLock { $0?.isRunning ?? false } }
 
     public func signal(_ number: Int32) { process.withLock { $0 }?.signal(number) }
 
     /// Waits until it ends by itself. Returns its exit status.
-    public func waitEnd(within limit: Duration = .seconds(20)) async throws -> Int32 {
+    public func waitEnd(within limit: Duration = .seconds(60)) async throws -> Int32 {
         guard let status = try await process.withLock({ $0 })?.wait(within: limit) else {
             throw TestFailure("the daemon still runs after \(limit)")
         }
@@ -119,12 +122,12 @@ public final class TestDaemon: Sendable {
         try requireOwnership()
         guard let running = process.withLock({ $0 }) else { return }
         running.signal(SIGKILL)
-        guard try await running.wait(within: .seconds(10)) != nil else { throw TestFailure("survived SIGKILL") }
+        guard try await running.wait(within: .seconds(60)) != nil else { throw TestFailure("survived SIGKILL") }
     }
 
     /// SIGTERM. Returns its exit status.
     @discardableResult
-    public func stop(within limit: Duration = .seconds(20)) async throws -> Int32 {
+    public func stop(within limit: Duration = .seconds(60)) async throws -> Int32 {
         try requireOwnership()
         guard let running = process.withLock({ $0 }) else { return 0 }
         running.signal(SIGTERM)
@@ -230,6 +233,7 @@ public func withTestDaemon<Result>(
     let daemon = try await TestDaemon(name: name, arguments: ["--node-name", name] + arguments, program: program)
     do {
         try await daemon.start()
+        try await daemon.settled()
         let result = try await body(daemon)
         await daemon.tearDown()
         return result

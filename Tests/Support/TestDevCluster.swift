@@ -75,6 +75,7 @@ public struct TestDevCluster: Sendable {
     public let runtime: String
     /// Of the one node that was given a small disk of its own.
     public private(set) var disk: TestDisk?
+    private let subnet: Reservation
 
     /// Bytes of the names, so that two of them do not meet. A node of this machine itself takes links that begin with `hm` for
     /// its containers', and lets nothing of others through.
@@ -98,7 +99,8 @@ public struct TestDevCluster: Sendable {
         self.runtime = runtime
         // Other tests have clusters on this machine at the same time.
         let taken = try await Shell.run(["ip", "-4", "route"]).checked().stdout
-        let number = (1...200).filter { !taken.contains("198.18.\($0).") }.randomElement() ?? 1
+        subnet = try Reservation("subnet", among: (10...200).filter { !taken.contains("198.18.\($0).") })
+        let number = subnet.number
         let made = try await Shell.run(
             [
                 program, "dev", "cluster", "up", "--nodes", "\(count)", "--runtime", runtime, "--dir",
@@ -120,6 +122,9 @@ public struct TestDevCluster: Sendable {
                 address: node["address"].string ?? "", dataDir: "\(place)/\(index + 1)")
         }
     }
+
+    /// Waits until all nodes have settled: see `waitUntilSettled`. All of them must run.
+    public func settled() async throws { try await waitUntilSettled(sockets: nodes.map(\.socket)) }
 
     /// The same cluster, with every command and request in one Hivemind namespace.
     public func scoped(to namespace: String) -> TestDevCluster {
@@ -216,7 +221,7 @@ public struct TestDevCluster: Sendable {
     }
 
     public func waitState(
-        _ state: String, of node: Node, seenBy observer: Node, within limit: Duration = .seconds(20)
+        _ state: String, of node: Node, seenBy observer: Node, within limit: Duration = .seconds(60)
     ) async throws {
         try await eventually("\(node.name) is \(state)", within: limit) {
             try await states(seenBy: observer)[node.name] == state
@@ -243,6 +248,7 @@ public func withDevCluster<Result>(
         name, nodes: nodes, runtime: runtime, diskOf: limited, program: program, flags: flags)
     let result: Result
     do {
+        try await cluster.settled()
         result = try await body(cluster)
     } catch {
         let logs = cluster.logTails

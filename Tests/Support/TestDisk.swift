@@ -30,7 +30,7 @@ public struct TestDisk: Sendable {
 
     /// Unmounts, and with it goes the loop device.
     public func unmount() async throws {
-        try await eventually("\(path) is unmounted", within: .seconds(10)) {
+        try await eventually("\(path) is unmounted") {
             try await Shell.run(["umount", path]).checked()
             return true
         }

@@ -68,7 +68,7 @@ public struct TestRegistry: Sendable {
         let question = [
             "curl", "-s", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_code}", "http://\(address)/v2/",
         ]
-        try await eventually("the registry answers", within: .seconds(15)) {
+        try await eventually("the registry answers") {
             try await namespace.run(question).text == (wantsLogin ? "401" : "200")
         }
     }

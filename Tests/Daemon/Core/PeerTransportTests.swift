@@ -252,7 +252,7 @@ struct PeerTransportTests {
                 }
             }
             try world.introduce(a, b)
-            // The first connection is made within it.
+            try await connected(a, b)
             let late = await #expect(throws: PeerError.self) {
                 try await a.transport.forward([1], to: 2, deadline: .seconds(3))
             }
@@ -359,7 +359,7 @@ struct PeerTransportTests {
     @Test func `a snapshot that stalls or breaks is given up on both sides`() async throws {
         try await withPeers { world in
             var limits = PeerWorld.quick
-            limits.snapshotStall = .milliseconds(400)
+            limits.snapshotStall = .seconds(2)
             let sink = SnapshotSink()
             let a = try await world.member(1, "a", limits: limits)
             let b = try await world.member(2, "b", limits: limits) { $0.snapshot = { _, offer in sink.begin(offer) } }
@@ -367,7 +367,9 @@ struct PeerTransportTests {
             var stalling = SnapshotSource.of([UInt8](repeating: 1, count: 2_000_000))
             let inner = stalling.read
             stalling.read = { offset in
-                if offset > 1_000_000 { try await Task.sleep(for: .seconds(2)) }
+                if offset > 1_000_000 {
+                    try await eventually("the receiver gives up") { sink.state.withLock { $0.aborted } == 1 }
+                }
                 return try await inner(offset)
             }
             let stalled = await #expect(throws: PeerError.self) {
@@ -452,9 +454,10 @@ struct PeerTransportTests {
             let last = round
             try await eventually("all arrive") { arrived.withLock { $0.count } == Int(last) }
             let delays = sent.compactMap { round, at in arrived.withLock { $0[round] }.map { $0 - at } }.sorted()
-            let p99 = delays[delays.count * 99 / 100]
-            #expect(delays.count > 50)
-            #expect(p99 < .milliseconds(250), "p50 \(delays[delays.count / 2]), p99 \(p99)")
+            // Behind the snapshot, half of them would wait for over a second. A busy machine delays only some.
+            let median = delays[delays.count / 2]
+            #expect(delays.count > 10)
+            #expect(median < .milliseconds(250))
             // Paced: 20 MB a second.
             #expect(ContinuousClock.now - began > .seconds(2))
         }

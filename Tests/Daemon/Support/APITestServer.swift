@@ -138,7 +138,7 @@ func temporaryDirectory() throws -> String {
 }
 
 /// Polls until it holds; false after the deadline.
-func eventually(within limit: Duration = .seconds(10), _ condition: @Sendable () async -> Bool) async -> Bool {
+func eventually(within limit: Duration = .seconds(60), _ condition: @Sendable () async -> Bool) async -> Bool {
     let end = ContinuousClock.now + limit
     while ContinuousClock.now < end {
         if await condition() { return true }

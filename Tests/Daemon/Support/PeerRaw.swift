@@ -129,7 +129,7 @@ final class RawPeer: ChannelInboundHandler, Sendable {
     }
 
     func refused(_ what: String) async throws -> PeerRefusal {
-        try await eventually("\(what) is refused", within: .seconds(10)) { refusal }
+        try await eventually("\(what) is refused") { refusal }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -43,7 +43,7 @@ extension BlackBox {
                 // New connections are made with what there is now, also by one that begins anew.
                 try await cluster.kill9(second)
                 try await cluster.start(second)
-                try await eventually("it is back and takes writes", within: .seconds(20)) {
+                try await eventually("it is back and takes writes") {
                     try await second.cli("config", "set", "back", "1").succeeded
                 }
                 // A token of the old authority is refused in words, a new one is good.

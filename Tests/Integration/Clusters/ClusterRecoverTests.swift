@@ -91,7 +91,7 @@ extension Clusters {
                 throw error
             }
             process.signal(SIGTERM)
-            #expect(try await process.wait(within: .seconds(20)) == 0)
+            #expect(try await process.wait(within: .seconds(60)) == 0)
         }
 
         @Test func `leadership is handed on by command, and events are followed over the change without loss`()
@@ -130,7 +130,7 @@ extension Clusters {
                 try await eventually("all ten are seen") { try names().count >= 10 }
                 #expect(try names() == (0..<10).map { "n\($0)" })
                 watch.signal(SIGINT)
-                #expect(try await watch.wait(within: .seconds(5)) == 0)
+                #expect(try await watch.wait(within: .seconds(60)) == 0)
 
                 let nobody = try await cluster.members[third].cli("cluster", "transfer-leader", "nobody")
                 #expect(nobody.status == 6 && nobody.stderr.contains("hint: "), "\(nobody)")

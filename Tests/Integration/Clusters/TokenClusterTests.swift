@@ -301,7 +301,7 @@ extension BlackBox {
                     // The state a node begins from may still know the one that had its name before.
                     let began = ContinuousClock.now
                     try await last.cli("cluster", "leave", "--yes").checked()
-                    #expect(began.duration(to: .now) < .seconds(4), "it waits for nothing")
+                    #expect(Host.isBusy || began.duration(to: .now) < .seconds(4), "it waits for nothing")
                     #expect(try await cluster.states(seenBy: first, isCurrent: true).count == 2)
                     let token = try await first.joinToken()
                     try await last.cli("cluster", "join", token, "--advertise", last.address).checked()

@@ -91,7 +91,7 @@ extension BlackBox {
                 let route = ["ip", "route", "add", "10.210.77.0/24", "via", TestDaemon.outsideAddress]
                 try await daemon.node.run(route).checked()
                 try daemon.launch()
-                #expect(try await daemon.waitEnd(within: .seconds(15)) != 0)
+                #expect(try await daemon.waitEnd() != 0)
                 #expect(
                     daemon.logTail(2).contains("overlaps the route 10.210.77.0/24 dev uplink"), "\(daemon.logTail(4))")
                 #expect(daemon.logTail(2).contains("delete the apps"), "no flag helps while there are apps")

@@ -139,7 +139,7 @@ extension BlackBox {
                 let task = try await first.ask("/v1/tasks?app=hello").items.first { $0["node"].string == "node2" }
                 let id = task?["id"].string ?? "none"
                 try await run(second, "ip", "link", "del", "hm\(id)")
-                try await eventually("the link is there again", within: .seconds(10)) {
+                try await eventually("the link is there again") {
                     let link = ["ip", "link", "show", "hm\(id)"]
                     return try await Shell.run(["nsenter", "--net=/run/netns/\(second.netns)"] + link).succeeded
                 }

@@ -98,7 +98,7 @@ extension BlackBox {
                 let program = try ChildProcess(line, log: daemon.directory.file(log))
                 try await eventually("it has begun") { try daemon.directory.read(log).contains("begun") }
                 program.signal(SIGTERM)
-                #expect(try await program.wait(within: .seconds(20)) == 3)
+                #expect(try await program.wait(within: .seconds(60)) == 3)
                 #expect(try daemon.directory.read(log).contains("bye"))
             }
             try await eventually("its output is in the log") {

@@ -82,7 +82,7 @@ struct SimulatedRuntime {
                 try await eventually("it is gone") { try await cli("app", "info", "web").status == 6 }
                 let end = ContinuousClock.now
                 daemon.signal(SIGTERM)
-                #expect(try await daemon.wait(within: .seconds(10)) == 0, "SIGTERM ends it with 0")
+                #expect(try await daemon.wait(within: .seconds(60)) == 0, "SIGTERM ends it with 0")
                 #expect(ContinuousClock.now - end < .seconds(10))
             } catch {
                 try await daemon.kill9()

@@ -226,7 +226,7 @@ extension BlackBox {
             for _ in ["light", "dark"] {
                 for place in places {
                     _ = try await browser.run("location.hash = '#/\(place)'")
-                    try await eventually("`\(place)` stands and can be used by all", within: .seconds(15)) {
+                    try await eventually("`\(place)` stands and can be used by all") {
                         let isThere = "document.querySelector('#main .wait, #side .wait') === null"
                         guard try await browser.run(isThere).bool == true else { return false }
                         let barriers = try await browser.barriers()

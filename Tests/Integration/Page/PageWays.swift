@@ -129,7 +129,7 @@ extension BlackBox.Page {
             let server = ["python3", "-m", "http.server", "5081", "--bind", "127.0.0.1", "--directory", root]
             let hub = try ChildProcess(daemon.node.prefix + server, log: daemon.directory.file("hub.log"))
             do {
-                try await eventually("the hub answers", within: .seconds(15)) {
+                try await eventually("the hub answers") {
                     let answer: String? = try? await daemon.node.get("\(address)/api/models")
                     return answer?.contains("Tiny") == true
                 }
@@ -209,7 +209,7 @@ extension BlackBox.Page {
         }
 
         func isForAll() async throws {
-            try await eventually("it can be used by all", within: .seconds(15)) { () async throws -> Bool in
+            try await eventually("it can be used by all") { () async throws -> Bool in
                 let barriers = try await browser.barriers()
                 guard barriers.isEmpty else { throw TestFailure(barriers) }
                 return true

@@ -40,7 +40,7 @@ struct ModelHub {
     init(in namespace: TestNamespace, directory: TemporaryDirectory) async throws {
         let program = try directory.write(Self.program, to: "hub.py")
         process = try ChildProcess(namespace.prefix + ["python3", program], log: directory.file("hub.log"))
-        try await eventually("the hub answers", within: .seconds(15)) {
+        try await eventually("the hub answers") {
             let output = try? await namespace.get("\(Self.address)/api/models/\(Self.model)/revision/main")
             return output?.contains("c0ffee") == true
         }

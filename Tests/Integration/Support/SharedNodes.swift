@@ -17,6 +17,7 @@ actor SharedNodes {
         let daemon = try await TestDaemon(name: "shared", arguments: ["--node-name", "shared"])
         do {
             try await daemon.start()
+            try await daemon.settled()
             let started = (daemon, try await TestRegistry(in: daemon.node, directory: daemon.directory))
             node = started
             return started
@@ -31,6 +32,7 @@ actor SharedNodes {
         if let cluster { return cluster }
         let started = try await TestDevCluster("shared", nodes: 3, runtime: "simulated", diskOf: nil)
         cluster = started
+        try await started.settled()
         return started
     }
 
