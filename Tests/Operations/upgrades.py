@@ -11,9 +11,13 @@ import threading
 import time
 import uuid
 
-from nodes import DEADLINE, PROGRAMS, NodeTest, eventually, run, temporary_directory
+from nodes import CHECKOUT, DEADLINE, PROGRAMS, NodeTest, eventually, run, temporary_directory
 
 VERSION = run(PROGRAMS / "hivemind", "--version").stdout.split()[1]
+LATEST_RELEASE = max(
+    (steps.parent.name for steps in CHECKOUT.glob("Tests/Released/*/steps.txt")),
+    key=lambda version: [int(number) for number in version.split(".")],
+)
 DEBIAN_NAMES = {"x86_64": "amd64", "aarch64": "arm64"}
 MACHINE = platform.machine()
 OTHER_MACHINE = next(name for name in DEBIAN_NAMES if name != MACHINE)
@@ -22,6 +26,12 @@ OTHER_MACHINE = next(name for name in DEBIAN_NAMES if name != MACHINE)
 def on_trial(name, command):
     """Shell code that runs `command` when the node of that name tries its new daemon."""
     return f'case "$HIVEMIND_UPGRADE_TRIAL $*" in "1 "*"--node-name {name} "*) {command} ;; esac'
+
+
+def newest_level(node):
+    """The feature level that the node's program supports."""
+    rows = node.api("GET", "/v1/cluster/upgrade")["nodes"]
+    return next(row["report"]["newest_level"] for row in rows if row["name"] == node.name)
 
 
 def link(source, target):

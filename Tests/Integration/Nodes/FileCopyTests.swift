@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Model
 import TestSupport
 import Testing
 
@@ -174,7 +175,9 @@ extension BlackBox {
                     try await Self.sh("diff -r data \(try await Self.path("holes", node))", in: work.path)
                 }
                 try await upgrade(cluster.nodes[1])
-                try await eventually("the level rises") { try await node.ask("/v1/cluster")["feature_level"].int == 6 }
+                try await eventually("the level rises") {
+                    try await node.ask("/v1/cluster")["feature_level"].int == FeatureLevel.newest.rawValue
+                }
                 let dry = try await node.cli("up", "--dry-run", work.path).checked()
                 #expect(dry.stdout.contains("nothing would change") && dry.stderr.contains("LOST"), "\(dry)")
                 try await node.cli("up", "--force-recreate", work.path).checked()

@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 from nodes import CHECKOUT, DEADLINE, PROGRAMS, Node, eventually, released, run
-from upgrades import VERSION, Load, UpgradeTest, api_calls, on_trial, sha256
+from upgrades import VERSION, Load, UpgradeTest, api_calls, newest_level, on_trial, sha256
 
 
 def fetch(connection, path, headers):
@@ -234,5 +234,5 @@ class OlderNodes(UpgradeTest):
         self.assert_clean([new])
         old.programs = self.programs()
         old.restart()
-        eventually(lambda: new.json("cluster", "status")["feature_level"] == 6, "feature level 6")
+        eventually(lambda: new.json("cluster", "status")["feature_level"] == newest_level(new), "the newest level")
         self.assertEqual(list(self.upgrade(new, package).values()), ["upgraded"] * 2)

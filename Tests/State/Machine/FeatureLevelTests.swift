@@ -19,8 +19,8 @@ import Testing
 
     @Test(arguments: [
         ("0.1.0", FeatureLevel.level4), ("0.1.9", .level4), ("0.2.0", .level5), ("0.2.0-rc1", .level5),
-        ("0.2.9", .level5), ("0.3.0", .level6), ("0.10.0", .level6), ("1.0.0", .level6), ("test", .level4),
-        ("", .level4),
+        ("0.2.9", .level5), ("0.3.0", .level6), ("0.3.9", .level6), ("0.4.0", .level7), ("0.10.0", .newest),
+        ("1.0.0", .newest), ("test", .level4), ("", .level4),
     ])
     func `a program's version says what it knows`(version: String, level: FeatureLevel) {
         #expect(FeatureLevel.known(to: version) == level)
@@ -42,7 +42,7 @@ import Testing
         try fixture.apply(.putNode(Self.node("b", 2, version: BuildInfo.version)))
         try fixture.adopt(Membership(voters: [1, 2, 3]))
         #expect(try fixture.refusal(Self.raise)?.detail.contains("member 3") == true)
-        try fixture.apply(.putNode(Self.node("c", 3, version: "0.3.1")))
+        try fixture.apply(.putNode(Self.node("c", 3, version: "\(FeatureLevel.newest.release)-rc1")))
         #expect(try fixture.apply(Self.raise).outcome == .done(.changed))
         #expect(try fixture.apply(Self.raise).outcome == .done(.unchanged))
         #expect(try fixture.state.read { try $0.meta() }.level == .newest)
@@ -63,8 +63,9 @@ import Testing
         upgraded.version = BuildInfo.version
         try fixture.apply(.putNode(upgraded))
         try fixture.apply(Self.raise)
-        #expect(try admit("c", "0.1.0")?.hint?.contains("install 0.3.0") == true)
-        #expect(try admit("c", "0.2.0")?.hint?.contains("install 0.3.0") == true)
+        for version in Released.versions {
+            #expect(try admit("c", version)?.hint?.contains("install \(FeatureLevel.newest.release)") == true)
+        }
         #expect(try admit("c", BuildInfo.version) == nil)
     }
 
