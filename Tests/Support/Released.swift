@@ -1,10 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Foundation
 
-/// What released programs wrote and answered: `Tests/Released/VERSION`, recorded with `Tests/Released/surface`.
+/// What released programs wrote and answered: `Tests/Released/VERSION`, recorded with `Tests/Released/record`.
 public enum Released {
     /// Every version there is a record of, oldest first.
-    public static let versions = ["0.1.0", "0.2.0"]
+    public static let versions = ["0.1.0", "0.2.0", "0.3.0"]
+
+    /// The releases that have recorded this file.
+    public static func versions(with name: String) -> [String] {
+        versions.filter { FileManager.default.fileExists(atPath: file($0, name)) }
+    }
 
     public static func directory(_ version: String) -> String { "\(Repository.root)/Tests/Released/\(version)" }
 
@@ -16,27 +21,27 @@ public enum Released {
         of version: String, isolation: isolated (any Actor)? = #isolation,
         _ body: (TemporaryDirectory) async throws -> Result
     ) async throws -> Result {
+        try await withArchive("data", of: version, body)
+    }
+
+    /// The contents of the release's `NAME.tar.xz`.
+    public static func withArchive<Result>(
+        _ name: String, of version: String, isolation: isolated (any Actor)? = #isolation,
+        _ body: (TemporaryDirectory) async throws -> Result
+    ) async throws -> Result {
         let directory = try TemporaryDirectory("released")
         defer { directory.remove() }
-        try await Shell.run(["tar", "-xJf", file(version, "data.tar.xz"), "-C", directory.path]).checked()
+        try await Shell.run(["tar", "-xJf", file(version, "\(name).tar.xz"), "-C", directory.path]).checked()
         return try await body(directory)
     }
 
     // MARK: - Programs
 
-    /// Folders `VERSION` with `hivemind` and `hivemind-log`, as they are or with `.xz`: that of `HIVEMIND_RELEASED`, else a
-    /// folder `released` in a neighbour of the checkout.
-    private static let programs: String? = {
-        if let given = Host.environment("HIVEMIND_RELEASED") { return given }
-        let around = URL(fileURLWithPath: Repository.root).deletingLastPathComponent().path
-        let neighbours = (try? FileManager.default.contentsOfDirectory(atPath: around)) ?? []
-        return neighbours.sorted().map { "\(around)/\($0)/released" }.first {
-            FileManager.default.fileExists(atPath: $0)
-        }
-    }()
+    /// A folder with a folder `VERSION` for each release, which has its programs as they are or with `.xz`.
+    private static let programs: String? = Host.environment("HIVEMIND_RELEASED")
 
     public static let needsPrograms =
-        "needs the released programs: HIVEMIND_RELEASED=DIR with DIR/VERSION/hivemind for \(versions.joined(separator: " and "))"
+        "needs the released programs: HIVEMIND_RELEASED=DIR with DIR/VERSION/hivemind for \(versions.joined(separator: ", "))"
     public static var hasPrograms: Bool {
         programs.map { directory in
             versions.allSatisfy { version in
@@ -59,7 +64,8 @@ public enum Released {
                     "sh", "-ec",
                     """
                     mkdir -p "$2"
-                    for name in hivemind hivemind-log; do xz -dc "$1/$name.xz" >"$2/$name"; chmod 755 "$2/$name"; done
+                    for file in "$1"/*.xz; do xz -dc "$file" >"$2/$(basename "$file" .xz)"; done
+                    chmod 755 "$2"/*
                     mv -T "$2" "$3" 2>/dev/null || rm -r "$2"
                     """, "sh", place, new, kept,
                 ]

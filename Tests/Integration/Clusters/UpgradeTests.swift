@@ -6,8 +6,9 @@ import Testing
 
 extension BlackBox {
     /// From released programs to this one, one node at a time, and back while that is possible.
-    @Suite(.enabled(if: Released.hasPrograms, "\(Released.needsPrograms)"))
-    struct Upgrade {
+    @Suite struct Upgrade {
+        private static let withPrograms: ConditionTrait = .enabled(
+            if: Released.hasPrograms, "\(Released.needsPrograms)")
         private typealias Node = TestDevCluster.Node
 
         /// `Tests/Released/load` beside a cluster.
@@ -85,7 +86,7 @@ extension BlackBox {
 
         private static let newest = FeatureLevel.newest.rawValue
 
-        @Test(arguments: Released.versions)
+        @Test(withPrograms, arguments: Released.versions)
         func `a cluster in use goes from a release to this program without a failed request or a lost write`(
             version: String
         ) async throws {
@@ -166,7 +167,7 @@ extension BlackBox {
             }
         }
 
-        @Test(arguments: Released.versions)
+        @Test(withPrograms, arguments: Released.versions)
         func `versions lead, follow, join and repair one another until the level rises, and none goes back then`(
             version: String
         ) async throws {
@@ -256,7 +257,8 @@ extension BlackBox {
             try await ready(cluster, node)
         }
 
-        @Test func `a cluster of 0.2.0 and this program keeps the features of 0.2.0, whichever version leads`()
+        @Test(withPrograms)
+        func `a cluster of 0.2.0 and this program keeps the features of 0.2.0, whichever version leads`()
             async throws
         {
             let released = try await Released.program("0.2.0")
@@ -296,15 +298,22 @@ extension BlackBox {
             }
         }
 
-        @Test func `a volume backup of 0.2.0 is restored with its owners, modes and links`() async throws {
+        @Test(arguments: Released.versions(with: "volume-backups.tar.xz"))
+        func `a volume backup of a release is restored with its owners, modes, links and holes`(version: String)
+            async throws
+        {
             try await withTestDaemon("restore") { daemon in
-                let archive = Released.file("0.2.0", "volume-backups.tar.xz")
+                let archive = Released.file(version, "volume-backups.tar.xz")
                 try await Shell.run(["tar", "-xJf", archive, "-C", daemon.directory.path]).checked()
                 let backup = try await Shell.run(["find", daemon.directory.file("backups"), "-name", "*.tar"]).text
                 try await daemon.cli("volume", "restore", "papers", "--from", backup, "--yes").checked()
                 let path = try #require(try await daemon.json("volume", "info", "papers")["path"].string)
                 let found = try await Shell.run(["sh", "-ec", "cat link; stat -c %a:%u:%g notes/one"], directory: path)
                 #expect(found.stdout == "kept\n640:70:71\n", "\(found)")
+                guard version != "0.2.0" else { return }
+                let script = "tail -c 4 sparse; stat -c %s sparse; test $(stat -c %b sparse) -lt 2048"
+                let sparse = try await Shell.run(["sh", "-ec", script], directory: path)
+                #expect(sparse.succeeded && sparse.stdout == "end\n\((64 << 20) + 4)\n", "\(sparse)")
             }
         }
 
@@ -314,7 +323,7 @@ extension BlackBox {
                 [
                     "\(Repository.root)/Tests/Released/surface", "replay", daemon, Released.directory(version),
                     "--client", client,
-                ], timeout: .seconds(400))
+                ], timeout: .seconds(600))
             #expect(replayed.succeeded, "\(replayed)")
         }
 
@@ -323,10 +332,11 @@ extension BlackBox {
             try await Self.replay(version, daemon: Repository.binary, client: Repository.binary)
         }
 
-        @Test func `the CLI of 0.2.0 works with this daemon, and this CLI with the daemon of 0.2.0`() async throws {
-            let released = try await Released.program("0.2.0")
-            async let oldClient: Void = Self.replay("0.2.0", daemon: Repository.binary, client: released)
-            async let oldDaemon: Void = Self.replay("0.2.0", daemon: released, client: Repository.binary)
+        @Test(withPrograms, arguments: Released.versions.dropFirst())
+        func `the CLI of a release works with this daemon, and this CLI with its daemon`(version: String) async throws {
+            let released = try await Released.program(version)
+            async let oldClient: Void = Self.replay(version, daemon: Repository.binary, client: released)
+            async let oldDaemon: Void = Self.replay(version, daemon: released, client: Repository.binary)
             _ = try await (oldClient, oldDaemon)
         }
     }

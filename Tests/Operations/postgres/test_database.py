@@ -144,6 +144,10 @@ class Databases(NodeTest):
         }
         run("/usr/bin/python3", "-Bm", "unittest", "replica_cases", cwd=Path(__file__).parents[1], env=env)
 
+    def test_the_catalogs_of_released_backups_are_read(self):
+        env = {"PYTHONPATH": str(CHECKOUT / "Sources/Python"), "PATH": "/usr/bin:/bin"}
+        run("/usr/bin/python3", "-Bm", "unittest", "released_backup_cases", cwd=Path(__file__).parents[1], env=env)
+
     def test_a_failed_backup_reports_the_cause_from_the_warning(self):
         output = (
             "WARN: unable to check pg1: [VersionNotSupportedError] unexpected control version = 1800\n"

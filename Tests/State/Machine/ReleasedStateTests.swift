@@ -19,6 +19,26 @@ import Testing
         return entries
     }
 
+    private static func lines(_ version: String, _ name: String) throws -> [String] {
+        try String(contentsOfFile: Released.file(version, name), encoding: .utf8).split(separator: "\n")
+            .map(String.init)
+    }
+
+    /// A refusal changes no row, so the state does not show its text. A missing `refusals.txt` is written, once.
+    private static func compareRefusals(_ results: [Applied], with version: String) throws {
+        let found = results.compactMap { result -> String? in
+            guard case .refused(let problem) = result.outcome else { return nil }
+            return "\(result.index) \(problem.code.rawValue): \(problem.detail) | \(problem.hint ?? "no hint")"
+                .replacing("\n", with: " ")
+        }
+        let path = Released.file(version, "refusals.txt")
+        guard FileManager.default.fileExists(atPath: path) else {
+            try found.map { "\($0)\n" }.joined().write(toFile: path, atomically: true, encoding: .utf8)
+            throw TestFailure("wrote \(path): review and commit it")
+        }
+        #expect(Set(found).symmetricDifference(try lines(version, "refusals.txt")).sorted() == [])
+    }
+
     /// What a command of a released program does is part of its level: members of both versions apply it side by side.
     @Test(arguments: Released.versions)
     func `the log of a released program leads to the state it had`(version: String) async throws {
@@ -28,7 +48,7 @@ import Testing
             let inputs = try Self.entries(directory.file("alpha/log")).map { try StateMachine.Input($0) }
             let founder = try #require(try await kept.read { try $0.nodes() }.first { $0.name == "alpha" }).member
             let made = try StateMachine(path: nil, initialMembership: Membership(voters: [founder]))
-            _ = try made.apply(inputs)
+            try Self.compareRefusals(try made.apply(inputs).results, with: version)
             let (keptRows, madeRows) = (try await StateFixture.dump(kept), try await StateFixture.dump(made))
             #expect(Set(keptRows).symmetricDifference(madeRows).sorted() == [])
             #expect(try kept.digest() == made.digest())
@@ -38,6 +58,11 @@ import Testing
             }
             // Or the record says little.
             #expect(kinds.count >= (version == "0.1.0" ? 25 : 70), "\(kinds.sorted())")
+            let level = FeatureLevel.known(to: version)
+            guard level >= .level6 else { return }
+            let added = try Self.lines(version, "commands.txt").map { $0.split(separator: " ").map(String.init) }
+                .filter { $0[0] == "\(level.rawValue)" }.map { $0[1] }
+            #expect(!added.isEmpty && kinds.isSuperset(of: added), "steps.txt must reach every new command")
         }
     }
 
@@ -109,9 +134,7 @@ import Testing
             "\(command.change.level.rawValue) \(name(command.change)) \(Data(try command.encoded()).base64EncodedString())"
         }
         var released: Set<String> = []
-        for recorded in try String(contentsOfFile: Released.file(version, "commands.txt"), encoding: .utf8)
-            .split(separator: "\n")
-        {
+        for recorded in try Self.lines(version, "commands.txt") {
             let bytes = try #require(recorded.split(separator: " ").last.flatMap { Data(base64Encoded: String($0)) })
             let command = try Command(decoding: Array(bytes))
             #expect(try line(command) == recorded)

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`hops` opens the store of each release."""
+
+import json
+import shlex
+import sys
+
+from support import CHECKOUT, HopsTest, local_only
+
+sys.path.append(str(CHECKOUT / "Tests/Released"))
+from recordings import lacking, unpacked  # noqa: E402
+
+
+@local_only
+class ReleasedStores(HopsTest):
+    def test_a_store_answers_as_before_and_takes_new_rows(self):
+        for folder in unpacked("hops", self.directory):
+            with self.subTest(folder.name):
+                self.env["HOPS_STORE"] = str(folder / "store")
+                for command, answer in json.loads((folder / "answers.json").read_text()).items():
+                    self.assertEqual(lacking(answer, self.json(*shlex.split(command)), ("location",)), [], command)
+                self.hops("model", "download", "price", "--output", folder / "model")
+                self.assertEqual((folder / "model/model.bin").read_text(), "weights\n")
+
+                before = self.json("fv", "get", "sales", "--entry", "id=2")
+                self.insert("orders", [{"id": 2, "city": "Oslo", "amount": 5, "at": "2024-03-01T00:00:00Z"}])
+                self.hops("fg", "compact", "orders")
+                self.assertEqual([row["amount"] for row in self.rows("orders")], [10.5, 30, 20, 5, None])
+                self.assertNotEqual(self.json("fv", "get", "sales", "--entry", "id=2"), before)
