@@ -94,8 +94,8 @@ def image_archive(kind="hello", tag="1.0"):
 @functools.cache
 def released(version):
     """The directory with the programs of a release, for `programs=`. Skips the test if they are missing."""
-    places = [Path(os.environ["HIVEMIND_RELEASED"])] if "HIVEMIND_RELEASED" in os.environ else []
-    for place in [*places, *sorted(CHECKOUT.parent.glob("*/released"))]:
+    if given := os.environ.get("HIVEMIND_RELEASED"):
+        place = CHECKOUT / given
         if (place / version / "hivemind").exists():
             return place / version
         if archives := list((place / version).glob("*.xz")):

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One quick rolling upgrade from the latest release. Tests/Integration/Clusters/UpgradeTests.swift has the long ones."""
+
+import shutil
+
+from nodes import Cluster, eventually, released
+from standbys import files, sync, wait_lost
+from upgrades import LATEST_RELEASE, VERSION, Load, UpgradeTest, api_calls, link, newest_level
+
+
+class LatestRelease(UpgradeTest):
+    def installed_release(self):
+        """Each node replaces its own programs."""
+        return shutil.copytree(released(LATEST_RELEASE), self.directory() / "bin", copy_function=link)
+
+    def test_a_cluster_in_use_is_upgraded_without_a_failed_request(self):
+        cluster = self.keep(Cluster(1, "--min-healthy", "100ms", programs=self.installed_release()))
+        for node in [cluster.new_node(programs=self.installed_release()).start() for _ in range(2)]:
+            cluster.join(node)
+        cluster.wait_healthy()
+        first, spare, home = cluster.nodes
+        first.cli("secret", "set", "key", stdin="sesame")
+        first.cli("deploy", "web", "--image", "example/web:1", "--replicas", "3", "--secret", "key")
+        first.api("PUT", "/v1/resource-definitions/widgets", {"kind": "Widget", "schema": {}})
+        widget = first.api("PUT", "/v1/resources/widgets/blue", {"spec": {"size": 1}})
+        home.cli("volume", "create", "sql")
+        (files(home) / "old").write_text("before the upgrade")
+        first.cli("volume", "standby", "sql", "--every", "1h", "--node", spare.name, "--no-wait")
+        sync(first)
+        old_level = first.api("GET", "/v1/cluster")["feature_level"]
+
+        with Load(api_calls(cluster)):
+            self.assertEqual(list(self.upgrade(first, self.package()).values()), ["upgraded"] * 3)
+        self.assertEqual({row["version"] for row in first.api("GET", "/v1/nodes")["items"]}, {VERSION})
+        self.assertEqual(first.api("GET", "/v1/cluster")["feature_level"], newest_level(first))
+        self.assertLess(old_level, newest_level(first))
+
+        self.assertEqual(first.api("GET", "/v1/resources/widgets/blue"), widget)
+        eventually(lambda: first.api("GET", "/v1/apps/web")["replicas"]["ready"] == 3, "the replicas")
+        first.cli("app", "update", "web", "--image", "example/web:2")
+        first.cli("cluster", "set", "--down-after", "3s")
+        home.kill()
+        wait_lost(first)
+        first.cli("volume", "failover", "sql", "--yes")
+        self.assertEqual((files(spare) / "old").read_text(), "before the upgrade")

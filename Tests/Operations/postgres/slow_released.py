@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A database that runs, and is backed up, while its cluster is upgraded from the latest release."""
+
+from databases import PORT, DatabaseCluster, Writer, bucket_server
+from nodes import PROGRAMS, NodeTest, eventually, released
+from upgrades import LATEST_RELEASE, newest_level
+
+
+class Upgrade(NodeTest):
+    def upgrade_and_restore(self, is_current):
+        cluster = self.keep(DatabaseCluster(is_current=is_current, programs=released(LATEST_RELEASE)))
+        server, first = self.enterContext(bucket_server(cluster.network)), cluster[0]
+        # On a busy machine a restart can take longer than the default, after which tasks move.
+        first.cli("cluster", "set", "--down-after", "60s")
+        cluster.create("--replicas", "2")
+        first.cli("secret", "set", "keys", stdin="test\nsesame\n")
+        place = ["--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
+        cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")
+        first.cli("database", "backup", "db", "--to", "s3://backups", *place, timeout=300)
+        cluster.sql("INSERT INTO steps VALUES (2)")
+        before_upgrade = cluster.sql("SELECT now()")
+
+        with Writer(cluster) as writer:
+            for node in [*cluster.followers(), cluster.leader()]:
+                node.programs = PROGRAMS
+                node.restart()
+                cluster.wait_healthy()
+                writer.progress()
+            eventually(lambda: first.api("GET", "/v1/cluster")["feature_level"] == newest_level(first), "the level")
+            primary = cluster.roles()["primary"]
+            first.cli("database", "switchover", "db", "--yes")
+            self.assertIsNot(cluster.roles()["primary"], primary)
+        cluster.sql("INSERT INTO steps VALUES (3)")
+        after_upgrade = cluster.sql("SELECT now()")
+        cluster.sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
+
+        # A new database has the tools of this version. Its only backup is the one that the release has made.
+        cluster.create("--replicas", "1", name="copy", port=PORT + 2)
+        restore = ["database", "restore", "copy", "--yes", "--source", "db", "--from", "s3://backups", *place]
+        for moment, rows in [(before_upgrade, "1\n2"), (after_upgrade, "1\n2\n3")]:
+            first.cli(*restore, "--to-time", moment, timeout=300)
+            self.assertEqual(cluster.sql("TABLE steps", name="copy"), rows)
+        first.cli("database", "backup", "db", timeout=300)
+        self.assertEqual(len(cluster.info()["backups"]), 2)
+
+    def test_with_backups_of_pgbackrest(self):
+        self.upgrade_and_restore(is_current=False)
+
+    def test_with_backups_of_pg_basebackup(self):
+        self.upgrade_and_restore(is_current=True)
