@@ -17,7 +17,7 @@ public struct DAG: Encodable, Sendable {
         schedule =
             value["timetable_summary"]?.text ?? interval?["value"]?.text
             ?? (interval?.members == nil ? nil : value["timetable_description"]?.text)
-        nextRun = value.time("next_dagrun_run_after") ?? value.time("next_dagrun_create_after")
+        nextRun = value.isoTime("next_dagrun_run_after") ?? value.isoTime("next_dagrun_create_after")
         owners = value["owners"]?.texts ?? []
         tags = value["tags"]?.list?.compactMap { $0["name"]?.text } ?? []
     }
@@ -39,7 +39,9 @@ public struct DAGRun: Encodable, Sendable {
     init?(_ value: Value) {
         guard let id = value["dag_run_id"]?.text, let state = value["state"]?.text else { return nil }
         (self.id, self.state, dag, type) = (id, state, value["dag_id"]?.text, value["run_type"]?.text)
-        (logicalDate, started, ended) = (value.time("logical_date"), value.time("start_date"), value.time("end_date"))
+        (logicalDate, started, ended) = (
+            value.isoTime("logical_date"), value.isoTime("start_date"), value.isoTime("end_date")
+        )
         conf = value["conf"]
     }
 }
@@ -60,10 +62,10 @@ public struct DAGTask: Encodable, Sendable {
         guard let id = value["task_id"]?.text else { return nil }
         (self.id, state, tries) = (id, value["state"]?.text ?? "none", value["try_number"]?.integer)
         mapIndex = value["map_index"]?.integer.flatMap { $0 >= 0 ? $0 : nil }
-        (started, ended) = (value.time("start_date"), value.time("end_date"))
+        (started, ended) = (value.isoTime("start_date"), value.isoTime("end_date"))
     }
 }
 
 extension Value {
-    fileprivate func time(_ name: String) -> Timestamp? { self[name]?.text.flatMap { Timestamp(parsing: $0) } }
+    fileprivate func isoTime(_ name: String) -> Timestamp? { self[name]?.text.flatMap { Timestamp(parsing: $0) } }
 }
