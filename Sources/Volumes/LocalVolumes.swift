@@ -155,6 +155,21 @@ public final class LocalVolumes: VolumeDriver, Sendable {
         }
     }
 
+    /// Leaves out directories that were only prepared for a volume, such as an empty mount point.
+    public func listWithData() async throws -> Set<ObjectKey> {
+        let keys = try await list()
+        return try await perform(sweeping: false) { [self] () throws(VolumeError) in
+            var found: Set<ObjectKey> = []
+            for key in keys {
+                guard let volume = try openVolume(key), try volume.open("data") != nil else { continue }
+                let hasRecord = faccessat(volume.raw, VolumeRecord.fileName, F_OK, 0) == 0
+                let hasFiles = try !Self.isEmpty(volume)
+                if hasRecord || hasFiles { found.insert(key) }
+            }
+            return found
+        }
+    }
+
     /// Blocks of the files and directories in the volume, in bytes; an empty volume has 0. A file with several names
     /// counts once, other mounts inside do not count.
     /// - Throws: `deadlineExceeded` after 5 s, 1,000,000 entries or 200 directories inside each other.

@@ -43,6 +43,21 @@ import Testing
         }
     }
 
+    @Test func `an empty directory that was only prepared for a volume is not its data`() async throws {
+        try await withTemporaryDirectory("vol") { temporary in
+            let volumes = LocalVolumes(directory: temporary.path)
+            _ = try await volumes.ensure(ObjectKey(namespace: "shop", name: "unused"))
+            let emptied = try await volumes.ensure(ObjectKey(namespace: "shop", name: "emptied"))
+            try FileManager.default.removeItem(atPath: emptied.path)
+            for name in ["prepared", "copied"] {
+                try FileManager.default.createDirectory(
+                    atPath: temporary.file("shop/\(name)/data"), withIntermediateDirectories: true)
+            }
+            try temporary.write("42", to: "shop/copied/data/orders")
+            #expect(try await volumes.listWithData().map(\.name).sorted() == ["copied", "unused"])
+        }
+    }
+
     @Test func `the mode a task gave its volume stays`() async throws {
         try await withTemporaryDirectory("vol") { temporary in
             let volumes = LocalVolumes(directory: temporary.path)

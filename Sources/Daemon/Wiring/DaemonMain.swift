@@ -114,6 +114,7 @@ public enum DaemonMain {
     ) async throws -> (StateMachine, CoreOwner) {
         do {
             let state = try await openState(configuration, identity, cluster)
+            try await loseMissingVolumes(state, configuration, identity, log)
             let mayObserve = cluster?.isFixed == false
             var generator = SystemRandomNumberGenerator()
             let core = try CoreOwner(
@@ -145,6 +146,21 @@ public enum DaemonMain {
             if !known.isEmpty { try state.beginCluster(id: identity.clusterID) }
         }
         return state
+    }
+
+    /// Runs at the first start after a restore, not in the restore, because the user may copy volumes back between them.
+    private static func loseMissingVolumes(
+        _ state: StateMachine, _ configuration: DaemonConfiguration, _ identity: NodeIdentity, _ log: Logger
+    ) async throws {
+        guard try await state.read({ try $0.isNewlyRestored(by: identity.member) }) else { return }
+        let present = try await NodeEffects.volumesWithData(configuration)
+        for key in try state.loseVolumes(of: identity.id, except: present, now: Clock.now()) {
+            log.warning("a volume has no data on this restored node and is lost", metadata: ["volume": "\(key)"])
+        }
+        // The log cannot repeat this change after a power cut.
+        guard try state.checkpoint() else {
+            throw DaemonError("cannot sync the restored state to disk", hint: "start the daemon again")
+        }
     }
 
     // MARK: - The process

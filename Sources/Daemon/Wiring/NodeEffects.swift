@@ -20,6 +20,13 @@ struct NodeEffects: Sendable {
     var startNameServer: @Sendable () async throws -> UInt16?
     var shutdown: @Sendable () async -> Void
 
+    /// Needs no running container runtime.
+    static func volumesWithData(_ configuration: DaemonConfiguration) async throws -> Set<ObjectKey> {
+        let directory = configuration.dataDirectory + "/volumes"
+        if configuration.runtime == .simulated { return Set(try await SimulatedVolumes(directory: directory).list()) }
+        return try await LocalVolumes(directory: directory).listWithData()
+    }
+
     static func start(
         _ configuration: DaemonConfiguration, nodeName: String, _ log: Logger
     ) async throws -> NodeEffects {

@@ -45,6 +45,7 @@ extension RestorationReport {
             return block.rendered(style)
         }
         if recoveryCode != nil { output.note("the recovery code is shown only once: store it with your backups") }
+        output.note("volumes whose data is not in \(directory)/volumes when the daemon starts are lost until you restore them")
         output.next("daemon --data-dir \(directory)")
     }
 }

@@ -169,7 +169,7 @@ extension Applier {
     }
 
     /// Above every id that is or was in use.
-    private func nextMember() throws -> UInt64 {
+    func nextMember() throws -> UInt64 {
         let membership = try StateMachine.meta(db).configuration.membership
         let known = try db.rows("SELECT member FROM nodes UNION ALL SELECT member FROM removed_nodes ORDER BY member")
             .map { $0.index("member") }

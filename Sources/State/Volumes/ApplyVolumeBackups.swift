@@ -143,11 +143,15 @@ extension Applier {
             try db.run("DELETE FROM \(table) WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
         }
         guard level >= .level6 else { return }
+        try suspendBackups(of: key)
+        try limitTargetsOfDeletedVolumes(in: key.namespace)
+    }
+
+    func suspendBackups(of key: ObjectKey) throws {
         for row in try StateView(db: db).volumeBackups(of: key) {
             try update(row, "next_at = NULL, running_since = NULL, reason = NULL", [])
             try noteBackupPlace(PutBackupPlace(volume: key, place: row.rule.directory, bucket: row.rule.bucket))
         }
-        try limitTargetsOfDeletedVolumes(in: key.namespace)
     }
 
     func isSuspended(_ row: VolumeBackupRow) throws -> Bool {

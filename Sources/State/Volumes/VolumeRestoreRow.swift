@@ -25,7 +25,7 @@ public struct OldCopyRow: Hashable, Sendable {
     }
 }
 
-/// A volume whose node is down or was removed.
+/// A volume whose node is down or was removed, or whose data was missing after a restore of the cluster.
 public struct LostVolume: Hashable, Sendable {
     public var volume: VolumeRow
     public var nodeName: String

@@ -228,7 +228,7 @@ public enum Restoration {
         return try SnapshotManifest(decoding: Array(data))
     }
 
-    /// The directory, empty but for what an earlier attempt left.
+    /// The directory, empty but for the data of volumes and what an earlier attempt left.
     private static func begin(_ directory: NodeDirectory) throws -> NodeDirectory.Plan {
         if let plan = try directory.plan() {
             guard plan.verb == .restore else {
@@ -241,11 +241,12 @@ public enum Restoration {
             }
             return plan
         }
-        let found = try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0 != "lock" }.sorted()
+        let found = try FileManager.default.contentsOfDirectory(atPath: directory.path)
+            .filter { $0 != "lock" && $0 != "volumes" }.sorted()
         guard found.isEmpty else {
             throw Problem(
                 .conflict, "`\(directory.path)` is not empty: it contains `\(found[0])`",
-                hint: "specify an empty --data-dir: a restore never overwrites a node's data")
+                hint: "specify a --data-dir that is empty or has only `volumes`: a restore never overwrites a node's data")
         }
         var generator = SystemRandomNumberGenerator()
         let plan = NodeDirectory.Plan(

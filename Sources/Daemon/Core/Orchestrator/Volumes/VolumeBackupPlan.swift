@@ -110,7 +110,7 @@ public enum VolumeBackupPlan {
             let target = "--to \(row.rule.directory)"
             var stopped = alert(
                 "backup_stopped",
-                "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when the volume was deleted")
+                "the backups of volume `\(key)` to `\(row.rule.directory)` stopped when the volume was deleted or lost")
             stopped.hint =
                 "restore the volume to resume them: "
                 + "\(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up the new data: "

@@ -15,7 +15,9 @@ public enum VolumeRecovery {
     public static func reason(_ lost: LostVolume, in state: StateView, now: Timestamp) throws -> Reason {
         let key = lost.volume.key
         let fact =
-            "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
+            lost.volume.node?.isBeforeRestore == true
+            ? "volume `\(key)` is lost: node `\(lost.nodeName)` was restored from a cluster backup without its data"
+            : "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
         var wait = lost.isNodeRemoved ? "" : "start that node, or "
         if try state.record(FeatureRecord.standbyKind, FeatureRecord.standbyName(of: key)) != nil {
             wait += "use its standby: \(command("failover", key, "")); or "
