@@ -9,7 +9,7 @@ from unittest import mock
 
 from replica import backups, basebackups, data, failover, wal
 from replica.bucket import Missing
-from replica.settings import DATA, VOLUME, Fault
+from replica.settings import DATA, VOLUME, Fault, overrides
 
 
 class Objects(dict):
@@ -41,6 +41,34 @@ class Replica(unittest.TestCase):
         loop.state_handler.sync_handler._ready_replicas = {"replica2": 1}
         self.assertEqual(failover.Loop.any_partner(loop), "ANY 1 (replica2)")
         self.assertEqual(loop.state_handler.sync_handler._ready_replicas, {})
+
+    def test_a_standby_is_on_record_only_while_postgresql_waits_for_it(self):
+        for state, doubts, is_revoked in [
+            ("sync", False, False),
+            ("sync", True, True),
+            ("async", False, True),
+            ("quorum", False, True),
+        ]:
+            loop = mock.MagicMock(doubts_standby=doubts)
+            loop.link.state = {"standby": 2}
+            loop.state_handler.sync_handler._ready_replicas = {"replica2": 1}
+            loop.state_handler.pg_stat_replication.return_value = [
+                {"application_name": "replica2", "sync_state": state},
+                {"application_name": "replica3", "sync_state": "async"},
+            ]
+            with mock.patch.object(failover, "log"):
+                self.assertEqual(failover.Loop.revoke_standby(loop), is_revoked)
+            self.assertEqual([call.args[1] for call in loop.dcs.write_sync_state.mock_calls if call.args], [None] * is_revoked)
+            self.assertEqual(not loop.state_handler.sync_handler._ready_replicas, is_revoked)
+
+    def test_only_managed_settings_are_removed_from_those_of_alter_system(self):
+        kept = b"# fsync = off\nwork_mem = '8MB'\nsynchronous_commit = 'remote_apply'\napp.archive_mode = '\xe4'\n"
+        file = DATA / "postgresql.auto.conf"
+        self.assertEqual(overrides(is_synchronous=True, remove=True), set())
+        file.write_bytes(b"synchronous_standby_names = ''\n" + kept + b" Archive_Command 'true'\nfsync = 'off'\n")
+        self.assertNotIn("fsync", overrides(is_synchronous=False))
+        self.assertEqual(overrides(is_synchronous=True, remove=True), {"synchronous_standby_names", "archive_command", "fsync"})
+        self.assertEqual(file.read_bytes(), kept)
 
     def test_only_a_finished_rewind_keeps_its_files(self):
         self.assertTrue(data.rewriting(data.REWRITING.exists, success=True)())

@@ -22,8 +22,9 @@ from patroni.__main__ import Patroni
 from patroni.config import Config
 
 from . import data
+from .backups import FAILED
 from .link import LEASE, Json, Link, Unreachable
-from .settings import DATA, ROLE, RUN, TOOLS, is_disk_full, now, wal_megabytes_max
+from .settings import DATA, ROLE, RUN, TOOLS, is_disk_full, is_override, now, overrides, wal_megabytes_max
 from .store import REPLY_AGE_MAX, Store, member_name
 
 log = logging.getLogger(__name__)
@@ -96,6 +97,11 @@ def is_starting() -> bool:
     return False
 
 
+def log_undone(names: set[str]) -> None:
+    for name in sorted(names):
+        log.warning("undid ALTER SYSTEM SET %s: replication and backups depend on this parameter", name)
+
+
 class Loop(patroni.ha.Ha):
     def __init__(self, daemon: Any) -> None:
         super().__init__(daemon)
@@ -104,6 +110,8 @@ class Loop(patroni.ha.Ha):
         self.progress: int | None = None
         self.progress_at = now()
         self.has_streaming_partner = False
+        # Commits may have been acknowledged without the standby since the last cycle.
+        self.doubts_standby = False
         server = self.state_handler
         set_names = server.config.set_synchronous_standby_names
         server.config.set_synchronous_standby_names = lambda names: set_names(
@@ -134,11 +142,53 @@ class Loop(patroni.ha.Ha):
         server = self.state_handler
         allowed = {member.name for member in self.cluster.members if not member.tags["nosync"]}
         self.has_streaming_partner = any(row["application_name"] in allowed for row in server.pg_stat_replication())
+        if self.revoke_standby():
+            return
         super().process_sync_replication()
         # Patroni changes the setting only when its choice changes, but strict mode comes and goes too.
         has_none = not self.link.is_unsure and "standby" not in self.link.state and self.link.holds_lease
         if has_none and not server.sync_handler.current_state(self.cluster)[0]:
             server.sync_handler.set_synchronous_standby_names([])
+
+    def revoke_standby(self) -> bool:
+        """Patroni keeps a connected standby on record even if PostgreSQL does not wait for it. Returns whether it was so."""
+        server, standby = self.state_handler, self.link.state.get("standby")
+        name = standby and member_name(standby)
+        rows = server.pg_stat_replication()
+        if not self.doubts_standby and all(row["sync_state"] == "sync" for row in rows if row["application_name"] == name):
+            return False
+        # Patroni then notes the current position, and counts a standby only once it has reached that.
+        server.sync_handler._ready_replicas.clear()
+        server.sync_handler._synchronous_standby_names = None
+        if name:
+            log.warning("%s may lack commits, so it does not count as synchronous until it has caught up", name)
+        self.doubts_standby = bool(name) and not self.dcs.write_sync_state(server.name, None, index=self.cluster.sync.index)
+        return True
+
+    def undo_overrides(self) -> None:
+        """Resets the managed settings that ALTER SYSTEM has changed on the running server."""
+        server, is_synchronous = self.state_handler, self.link.state["synchronous"]
+        stored = overrides(is_synchronous)
+        with server.connection().cursor() as cursor:
+            # A value stays in effect until the next reload, also if the file no longer has it.
+            cursor.execute(
+                "SELECT name, setting FROM pg_settings WHERE sourcefile ~ 'postgresql.auto.conf$' AND context <> 'postmaster'"
+            )
+            names = stored | {name for name, value in cursor.fetchall() if is_override(name, value, is_synchronous)}
+            if not names:
+                return
+            if self.link.report["state"] == "primary":
+                self.doubts_standby |= any(name.startswith("synchronous_") for name in names)
+                if any(name.startswith("archive_") for name in names):
+                    FAILED.touch()
+            try:
+                # Unlike an edit of the file, this cannot lose a concurrent ALTER SYSTEM.
+                for name in stored:
+                    cursor.execute(f"ALTER SYSTEM RESET {name}")
+            except patroni.psycopg.Error:
+                overrides(is_synchronous, remove=True)
+        server.reload()
+        log_undone(names)
 
     def bootstrap(self) -> Any:
         # A copy fails if its source is promoted meanwhile.
@@ -182,9 +232,13 @@ class Loop(patroni.ha.Ha):
         if self.link.state["epoch"] != self.link.report["epoch"]:
             log.info("switching to the restored data")
             raise SystemExit
+        if self.state_handler.state != "running" and not self._async_executor.busy:
+            log_undone(overrides(self.link.state["synchronous"], remove=True))
         message = super().run_cycle()
         try:
             self.link.report["state"] = self.observe()
+            if self.link.report["state"] in ("primary", "streaming", "not streaming"):
+                self.undo_overrides()
             self.repair()
         except (patroni.psycopg.Error, patroni.exceptions.PatroniException):
             self.link.report["state"] = "not responding"

@@ -3,6 +3,7 @@
 
 import glob
 import os
+import re
 import shutil
 import time
 from collections.abc import Sequence
@@ -25,6 +26,8 @@ MANAGED = {
     "hba_file",
     "synchronous_standby_names",
 }
+# With these values, a commit is on the disks of the primary and of its synchronous standby before it is acknowledged.
+DURABLE = {"on", "true", "yes", "1", "remote_apply"}
 
 
 class Fault(Exception):
@@ -44,9 +47,9 @@ def flush(path: Path | str) -> None:
         os.close(descriptor)
 
 
-def write_atomically(path: Path, text: str) -> None:
+def write_atomically(path: Path, text: str | bytes) -> None:
     draft = path.with_suffix(".new")
-    draft.write_text(text)
+    draft.write_bytes(text.encode() if isinstance(text, str) else text)
     flush(draft)
     draft.rename(path)
     flush(path.parent)
@@ -82,6 +85,27 @@ def parameters(command: Sequence[str]) -> dict[str, str]:
             raise Fault(f"the parameter {name} is managed by Hivemind and cannot be set")
         found[name] = value
     return found
+
+
+def is_override(name: str, value: str, is_synchronous: bool) -> bool:
+    """Whether a setting from ALTER SYSTEM takes away what replication and backups depend on."""
+    if name in ("fsync", "synchronous_commit"):
+        return is_synchronous and value.lower() not in DURABLE
+    return name in MANAGED or name == "unix_socket_directories"
+
+
+def overrides(is_synchronous: bool, remove: bool = False) -> set[str]:
+    """The names of the overrides in the file of ALTER SYSTEM, which PostgreSQL reads after Patroni's file."""
+    file, names, kept = DATA / "postgresql.auto.conf", set(), []
+    for line in file.read_bytes().splitlines(keepends=True) if file.exists() else []:
+        found = re.match(r"\s*([\w.]+)\s*=?\s*'?(\w*)", line.decode("latin-1"))
+        if found and is_override(found[1].lower(), found[2], is_synchronous):
+            names.add(found[1].lower())
+        else:
+            kept.append(line)
+    if names and remove:
+        write_atomically(file, b"".join(kept))
+    return names
 
 
 def is_disk_full() -> bool:

@@ -184,6 +184,18 @@ class Operations(DatabaseTest):
         self.addCleanup(self.discard, "app", "rm", "closed", "--yes")
         self.nodes.why("GET /serving: cannot connect to port 8008", "closed")
 
+    def test_alter_system_cannot_end_synchronous_commits(self):
+        sql = self.nodes.sql
+        self.addCleanup(sql, "ALTER SYSTEM RESET work_mem")
+        for setting in ("work_mem = '7MB'", "synchronous_standby_names = ''", "synchronous_commit = off"):
+            sql(f"ALTER SYSTEM SET {setting}")
+            sql("SELECT pg_reload_conf()")
+        for words in ("SET synchronous_standby_names", "SET synchronous_commit", "does not count as synchronous"):
+            eventually(lambda words=words: words in self.cli("logs", "db").stdout, f"the log line with {words!r}")
+        self.assertIn("sync", self.nodes.roles())
+        self.assertEqual(sql("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'sync'"), "1")
+        self.assertEqual(sql("SHOW synchronous_commit; SHOW work_mem"), "on\n7MB")
+
     def test_switchover_and_drain_hand_over_first(self):
         target = self.roles["replica"]
         with Writer(self.nodes) as writer:
