@@ -7,7 +7,7 @@ import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from replica import backups, basebackups, data, failover, wal
+from replica import backups, basebackups, data, failover, pgbackrest, wal
 from replica.bucket import Missing
 from replica.settings import DATA, VOLUME, Fault, overrides
 
@@ -24,8 +24,8 @@ class Objects(dict):
         return sorted(name.removeprefix(f"{directory}/") for name in self if name.startswith(f"{directory}/"))
 
 
-def segment(number):
-    return f"00000001{number >> 8:08X}{number & 255:08X}"
+def segment(number, timeline=1):
+    return f"{timeline:08X}{number >> 8:08X}{number & 255:08X}"
 
 
 class Replica(unittest.TestCase):
@@ -137,6 +137,35 @@ class Replica(unittest.TestCase):
         self.assertEqual(basebackups.BaseBackups.verify_wal(repository, segment(254))["stop"], segment(257))
         del bucket[f"wal/s/{segment(256)}.gz"]
         self.assertRaises(Fault, basebackups.BaseBackups.verify_wal, repository, segment(254))
+
+    def test_a_gap_is_a_missing_file_before_later_wal_of_the_same_history(self):
+        history = {"00000002.history": b"1\t1/1000100\tno recovery target specified\n"}
+        first, second = ([segment(number, timeline) for number in range(254, 261)] for timeline in (1, 2))
+        # Timeline 2 starts in segment 257. The old primary has archived more of timeline 1.
+        whole = {*first, *second[3:6], *history, f"{first[3]}.partial", f"{first[0]}.00000028.backup"}
+        for missing, gap in [
+            ([], None),
+            ([first[0]], None),
+            ([first[4]], None),
+            ([second[5]], None),
+            ([first[2], *second], None),
+            ([first[2]], first[2]),
+            ([second[3]], second[3]),
+            ([second[4]], second[4]),
+            (history, "00000002.history"),
+        ]:
+            self.assertEqual(wal.first_gap(whole - set(missing), history.get, first[1], 16 << 20), gap, missing)
+        large = {"000000010000000000000003", "000000010000000100000000"}
+        self.assertIsNone(wal.first_gap(large, history.get, min(large), 1 << 30))
+
+    def test_both_formats_find_a_gap_after_a_failover(self):
+        history, names = b"1\t0/2000100\treason\n", [segment(1), segment(2, 2), segment(4, 2)]
+        bucket = Objects({"wal/s/00000002.history.gz": gzip.compress(history), "archive/s/15-1/00000002.history": history})
+        for name in names:
+            bucket[f"wal/s/{name}.gz"] = bucket[f"archive/s/15-1/{name[:16]}/{name}-{'a' * 40}.zst"] = b""
+        backup = {"stanza": "s", "archive": {"start": segment(1)}}
+        for kind in (basebackups.BaseBackups, pgbackrest.PgBackRest):
+            self.assertEqual(kind.first_gap(SimpleNamespace(bucket=bucket), backup, 16 << 20), segment(3, 2))
 
     def test_backups_after_failovers_do_not_shorten_the_retention(self):
         for kinds, kept in [("FxxxF", [0, 2, 3, 4]), ("FxFxF", [2, 3, 4]), ("xxx", [1, 2])]:

@@ -206,12 +206,6 @@ class Backups:
             self.recover(repository, backup, target)
             draft.rename(VOLUME / f"restored-{job}")
             flush(VOLUME)
-        except Fault as fault:
-            if "recovery ended before" not in str(fault):
-                raise
-            raise Fault(
-                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
-            ) from fault
         finally:
             shutil.rmtree(draft, ignore_errors=True)
 
@@ -227,9 +221,33 @@ class Backups:
         write_atomically(
             draft / "postgresql.conf", "".join(line for line in lines if not line.startswith("recovery_target"))
         )
-        with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
-            data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
-            data.apply_password(cursor, self.link)
+        segment_bytes = data.control_number(draft, "Bytes per WAL segment")
+        # PostgreSQL takes the first missing file for the end. Files come and go meanwhile, so look before and after.
+        gap = repository.first_gap(backup, segment_bytes)
+        try:
+            with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
+                if not target and (gap := gap or repository.first_gap(backup, segment_bytes)):
+                    cursor.execute("SELECT pg_last_xact_replay_timestamp()")
+                    raise gap_fault(gap, cursor.fetchone()[0])
+                data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
+                data.apply_password(cursor, self.link)
+        except Fault as fault:
+            if "recovery ended before" not in str(fault):
+                raise
+            if gap:
+                raise gap_fault(gap, None) from fault
+            raise Fault(
+                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
+            ) from fault
+
+
+def gap_fault(name: str, last_commit: datetime | None) -> Fault:
+    earlier = f"a time before {last_commit.astimezone(UTC).isoformat()}" if last_commit else "an earlier time"
+    return Fault(
+        f"the archive lacks the WAL file {name} but has later ones, so the restore would lose changes; "
+        f"put that file back, or restore {earlier} with --to-time; to accept the loss of all changes after the gap, "
+        "move the later WAL files out of the bucket"
+    )
 
 
 def choose(backups: list[Json], target: int | None, source: str) -> Json:

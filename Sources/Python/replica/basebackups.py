@@ -111,6 +111,15 @@ class BaseBackups:
             for name in self.bucket.names(directory):
                 self.bucket.delete(f"{directory}/{name}")
 
+    def first_gap(self, backup: Json, segment_bytes: int) -> str | None:
+        directory = f"wal/{backup['stanza']}"
+        return wal.first_gap(
+            {name.removesuffix(".gz") for name in self.bucket.names(directory)},
+            lambda name: wal.download(self.bucket, f"{directory}/{name}.gz"),
+            backup["archive"]["start"],
+            segment_bytes,
+        )
+
     def unpack(self, backup: Json, target: Path) -> str:
         names = (f"base/{backup['stanza']}/{backup['label']}/{part:08}.gz" for part in range(backup["parts"]))
         stream = Joined(wal.download(self.bucket, name) for name in names)

@@ -63,9 +63,13 @@ def major_version() -> str:
     return str(re.findall(r"\d+", execute("postgres", "--version"))[0])
 
 
-def system_id(directory: Path) -> str:
+def control_number(directory: Path, label: str) -> int:
     control = execute("pg_controldata", directory, env=os.environ | {"LC_ALL": "C"})
-    return str(re.findall(r"Database system identifier: *(\d+)", control)[0])
+    return int(re.findall(rf"{label}: *(\d+)", control)[0])
+
+
+def system_id(directory: Path) -> str:
+    return str(control_number(directory, "Database system identifier"))
 
 
 @contextlib.contextmanager

@@ -12,6 +12,7 @@ import threading
 from pathlib import Path
 from typing import Any
 
+from . import wal
 from .bucket import Bucket, connect
 from .data import execute
 from .link import Json
@@ -70,6 +71,17 @@ class PgBackRest:
     def delete(self, stanza: str) -> None:
         self.run("stop", stanza=stanza)
         self.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
+
+    def first_gap(self, backup: Json, segment_bytes: int) -> str | None:
+        directory = f"archive/{backup['stanza']}"
+        # A segment is stored as NAME-CHECKSUM.zst, and a history file as it is.
+        paths = {Path(path).name.partition("-")[0]: path for path in self.bucket.names(directory)}
+        return wal.first_gap(
+            set(paths),
+            lambda name: self.bucket.get(f"{directory}/{paths[name]}"),
+            backup["archive"]["start"],
+            segment_bytes,
+        )
 
     def unpack(self, backup: Json, target: Path) -> str:
         """Writes the files of a backup, and returns the restore_command for its WAL."""

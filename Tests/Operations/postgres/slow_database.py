@@ -371,6 +371,46 @@ class Backups(DatabaseTest):
         sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
         self.nodes.why("backups fail")
 
+    def test_a_restore_fails_at_a_gap_and_a_new_backup_follows_an_undone_archive_command(self):
+        server = self.enterContext(bucket_server(self.nodes.network))
+        keys = {"id": "test", "key": "sesame"}
+        bucket = Bucket("backups", "default.gap", "us-east-1", server.address, 8333, False, None, keys)
+        directory = "wal" if self.is_current else "archive"
+        self.nodes.create("--replicas", "1", name="gap", port=PORT + 4)
+        self.addCleanup(self.cli, "database", "rm", "gap", "--volumes", "--yes")
+        self.cli("secret", "set", "keys", stdin="test\nsesame\n")
+        place = ["--to", "s3://backups", "--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
+        self.cli("database", "backup", "gap", *place)
+
+        def sql(text):
+            return self.nodes.sql(text, name="gap")
+
+        def archive(statement):
+            sql(statement)
+            file = sql("SELECT pg_walfile_name(pg_switch_wal())")
+            names = eventually(lambda: [name for name in bucket.names(directory) if file in name], "the WAL file")
+            return file, f"{directory}/{names[0]}"
+
+        sql("CREATE TABLE steps AS SELECT 1 AS n")
+        early = sql("SELECT now()")
+        archive("INSERT INTO steps VALUES (2)")
+        file, name = archive("INSERT INTO steps VALUES (3)")
+        archive("INSERT INTO steps VALUES (4)")
+        bucket.delete(name)
+        restore = ["database", "restore", "gap", "--yes"]
+        for flags in ([], ["--to-time", sql("SELECT now()")]):
+            self.assertIn(file, self.cli(*restore, *flags, code=1).stderr)
+        self.assertEqual(sql("SELECT count(*) FROM steps"), "4")
+
+        sql("ALTER SYSTEM SET archive_command = 'exit 0'")
+        sql("SELECT pg_reload_conf()")
+        eventually(lambda: len(self.nodes.info("gap")["backups"]) == 2, "a backup after the undone setting")
+        archive("INSERT INTO steps VALUES (5)")
+        self.cli(*restore)
+        self.assertEqual(sql("SELECT count(*) FROM steps"), "5")
+        self.cli(*restore, "--to-time", early)
+        self.assertEqual(sql("TABLE steps"), "1")
+
 
 class CurrentBackups(Backups):
     is_current = True
