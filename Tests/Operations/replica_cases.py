@@ -58,7 +58,9 @@ class Replica(unittest.TestCase):
             ]
             with mock.patch.object(failover, "log"):
                 self.assertEqual(failover.Loop.revoke_standby(loop), is_revoked)
-            self.assertEqual([call.args[1] for call in loop.dcs.write_sync_state.mock_calls if call.args], [None] * is_revoked)
+            self.assertEqual(
+                [call.args[1] for call in loop.dcs.write_sync_state.mock_calls if call.args], [None] * is_revoked
+            )
             self.assertEqual(not loop.state_handler.sync_handler._ready_replicas, is_revoked)
 
     def test_only_managed_settings_are_removed_from_those_of_alter_system(self):
@@ -67,7 +69,9 @@ class Replica(unittest.TestCase):
         self.assertEqual(overrides(is_synchronous=True, remove=True), set())
         file.write_bytes(b"synchronous_standby_names = ''\n" + kept + b" Archive_Command 'true'\nfsync = 'off'\n")
         self.assertNotIn("fsync", overrides(is_synchronous=False))
-        self.assertEqual(overrides(is_synchronous=True, remove=True), {"synchronous_standby_names", "archive_command", "fsync"})
+        self.assertEqual(
+            overrides(is_synchronous=True, remove=True), {"synchronous_standby_names", "archive_command", "fsync"}
+        )
         self.assertEqual(file.read_bytes(), kept)
 
     def test_only_a_finished_rewind_keeps_its_files(self):
@@ -160,7 +164,9 @@ class Replica(unittest.TestCase):
 
     def test_both_formats_find_a_gap_after_a_failover(self):
         history, names = b"1\t0/2000100\treason\n", [segment(1), segment(2, 2), segment(4, 2)]
-        bucket = Objects({"wal/s/00000002.history.gz": gzip.compress(history), "archive/s/15-1/00000002.history": history})
+        bucket = Objects(
+            {"wal/s/00000002.history.gz": gzip.compress(history), "archive/s/15-1/00000002.history": history}
+        )
         for name in names:
             bucket[f"wal/s/{name}.gz"] = bucket[f"archive/s/15-1/{name[:16]}/{name}-{'a' * 40}.zst"] = b""
         backup = {"stanza": "s", "archive": {"start": segment(1)}}

@@ -30,8 +30,10 @@ import Testing
     }
 
     private func start(_ fixture: StateFixture, with names: [String]) throws -> [String] {
-        try fixture.state.loseVolumes(of: fixture.node, except: Set(names.map { ObjectKey(name: $0) }), now: fixture.now)
-            .map(\.name)
+        try fixture.state.loseVolumes(
+            of: fixture.node, except: Set(names.map { ObjectKey(name: $0) }), now: fixture.now
+        )
+        .map(\.name)
     }
 
     @Test(arguments: [FeatureLevel.level4, .level5, .level6, .newest])

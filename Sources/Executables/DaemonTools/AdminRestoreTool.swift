@@ -45,7 +45,8 @@ extension RestorationReport {
             return block.rendered(style)
         }
         if recoveryCode != nil { output.note("the recovery code is shown only once: store it with your backups") }
-        output.note("volumes whose data is not in \(directory)/volumes when the daemon starts are lost until you restore them")
+        output.note(
+            "volumes whose data is not in \(directory)/volumes when the daemon starts are lost until you restore them")
         output.next("daemon --data-dir \(directory)")
     }
 }

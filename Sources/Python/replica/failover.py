@@ -155,14 +155,18 @@ class Loop(patroni.ha.Ha):
         server, standby = self.state_handler, self.link.state.get("standby")
         name = standby and member_name(standby)
         rows = server.pg_stat_replication()
-        if not self.doubts_standby and all(row["sync_state"] == "sync" for row in rows if row["application_name"] == name):
+        if not self.doubts_standby and all(
+            row["sync_state"] == "sync" for row in rows if row["application_name"] == name
+        ):
             return False
         # Patroni then notes the current position, and counts a standby only once it has reached that.
         server.sync_handler._ready_replicas.clear()
         server.sync_handler._synchronous_standby_names = None
         if name:
             log.warning("%s may lack commits, so it does not count as synchronous until it has caught up", name)
-        self.doubts_standby = bool(name) and not self.dcs.write_sync_state(server.name, None, index=self.cluster.sync.index)
+        self.doubts_standby = bool(name) and not self.dcs.write_sync_state(
+            server.name, None, index=self.cluster.sync.index
+        )
         return True
 
     def undo_overrides(self) -> None:

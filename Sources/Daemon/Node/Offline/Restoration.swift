@@ -246,7 +246,9 @@ public enum Restoration {
         guard found.isEmpty else {
             throw Problem(
                 .conflict, "`\(directory.path)` is not empty: it contains `\(found[0])`",
-                hint: "specify a --data-dir that is empty or has only `volumes`: a restore never overwrites a node's data")
+                hint:
+                    "specify a --data-dir that is empty or has only `volumes`: a restore never overwrites a node's data"
+            )
         }
         var generator = SystemRandomNumberGenerator()
         let plan = NodeDirectory.Plan(

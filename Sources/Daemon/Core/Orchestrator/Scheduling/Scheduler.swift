@@ -504,7 +504,9 @@ public struct Scheduler: Sendable {
         case .volume(let volume, let home):
             let restore = VolumeRecovery.command("restore", volume, "--from latest")
             guard let owner = positions[home].map({ nodes[$0] }) else {
-                let fact = home.isBeforeRestore ? "has no data since the cluster was restored" : "was on a node that was removed"
+                let fact =
+                    home.isBeforeRestore
+                    ? "has no data since the cluster was restored" : "was on a node that was removed"
                 return Reason(.volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore)
             }
             return Reason(
