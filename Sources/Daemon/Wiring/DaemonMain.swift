@@ -124,7 +124,7 @@ public enum DaemonMain {
                 log: log)
             if core.isObserver { try identity.observes() } else { try identity.logBegun() }
             return (state, core)
-        } catch let fault as Store.LogError {
+        } catch let fault as RaftLog.LogError {
             if let refusal = identity.refusal(of: fault) { throw refusal }
             if cluster != nil, fault.code == .damaged { throw try identity.quarantine(fault) }
             throw fault
