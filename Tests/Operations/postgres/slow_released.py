@@ -17,6 +17,7 @@ class Upgrade(NodeTest):
         place = ["--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
         cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")
         first.cli("database", "backup", "db", "--to", "s3://backups", *place, timeout=300)
+        (old_backup,) = cluster.info()["backups"]
         cluster.sql("INSERT INTO steps VALUES (2)")
         before_upgrade = cluster.sql("SELECT now()")
 
@@ -32,16 +33,19 @@ class Upgrade(NodeTest):
             self.assertIsNot(cluster.roles()["primary"], primary)
         cluster.sql("INSERT INTO steps VALUES (3)")
         after_upgrade = cluster.sql("SELECT now()")
-        cluster.sql("INSERT INTO steps VALUES (4); SELECT pg_switch_wal()")
+        # Recovery stops only at a commit after its target, so the archive must have one.
+        cluster.sql("INSERT INTO steps VALUES (4)")
+        last = cluster.sql("SELECT pg_walfile_name(pg_switch_wal())")
+        eventually(lambda: cluster.sql("SELECT last_archived_wal FROM pg_stat_archiver") >= last, "the archive")
 
-        # A new database has the tools of this version. Its only backup is the one that the release has made.
+        # A new database has the tools of this version. Only the release's backup can reach the first time.
         cluster.create("--replicas", "1", name="copy", port=PORT + 2)
         restore = ["database", "restore", "copy", "--yes", "--source", "db", "--from", "s3://backups", *place]
         for moment, rows in [(before_upgrade, "1\n2"), (after_upgrade, "1\n2\n3")]:
             first.cli(*restore, "--to-time", moment, timeout=300)
             self.assertEqual(cluster.sql("TABLE steps", name="copy"), rows)
         first.cli("database", "backup", "db", timeout=300)
-        self.assertEqual(len(cluster.info()["backups"]), 2)
+        self.assertIn(old_backup, cluster.info()["backups"][:-1])
 
     def test_with_backups_of_pgbackrest(self):
         self.upgrade_and_restore(is_current=False)
