@@ -207,6 +207,9 @@ let targets: [Target] = [
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
 ]
 
+// `scripts/build edit StoreTests` compiles only the named test modules and what they use.
+let chosenTests = Context.environment["HIVEMIND_TEST_MODULES"]?.split(separator: " ")
+
 let package = Package(
     name: "hivemind",
     platforms: [.macOS(.v15)],
@@ -236,7 +239,7 @@ let package = Package(
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.1"),
     ],
-    targets: targets,
+    targets: targets.filter { !$0.isTest || chosenTests?.contains(Substring($0.name)) ?? true },
     swiftLanguageModes: [.v6]
 )
 
