@@ -165,4 +165,14 @@ import Testing
         let known = try fixture.state.read { try $0.volumesWithBackups() }
         #expect(known.count == 201 && known.contains(Self.volume))
     }
+
+    @Test func `a backup that names its data needs level 7`() {
+        var file = VolumeBackupFile(at: Timestamp(milliseconds: 1), path: "/b/1", node: "a", bytes: 1)
+        func level() -> FeatureLevel {
+            Change.putBackupPlace(PutBackupPlace(volume: ObjectKey(name: "v"), place: "/b", file: file)).level
+        }
+        #expect(level() == .level5)
+        file.dataId = "d1"
+        #expect(level() == .level7)
+    }
 }

@@ -40,6 +40,8 @@ public struct VolumeState: Hashable, Codable, Sendable {
     /// Absolute path of the data on this node.
     public var path: String
     public var isSeeded: Bool
+    /// The ID that is stored on the disk beside the data; nil if there is none.
+    public var dataId: DataID?
 
     public init(path: String, isSeeded: Bool) {
         self.path = path

@@ -54,6 +54,28 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     /// Compose's `pre_stop`. Together they may take as long as the stop timeout, which starts after them.
     public var preStopHooks: [LifecycleHook]?
 
+    // Validation rejects the following options: see `ServiceSpec.reservedFields`.
+
+    /// Compose's `cpu_shares`: the relative CPU weight; nil for 1024.
+    public var cpuShares: Int?
+    /// The CPU cores that it may use, such as `0-3,6`.
+    public var cpuset: String?
+    /// Compose's `memswap_limit`: bytes of memory and swap together, or -1 for unlimited swap.
+    public var memorySwapBytes: Int64?
+    /// Compose's `oom_score_adj`, from -1000 to 1000.
+    public var oomScoreAdjustment: Int?
+    /// Compose's `blkio_config.weight`, from 10 to 1000.
+    public var ioWeight: Int?
+    /// Rules such as `c 189:* rmw`.
+    public var deviceCgroupRules: [String]?
+    /// The node's namespaces that it uses in place of its own.
+    public var hostNamespaces: [HostNamespace]?
+    /// Another service of the app whose IPC namespace it joins.
+    public var ipcOf: String?
+    /// Another service of the app whose PID namespace it joins.
+    public var processesOf: String?
+    public var macAddress: String?
+
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
         extraHosts: [ExtraHost]? = nil, groupAdd: [String]? = nil, devices: [DeviceSpec]? = nil,
@@ -101,6 +123,11 @@ public enum Confinement: String, Hashable, Codable, Sendable, CaseIterable {
         let found = allCases.filter { words.contains($0.option) }
         return found.isEmpty ? nil : found
     }
+}
+
+/// Compose's `ipc: host`, `uts: host` and `cgroup: host`.
+public enum HostNamespace: String, Hashable, Codable, Sendable, CaseIterable {
+    case ipc, uts, cgroup
 }
 
 /// What a container can be told of itself.
@@ -198,6 +225,8 @@ public struct ServiceDependency: Hashable, Codable, Sendable {
     public var condition: Condition
     /// New tasks of that one bring new ones of this. Nil for no.
     public var restart: Bool?
+    /// False if this service starts even when that one fails; nil for true. See `ServiceSpec.reservedFields`.
+    public var required: Bool?
 
     public init(service: String, condition: Condition = .started, restart: Bool? = nil) {
         self.service = service

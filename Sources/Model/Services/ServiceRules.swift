@@ -6,6 +6,7 @@ internal import BaseText
 extension Validation {
     /// - Parameter path: prefix of the field names in faults, empty for a service by itself.
     static func normalised(_ spec: ServiceSpec, _ path: String, _ faults: inout SpecFaults) -> ServiceSpec {
+        guard checkReservedFields(of: spec, path, &faults) else { return spec }
         guard spec.otherContainers.isEmpty else { return normalised(pod: spec, path, &faults) }
         var spec = spec
         func field(_ name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }

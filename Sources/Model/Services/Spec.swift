@@ -15,7 +15,8 @@ public struct AppSpec: Hashable, Codable, Sendable {
 /// One service of an app: what every replica of it is.
 ///
 /// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `discovery`, `dependsOn`, `networks`,
-/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal`, `automation` and ports in ingress mode (`taskFields`).
+/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal`, `automation`, `routes`, `grant` and ports in
+/// ingress mode (`taskFields`).
 public struct ServiceSpec: Hashable, Codable, Sendable {
     public var name: String
     /// As the user wrote it: `nginx`, `registry:5000/team/app:1.2`, `app@sha256:…`.
@@ -91,6 +92,10 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var pod: PodSpec?
     /// Nil for a service whose tasks the scheduler places and replaces.
     public var standalone: StandaloneSpec?
+    /// The web routes that belong to the release; nil for none. See `reservedFields`.
+    public var routes: [DeclaredRoute]?
+    /// The rights of its hooks, schedules and declarations. See `reservedFields`.
+    public var grant: StoredGrant?
 
     public init(
         name: String,
@@ -190,6 +195,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         copy.beforeRelease = nil
         copy.automation = nil
         copy.balance = nil
+        copy.routes = nil
+        copy.grant = nil
         return copy
     }
 
@@ -268,6 +275,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         balance = try c.decodeIfPresent(BalanceMode.self, forKey: .balance)
         pod = try c.decodeIfPresent(PodSpec.self, forKey: .pod)
         standalone = try c.decodeIfPresent(StandaloneSpec.self, forKey: .standalone)
+        routes = try c.decodeIfPresent([DeclaredRoute].self, forKey: .routes)
+        grant = try c.decodeIfPresent(StoredGrant.self, forKey: .grant)
     }
 }
 
@@ -298,6 +307,10 @@ public struct MountSpec: Hashable, Codable, Sendable {
     public var subPathExpression: String?
     /// The container of the pod that has this mount; nil for the main one.
     public var container: String?
+    /// For a host path; nil for `rprivate`. See `ServiceSpec.reservedFields`, also for `noCopy`.
+    public var propagation: MountPropagation?
+    /// True if a new volume is not filled with the image's files.
+    public var noCopy: Bool?
 
     public init(source: Source, target: String, readOnly: Bool = false, mode: String? = nil) {
         self.source = source
@@ -312,7 +325,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case type, source, target, readOnly, sizeBytes, mode, options
-        case inMemory, subPath, subPathExpression, container
+        case inMemory, subPath, subPathExpression, container, propagation, noCopy
     }
 
     public init(from decoder: any Decoder) throws {
@@ -337,6 +350,8 @@ public struct MountSpec: Hashable, Codable, Sendable {
         target = try container.decode(String.self, forKey: .target)
         readOnly = try container.decodeIfPresent(Bool.self, forKey: .readOnly) ?? false
         mode = try container.decodeIfPresent(String.self, forKey: .mode)
+        propagation = try container.decodeIfPresent(MountPropagation.self, forKey: .propagation)
+        noCopy = try container.decodeIfPresent(Bool.self, forKey: .noCopy)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -367,7 +382,14 @@ public struct MountSpec: Hashable, Codable, Sendable {
         try container.encodeIfPresent(subPath, forKey: .subPath)
         try container.encodeIfPresent(subPathExpression, forKey: .subPathExpression)
         try container.encodeIfPresent(self.container, forKey: .container)
+        try container.encodeIfPresent(propagation, forKey: .propagation)
+        try container.encodeIfPresent(noCopy, forKey: .noCopy)
     }
+}
+
+/// Whether later mounts below a host path are shared between the node and the container, as in mount(8).
+public enum MountPropagation: String, Hashable, Codable, Sendable, CaseIterable {
+    case `private`, rprivate, shared, rshared, slave, rslave
 }
 
 public enum PortProtocol: String, Hashable, Codable, Sendable, CaseIterable {

@@ -4,6 +4,7 @@ extension ServiceSpec {
     /// Below it there are nodes that would drop a part of this in silence, so that their state would differ from then on.
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
+        if !level7Fields.isEmpty { return .level7 }
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if operatorName != nil { return .level6 }

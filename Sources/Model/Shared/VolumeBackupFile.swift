@@ -41,6 +41,8 @@ public struct VolumeBackupFile: Hashable, Codable, Sendable {
     public var bytes: Int64
     /// Of what was written; nil when nobody knows.
     public var sha256: String?
+    /// The data that it is a copy of; nil if that is unknown.
+    public var dataId: DataID?
 
     public init(at: Timestamp, path: String, node: String, bytes: Int64, sha256: String? = nil) {
         self.at = at
@@ -49,6 +51,9 @@ public struct VolumeBackupFile: Hashable, Codable, Sendable {
         self.bytes = bytes
         self.sha256 = sha256
     }
+
+    /// The lowest feature level that stores all of its fields.
+    public var level: FeatureLevel { dataId == nil ? .level5 : .level7 }
 
     /// On no node: all reach the same.
     public var isRemote: Bool { VolumeBackupOrder.isSealed(path) && !path.hasPrefix("\(ResticPlace.scheme)/") }

@@ -31,6 +31,12 @@ public struct NodeID: Identifier {
     public init(_ raw: String) { self.raw = raw }
 }
 
+/// The data of a volume or database. Unlike a name, it is never given to other data.
+public struct DataID: Identifier {
+    public let raw: String
+    public init(_ raw: String) { self.raw = raw }
+}
+
 /// A container of a task: `<task id>.<attempt>`, attempt counting from 0.
 public struct ContainerID: Identifier {
     public let raw: String

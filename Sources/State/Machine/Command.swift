@@ -135,10 +135,12 @@ public enum Change: Hashable, Sendable {
         case .deleteSecret, .reloadTasks: .level5
         case .beginVolumeMove, .stepVolumeMove: .level5
         case .putVolumeBackup(let body): body.place == nil && body.forgets == nil ? .level5 : .level6
-        case .recordVolumeBackup(let body): body.place == nil ? .level5 : .level6
+        case .recordVolumeBackup(let body):
+            max(body.end?.files.map(\.level).max() ?? .level5, body.place == nil ? .level5 : .level6)
         case .restoreVolume, .recordOldCopy: .level6
         case .putWeights, .changeWeights: .level5
-        case .putBackupPlace, .putVolumeProof: .level5
+        case .putBackupPlace(let body): body.file?.level ?? .level5
+        case .putVolumeProof: .level5
         case .putJob(let body): max(.level5, body.spec.service.level)
         case .putCron(let body): max(.level5, body.spec.service.level)
         case .putNetworkPolicy(let body) where body.spec.from.contains(.allNamespaces): .level6
