@@ -4,6 +4,7 @@ internal import BaseText
 internal import Dispatch
 internal import HTTPClient
 internal import HopsModel
+internal import Model
 internal import Synchronization
 
 /// Waits for asynchronous work. Call it on a plain thread, never in a task.
@@ -33,16 +34,16 @@ func translated(_ error: any Error) -> any Error {
             return HopsError(.unreachable, reason, hint: error.hint)
         }
         let isUnreachable = [.connectionLost, .tls].contains(error.code)
-        // The private socket of a port forward means nothing to the user.
+        // Foreign text: libcurl names the private socket of a port forward, which means nothing to the user.
         let plain = error.code == .timeout ? "it did not respond in time" : "the connection was closed"
         let message = error.message.containsBytes("socket /proc/self/fd/") ? plain : error.message
         return HopsError(
             error.code == .timeout ? .timedOut : isUnreachable ? .unreachable : .failed, message, hint: error.hint)
     }
     guard let error = error as? CLIError else { return error }
-    // A node says this when it cannot connect to another node. Nodes before 0.3.0 pass on SwiftNIO's description.
+    // Released wording: daemons up to 0.3.0 send no cause, and those before pass on SwiftNIO's description.
     let signs: [String] = ["cannot connect to `", "SingleConnectionFailure", "NIOConnectionError"]
-    if signs.contains(where: { error.message.containsBytes($0) }) {
+    if error.cause == .nodeUnreachable || signs.contains(where: { error.message.containsBytes($0) }) {
         return HopsError(
             .unreachable, "a node of the cluster accepts no connection",
             hint: "try again in a moment; `hops cluster pods` shows the state of the pods")

@@ -126,6 +126,7 @@ struct FileSource: Source {
         let output = area + "/result.parquet"
         let rows = "FROM query(\(query.sqlText))" + (limit.map { " LIMIT \($0)" } ?? "")
         do {
+            // Foreign text: DuckDB reports a forbidden file only in its message.
             let result = try engine.copy(rows, to: output)
             return (output, result.columns, result.rows)
         } catch let error as HopsError where error.message.containsBytes("disabled by configuration") {

@@ -28,12 +28,13 @@ public struct Engine: Sendable {
             \(setup)
             """
         let (program, seconds) = try (EngineSettings.program(), min(EngineSettings.timeoutSeconds(), secondsMax))
+        let deadline = ContinuousClock.now + .seconds(seconds)
         let outcome: ChildProcess.Outcome?
         do {
             outcome = try session.run(
                 sql, settings: settings, isIsolated: !setup.isEmpty, program: program, timeout: .seconds(seconds),
                 each: receive)
-        } catch let error as HopsError where error.code == .timedOut && error.message.containsBytes(program) {
+        } catch let error as HopsError where error.code == .timedOut && ContinuousClock.now >= deadline {
             throw HopsError(
                 .timedOut, "the query did not finish within \(seconds)s",
                 hint: "set a longer \(seconds == secondsMax ? "--timeout" : "HOPS_QUERY_TIMEOUT")")

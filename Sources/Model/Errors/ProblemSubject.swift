@@ -14,11 +14,16 @@ extension Problem {
         public static let notImageArchive = Cause(rawValue: "not_image_archive")
         /// A canary needs at least two replicas.
         public static let tooFewReplicas = Cause(rawValue: "too_few_replicas")
+        /// The caller's role is too low; the request needs this one.
+        public static let needsOperator = Cause(rawValue: "needs_operator")
+        public static let needsAdmin = Cause(rawValue: "needs_admin")
+        /// The node that answers cannot connect to the node that has the object.
+        public static let nodeUnreachable = Cause(rawValue: "node_unreachable")
     }
 
     /// An object that a problem refers to.
     public struct Subject: Hashable, Codable, Sendable {
-        /// `app`, `domain`, `namespace`, `port`, `volume`.
+        /// `app`, `config`, `domain`, `image`, `namespace`, `port`, `secret`, `volume`.
         public var kind: String
         public var name: String
         /// Nil for an object that belongs to the whole cluster.

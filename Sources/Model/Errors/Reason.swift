@@ -74,11 +74,19 @@ public struct Reason: Hashable, Codable, Sendable, CustomStringConvertible {
     public var code: Code
     public var message: String
     public var hint: String?
+    /// Narrows down `code`; test it with `has`. Prefer a new cause to a new code, which released clients cannot decode.
+    public var cause: Problem.Cause?
+    /// The name of the object that `cause` refers to.
+    public var subject: String?
 
-    public init(_ code: Code, _ message: String, hint: String? = nil) {
+    public init(
+        _ code: Code, _ message: String, hint: String? = nil, cause: Problem.Cause? = nil, subject: String? = nil
+    ) {
         self.code = code
         self.message = message
         self.hint = hint
+        self.cause = cause
+        self.subject = subject
     }
 
     public var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }

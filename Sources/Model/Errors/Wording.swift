@@ -2,8 +2,8 @@
 
 /// Selects between the current and the released wording of text that the state machine stores.
 ///
-/// Refusals, reasons and timeline details are part of the replicated state, and members compare that state byte for byte. While a
-/// cluster can still have members of 0.1.0 or 0.2.0, every member must therefore store the text of those releases.
+/// Below feature level 7, members compare refusals, reasons and timeline details byte for byte. While a cluster can still have
+/// members of 0.1.0 or 0.2.0, every member must therefore store the text of those releases.
 package enum Wording {
     /// The first feature level at which the current wording is stored.
     package static let level = FeatureLevel.level6

@@ -38,6 +38,7 @@ public struct RuntimeError: ReasonError, Sendable {
                 .deadlineExceeded, "cannot \(doing): containerd did not respond in time",
                 hint: "check the load on this node",
                 status: error.code)
+        // Foreign text: containerd reports a full disk only in its message.
         case .resourceExhausted:
             return RuntimeError(
                 detail.contains("no space left") ? .noSpace : .internal, "cannot \(doing): \(detail)",

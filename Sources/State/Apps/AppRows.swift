@@ -239,12 +239,20 @@ extension TaskRow {
         return """
             \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
                 \(quiet ? "q.service IS NOT NULL" : "0"),
-                l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at \(origin)
+                l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at
+                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "") \(origin)
                 LEFT JOIN task_reloads l ON l.task = t.id
                 LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
                 \(quiet ? quietOnes : "")
             """
     }
+
+    /// The columns that the table has at every feature level.
+    static let insertedColumns = """
+        id, namespace, app, service, generation, release, node, goal, state, ready, address, container_id, pid, restarts,
+        exit_code, reason_code, reason_message, reason_hint, image, created_at, started_at, ended_at, sequence, version,
+        moving
+        """
 
     private static let ownDevices = "(SELECT group_concat(d.device, ' ') FROM task_devices d WHERE d.task = t.id)"
     private static let quietOnes = """
@@ -279,6 +287,10 @@ extension TaskRow {
             isPaused: (row[27] as Int) != 0,
             devices: (row[28] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
             isQuiet: (row[29] as Int) != 0, reload: TaskReload(row: row), spec: spec)
+        if status.reason != nil, row.count > 36 {
+            status.reason?.cause = (row[35] as String?).map(Problem.Cause.init(rawValue:))
+            status.reason?.subject = row[36]
+        }
     }
 }
 
@@ -289,6 +301,7 @@ struct TaskHead {
     var service: String
     var generation: Int
     var goal: TaskGoal
+    /// Its reason has no cause: only `TaskRow` reads that.
     var status: TaskStatus
 
     static let select = """

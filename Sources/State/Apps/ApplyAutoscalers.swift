@@ -48,7 +48,7 @@ extension Applier {
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let present = try StateView(db: db).autoscalers(of: change.app).first { $0.service == change.service }
         // It may have ended meanwhile.
-        guard let present, present.fault != change.reason else { return .done(.unchanged) }
+        guard let present, present.fault != change.reason?.withoutCause else { return .done(.unchanged) }
         let (app, service) = (change.app, change.service)
         try forgetFault(of: app, service)
         if let reason = change.reason {

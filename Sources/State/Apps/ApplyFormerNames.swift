@@ -66,7 +66,7 @@ extension Applier {
                 guard case .volume(let name) = mount.source else { continue }
                 let users = try volumeUsers(ObjectKey(namespace: key.namespace, name: name))
                 guard let heir = heirs.first(where: users.contains) else { continue }
-                return Problem(
+                let problem = Problem(
                     .conflict,
                     worded(
                         "volume `\(name)` holds the data of app `\(heir)`, which was renamed from "
@@ -75,6 +75,10 @@ extension Applier {
                     hint: worded(
                         "specify another volume for this app: --volume NAME:\(mount.target)",
                         was: "name another one for this app: --volume NAME:\(mount.target)"))
+                guard try StateMachine.level(db) >= .level7 else { return problem }
+                return problem.about(
+                    .init(kind: "volume", name: name, namespace: key.namespace),
+                    ownedBy: .init(kind: "app", name: heir, namespace: key.namespace))
             }
         }
         return nil

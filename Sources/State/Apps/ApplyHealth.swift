@@ -24,12 +24,16 @@ extension Applier {
     /// - Returns: whether it was not known.
     func recordIncident(_ incident: TaskIncident, of task: TaskID) throws -> Bool {
         try db.run(
-            "INSERT INTO task_incidents VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING",
+            """
+            INSERT INTO task_incidents (task, at, exit_code, reason_code, reason_message, reason_hint)
+            VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT DO NOTHING
+            """,
             [
                 task.raw, incident.at.milliseconds, incident.exitCode, incident.reason.code.rawValue,
                 incident.reason.message, incident.reason.hint,
             ])
         guard db.changesCount > 0 else { return false }
+        try recordCause(of: incident, inTask: task)
         try db.run(
             """
             DELETE FROM task_incidents WHERE task = ?1 AND at NOT IN (

@@ -51,7 +51,8 @@ extension Applier {
             if let devices = task.devices { try record(devices, of: task.id) }
             try db.run(
                 """
-                INSERT INTO tasks VALUES (?, ?, ?, ?, ?, ?, ?, 'run', 'pending', 0, ?, NULL, NULL, 0, NULL,
+                INSERT INTO tasks (\(TaskRow.insertedColumns))
+                VALUES (?, ?, ?, ?, ?, ?, ?, 'run', 'pending', 0, ?, NULL, NULL, 0, NULL,
                     NULL, NULL, NULL, ?, ?, NULL, NULL, ?, ?, 0)
                 """,
                 [
@@ -138,6 +139,7 @@ extension Applier {
                         version = ? WHERE id = ?
                     """,
                     [change.reason.code.rawValue, change.reason.message, change.reason.hint, version, id.raw])
+                try recordCause(of: change.reason, inTask: id)
             }
             note(.task, task.app.namespace, id.raw, .updated)
             touched.tasks.insert(id)
@@ -163,7 +165,8 @@ extension Applier {
     }
 
     func recordTasks(_ change: RecordTasks) throws -> Applied.Outcome {
-        let keepsHealth = try StateMachine.level(db) >= .level5
+        let level = try StateMachine.level(db)
+        let keepsHealth = level >= .level5
         var endedApps: Set<ObjectKey> = []
         for report in change.reports {
             guard let task = try taskHead(report.task), try !isOfEarlierRun(report) else { continue }
@@ -179,11 +182,10 @@ extension Applier {
             var status = report.status
             if task.goal == .stop { status.ready = false }
             // Its node may have written this before it heard why it ends: whose its devices are is told from that.
-            if keepsHealth, task.goal == .stop, task.status.reason?.code == .deviceLent,
-                status.reason?.code != .deviceLent
-            {
-                status.reason = task.status.reason
-            }
+            let keepsReason =
+                keepsHealth && task.goal == .stop && task.status.reason?.code == .deviceLent
+                && status.reason?.code != .deviceLent
+            if keepsReason { status.reason = task.status.reason }
             // Its node may have written this before it heard of the pause.
             if status.ready, keepsHealth, try isPaused(report.task) { status.ready = false }
             if keepsHealth {
@@ -192,7 +194,8 @@ extension Applier {
                     isNew: status.container != task.status.container)
             }
             if keepsHealth, let asked = report.reloaded { try recordReload(asked, of: task) }
-            if status == task.status { continue }
+            // From level 7 on, members may have stored different text, so a report with a reason always counts as a change.
+            if level < .level7 || status.reason == nil, status.isRecorded(as: task.status) { continue }
             if keepsHealth, let at = report.exitedAt { try recordExit(at, inJob: task.app) }
             let ended = status.state.isTerminal
             try db.run(
@@ -207,6 +210,9 @@ extension Applier {
                     status.reason?.hint, status.startedAt?.milliseconds, ended ? now.milliseconds : nil, version,
                     report.task.raw,
                 ])
+            if !keepsReason, status.reason != nil || task.status.reason != nil {
+                try recordCause(of: status.reason, inTask: report.task)
+            }
             if ended {
                 try releaseAddress(owner: "task/\(report.task)")
                 // At level 4 once a task, as 0.1.0 does: rows know the versions of their changes.

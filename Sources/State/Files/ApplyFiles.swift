@@ -51,7 +51,7 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.secret
-        guard try newestVersion(.secret, key) != nil else { return .refused(unknownFile(.secret, key)) }
+        guard try newestVersion(.secret, key) != nil else { return .refused(try unknownFile(.secret, key)) }
         if let problem = try refusal(ofDeleting: .secret, key) { return .refused(problem) }
         let routes = try StateView(db: db).webRoutes(namespace: key.namespace)
         if let route = routes.first(where: { $0.spec.certificate == key.name || $0.spec.users == key.name }) {
@@ -154,7 +154,7 @@ extension Applier {
                         }
                         continue
                     }
-                    guard let newest = try newestVersion(kind, key) else { return unknownFile(kind, key) }
+                    guard let newest = try newestVersion(kind, key) else { return try unknownFile(kind, key) }
                     if kind == .config { try keepConfig(key) }
                     spec.services[index][kind][place].version = newest
                 }
@@ -176,8 +176,8 @@ extension Applier {
             [key.namespace, key.name, Int64(bitPattern: version)]) != nil
     }
 
-    private func unknownFile(_ kind: FileKind, _ key: ObjectKey) -> Problem {
-        Problem(
+    private func unknownFile(_ kind: FileKind, _ key: ObjectKey) throws -> Problem {
+        let problem = Problem(
             .notFound, "no \(kind.rawValue) `\(key)`",
             hint:
                 worded(
@@ -186,6 +186,7 @@ extension Applier {
                     was: "`hivemind \(kind.rawValue) ls` shows what there is; hivemind \(kind.rawValue) set "
                         + "\(key.name) writes it")
         )
+        return try StateMachine.level(db) >= .level7 ? problem.about(.init(kind: kind.rawValue, key)) : problem
     }
 
     private func refusal(ofDeleting kind: FileKind, _ key: ObjectKey) throws -> Problem? {

@@ -7,7 +7,7 @@ internal import Model
 /// SHA-256 over everything replicated, at one applied index: equal on members that applied the same entries.
 ///
 /// Independent of how SQLite lays out the file: tables in the order of the schema, rows in the order of their keys, each
-/// value with its type and length.
+/// value with its type and length. From feature level 7 on it leaves out text for people (`Prose`).
 public struct StateDigest: Hashable, Sendable, CustomStringConvertible {
     /// Applied index it stands for.
     public var index: UInt64
@@ -68,7 +68,12 @@ extension StateDigest {
         let level = try StateMachine.level(db)
         for table in Schema.tables(at: level) {
             buffer.put(text: table.name)
-            let statement = try db.makeStatement(sql: "SELECT * FROM \(table.name) ORDER BY \(table.key)")
+            var selection = "*"
+            if level >= .level7, Prose.columns[table.name] != nil {
+                let names = try db.makeStatement(sql: "SELECT * FROM \(table.name)").columnNames
+                selection = Prose.selection(of: names, in: table.name)
+            }
+            let statement = try db.makeStatement(sql: "SELECT \(selection) FROM \(table.name) ORDER BY \(table.key)")
             let handle = statement.sqliteStatement
             defer { sqlite3_reset(handle) }
             let columns = sqlite3_column_count(handle)

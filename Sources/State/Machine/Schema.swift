@@ -88,7 +88,8 @@ enum Schema {
             level: .level6, statements: level6Features.map(\.statements).joined(),
             tables: level6Features.flatMap(\.tables)),
         SchemaStep(
-            level: .level7, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
+            level: .level7, statements: TaskCauseColumns.statements + unreleased.map(\.statements).joined(),
+            tables: unreleased.flatMap(\.tables)),
     ]
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.

@@ -59,7 +59,8 @@ extension Applier {
         if let problem = try claimVolumes(of: spec, in: key.namespace, for: own.node) { return .refused(problem) }
         try db.run(
             """
-            INSERT INTO tasks VALUES (?, ?, ?, ?, 1, ?, ?, 'stop', 'stopped', 0, '0.0.0.0', NULL, NULL, 0, NULL,
+            INSERT INTO tasks (\(TaskRow.insertedColumns))
+            VALUES (?, ?, ?, ?, 1, ?, ?, 'stop', 'stopped', 0, '0.0.0.0', NULL, NULL, 0, NULL,
                 'stopped', 'created and not started yet', NULL, ?, ?, NULL, NULL, ?, ?, 0)
             """,
             [

@@ -56,6 +56,7 @@ extension Applier {
                 restarts = 0, reason_code = NULL, reason_message = NULL, reason_hint = NULL, exit_code = NULL,
                 ended_at = NULL WHERE id = ?
             """, [address.description, task.id.raw])
+        try recordCause(of: nil, inTask: task.id)
         var spec: ServiceSpec = task.spec
         spec.standalone?.run = task.spec.standalone?.run.map { $0 + task.status.restarts + 1 } ?? 0
         spec.standalone?.stop = nil

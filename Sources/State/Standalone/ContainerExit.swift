@@ -51,6 +51,8 @@ extension Applier {
     /// The first report of an exit counts.
     func recordExit(_ exit: ContainerExit) throws {
         guard try StateView(db: db).version(ContainerExit.records, exit.container) == nil else { return }
+        var exit = exit
+        exit.failure = exit.failure?.withoutCause
         _ = try changeRecords(ChangeRecords([try ContainerExit.records.put(exit.container, exit)]))
     }
 }

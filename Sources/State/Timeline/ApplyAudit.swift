@@ -35,7 +35,9 @@ extension Applier {
         repeated.bind(
             max(act.at.milliseconds - Self.repeatMilliseconds, now.milliseconds - AuditPosition.finalMilliseconds))
         for text in [act.kind, act.namespace, act.name, act.actor, what, detail] { repeated.bind(text) }
-        if try repeated.run() > 0 { return }
+        // From level 7 on the detail of a refusal is prose, so it cannot tell whether this one is a repeat.
+        let mayRepeat = try act.refusal == nil || StateMachine.level(db) < .level7
+        if mayRepeat, try repeated.run() > 0 { return }
 
         let app = try app(of: act) ?? ""
         var insert = try HotStatement(

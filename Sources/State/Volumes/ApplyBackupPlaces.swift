@@ -63,11 +63,13 @@ extension Applier {
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.volume
         guard try hasVolume(key) else { return .refused(Self.noVolume(key)) }
+        var proof = change.proof
+        proof.reason = proof.reason?.withoutCause
         try db.run(
             """
             INSERT INTO volume_proofs VALUES (?, ?, ?)
             ON CONFLICT (namespace, volume) DO UPDATE SET proof = excluded.proof
-            """, [key.namespace, key.name, try exactText(change.proof)])
+            """, [key.namespace, key.name, try exactText(proof)])
         return .done(.changed)
     }
 

@@ -125,7 +125,7 @@ extension Applier {
         }
         try update(
             row, "next_at = ?, running_since = NULL, last_at = ?, reason = ?, files = ?",
-            [end.next?.milliseconds, end.at.milliseconds, try end.reason.map { try exactText($0) }, files])
+            [end.next?.milliseconds, end.at.milliseconds, try end.reason.map { try exactText($0.withoutCause) }, files])
         if let reason = end.reason {
             try happened(.volume, key, "backup failed", app: try volumeUsers(key).first, detail: reason.message)
         }

@@ -34,9 +34,9 @@ import Testing
             #expect(reconciler.next(now: later).actions.contains(.clean("t", ["t.0"])))
             _ = reconciler.observe(.cleanFailed("t", Reason(.internal, trouble)), now: later)
             let told = try #require(reconciler.next(now: later).reports.last?.status.reason)
-            #expect(DeviceLoan.job(in: told) == "train-5")
+            #expect(told.subject == "train-5")
             #expect(told.message == "\(reason.message); its container cannot be removed yet: \(trouble)")
-            #expect(NodeReconciler.isFailedRemoval(told) && !NodeReconciler.isFailedRemoval(reason))
+            #expect(told.cause == .removalFailed && !reason.has(.removalFailed))
             later = later + 60_000
         }
         #expect(reconciler.next(now: later).actions.contains(.clean("t", ["t.0"])))

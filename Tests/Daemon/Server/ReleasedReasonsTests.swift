@@ -11,13 +11,15 @@ import Testing
         let quoted = #"it said {"code":"paused","message":"x"}"#
         let reasons = [
             Reason(.paused, quoted), Reason(.clockApart, "late", hint: "set it"), Reason(.exited, "with 1"),
+            Reason(.deviceLent, "lent", cause: .removalFailed, subject: "train"),
         ]
         guard case .bytes(let buffer) = ReleasedReasons.readable(try APIReply.json(reasons), by: "hivemind").body else {
             Issue.record("the body is gone")
             return
         }
         let read = try JSON.decode([Reason].self, from: Data(buffer.readableBytesView))
-        #expect(read == [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2]])
+        let caused = Reason(.waiting, "lent", cause: .removalFailed, subject: "train")
+        #expect(read == [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2], caused])
     }
 
     @Test(arguments: [

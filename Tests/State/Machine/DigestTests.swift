@@ -3,9 +3,10 @@ import Foundation
 import GRDB
 import Model
 import Raft
-import Store
 import TestSupport
 import Testing
+
+@testable import Store
 
 /// Two members that applied the same entries have the same digest, and others have another.
 @Suite struct DigestTests {
@@ -54,7 +55,7 @@ import Testing
         }
     }
 
-    @Test func `every table and every column counts`() async throws {
+    @Test func `every table and every column counts, except for prose`() async throws {
         let log = try history()
         let directory = try TemporaryDirectory("digest")
         defer { directory.remove() }
@@ -90,7 +91,8 @@ import Testing
             try await DatabaseQueue(path: copy).write { db in
                 try db.execute(sql: "UPDATE \(table) SET \(column) = \(changed)")
             }
-            #expect(try replica.digest().bytes != digest.bytes, "\(table).\(column)")
+            let isSkipped = Prose.columns[table]?[column] == .text
+            #expect((try replica.digest().bytes == digest.bytes) == isSkipped, "\(table).\(column)")
             compared.insert(table)
         }
         #expect(

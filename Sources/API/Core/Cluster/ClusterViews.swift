@@ -34,6 +34,8 @@ public struct StatusView: Hashable, Codable, Sendable {
     public var removed: Bool?
     /// The one of `conditions` that a loopback address for `--advertise` causes; left out when there is none.
     public var loopbackCondition: String?
+    /// The one of `conditions` that reports a missing leader; left out when there is none.
+    public var leaderCondition: String?
 
     public init(
         node: String, role: String, term: UInt64, appliedIndex: UInt64, commitIndex: UInt64 = 0, leader: String?,
@@ -61,7 +63,7 @@ public struct StatusView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case node, role, term, appliedIndex, commitIndex, leader, version, runtime, apps, tasksRunning, uptimeSeconds
-        case log, fsync, snapshot, conditions, obstacles, removed, loopbackCondition
+        case log, fsync, snapshot, conditions, obstacles, removed, loopbackCondition, leaderCondition
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -84,6 +86,7 @@ public struct StatusView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(obstacles, forKey: .obstacles)
         try container.encodeIfPresent(removed, forKey: .removed)
         try container.encodeIfPresent(loopbackCondition, forKey: .loopbackCondition)
+        try container.encodeIfPresent(leaderCondition, forKey: .leaderCondition)
     }
 }
 

@@ -37,7 +37,7 @@ public struct ServedModelView: Hashable, Codable, Sendable {
         fetch = label.fetch
         context = label.context
         // That nobody answers yet is how models begin, and no trouble.
-        if let reason, reason.message.hasPrefix(HealthCheck.unansweredText) {
+        if let reason, reason.has(.notYetHealthy) {
             self.reason = Reason(reason.code, "the model is loading")
             if state == AppView.Status.degraded.rawValue || (app.status == .deploying && replicas.ready == 0) {
                 state = "loading"

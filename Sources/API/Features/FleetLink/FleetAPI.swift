@@ -13,10 +13,10 @@ package enum FleetAPI {
         summary: "Disconnect the cluster from its fleet hub", statuses: [204])
 }
 
-/// The beginnings of the errors for which `fleet connect` has its own exit codes.
-package enum HubFault {
-    package static let unreachable: String = "cannot reach the hub"
-    package static let denied: String = "the hub rejected the token"
+// The errors for which `fleet connect` has its own exit codes.
+extension Problem.Cause {
+    package static let hubUnreachable = Self(rawValue: "hub_unreachable")
+    package static let hubDenied = Self(rawValue: "hub_denied")
 }
 
 /// `GET /v1/fleet`

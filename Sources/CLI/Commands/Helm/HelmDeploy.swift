@@ -211,9 +211,7 @@ struct HelmDeploy: Sendable {
                 guard let done else { throw CLIError(.interrupted, "interrupted") }
                 (outcome, isRestored) = (done, current != nil)
                 // Such a hint points to an app that has just been deleted or replaced.
-                if cause.hint?.contains("hivemind app ") == true,
-                    cause.exit == .rolledBack || cause.exit == .deployFailed
-                {
+                if cause.cause == .inspectApp, cause.exit == .rolledBack || cause.exit == .deployFailed {
                     error.hint = "fix the cause and try again; --no-rollback keeps the failed apps for debugging"
                 }
             }

@@ -7,6 +7,8 @@ public struct ComposeError: Error, Sendable, Equatable, CustomStringConvertible 
         public enum Code: String, Sendable {
             case unreadable, syntax, tooLarge, unknownKey, wrongType, invalidValue, duplicate, missing, cycle, conflict
             case unsetVariable
+            /// No file was named, and none was found in the directory or its parents.
+            case noProject
         }
 
         public var code: Code

@@ -201,6 +201,15 @@ package struct RolloutOutcome: Sendable {
 
     /// Nothing when it went well, else the error with its exit code, after the log of the task that failed.
     package func check(_ rollout: RolloutView) async throws {
+        do { try await judge(rollout) } catch var error as CLIError {
+            // The hint of a final reason tells how to fix the spec. Others point to the app's status or a task's log.
+            let isAboutTask = rollout.failedTask != nil && rollout.reason?.code.isFinal != true
+            if isAboutTask || rollout.reason?.hint == nil || rollout.rest == .paused { error.cause = .inspectApp }
+            throw error
+        }
+    }
+
+    private func judge(_ rollout: RolloutView) async throws {
         let cause = rollout.reason?.message ?? "reason unknown"
         let hint = rollout.reason?.hint
         switch rollout.state {
@@ -263,6 +272,11 @@ package struct RolloutOutcome: Sendable {
     }
 }
 
+extension Problem.Cause {
+    /// A rollout failed, and the error's hint is of use only while the failed app exists.
+    package static let inspectApp = Self(rawValue: "inspect_app")
+}
+
 /// Problems of the image: the daemon refuses them before anything changes.
 package enum ImageProblem {
     static let codes: Set<String> = Set(
@@ -271,18 +285,15 @@ package enum ImageProblem {
     /// A deploy refused for its image leaves an app that existed as it was.
     package static func deployError(_ refusal: CLIError, app: String, client: Client) async -> CLIError {
         guard let code = refusal.code, codes.contains(code) else { return refusal }
-        do {
-            _ = try await client.call(AppAPI.get, app)
-            return CLIError(
-                .rolledBack,
-                "the deploy of `\(app)` was rejected, and the previous release keeps running: "
-                    + "\(refusal.message)",
-                hint: refusal.hint, code: code)
-        } catch {
-            // Absent, or nobody can tell: no earlier release can be promised.
-            return CLIError(
-                .deployFailed, "the deploy of `\(app)` was rejected: \(refusal.message)", hint: refusal.hint, code: code
-            )
+        var rejection = CLIError(
+            .deployFailed, "the deploy of `\(app)` was rejected: \(refusal.message)", hint: refusal.hint, code: code)
+        rejection.subject = refusal.subject
+        // If the app is absent or cannot be read, no earlier release can be promised.
+        if (try? await client.call(AppAPI.get, app)) != nil {
+            rejection.exit = .rolledBack
+            rejection.message =
+                "the deploy of `\(app)` was rejected, and the previous release keeps running: \(refusal.message)"
         }
+        return rejection
     }
 }

@@ -114,9 +114,7 @@ struct CommandWork: Sendable {
     }
 
     private func explained(_ problem: Problem) -> Problem {
-        guard let operatorHint, problem.code == .forbidden,
-            problem.hint?.hasSuffix("again with --role operator") == true
-        else { return problem }
+        guard let operatorHint, problem.cause == .needsOperator else { return problem }
         return Problem(.forbidden, problem.detail, hint: operatorHint)
     }
 

@@ -141,9 +141,10 @@ final class HubConnection: Sendable {
             case .libraryMissing: error.hint
             default: "check that the hub is running, and that the leader can reach it"
             }
-        let detail: String = "\(HubFault.unreachable) at \(link.url): \(cause)"
+        let detail: String = "cannot reach the hub at \(link.url): \(cause)"
         return FleetPlan.Failure(
-            status: nil, Problem(error.code == .timeout ? .timeout : .conflict, detail, hint: hint))
+            status: nil,
+            Problem(error.code == .timeout ? .timeout : .conflict, detail, hint: hint).because(.hubUnreachable))
     }
 
     private func failure(_ response: HTTPResponse, of call: Call) -> FleetPlan.Failure {
@@ -153,7 +154,7 @@ final class HubConnection: Sendable {
         var hint: String = body?["hint"]?.text.map(shown) ?? "check the hub's log"
         switch response.status {
         case 401, 403:
-            detail = "\(HubFault.denied) at \(link.url)"
+            detail = "the hub rejected the token at \(link.url)"
             hint = "create a token with `hivemind-fleet token create`, and pass it to `hivemind fleet connect`"
         case 300..<400: hint = "redirects are not followed: connect to the hub's final URL"
         case 404, 405: hint = Self.urlHint
@@ -162,7 +163,9 @@ final class HubConnection: Sendable {
         }
         detail += " with HTTP status \(response.status)" + (reason.map { ": \(shown($0))" } ?? "")
         // The hub's status is not passed on, because a 401 would tell the client that its own token is invalid.
-        return FleetPlan.Failure(status: response.status, Problem(.conflict, detail, hint: hint))
+        var problem = Problem(.conflict, detail, hint: hint)
+        if [401, 403].contains(response.status) { problem.cause = .hubDenied }
+        return FleetPlan.Failure(status: response.status, problem)
     }
 
     /// A hub's text may repeat the token, and may contain control characters.

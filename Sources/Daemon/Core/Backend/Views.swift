@@ -28,7 +28,7 @@ enum Views {
         if picture.app.deleting {
             // Why it takes so long, when a task cannot be removed.
             let stuck = picture.tasks.first {
-                !$0.status.state.isTerminal && $0.status.reason.map(NodeReconciler.isFailedRemoval) == true
+                !$0.status.state.isTerminal && $0.status.reason?.has(.removalFailed) == true
             }
             return (.deleting, stuck?.status.reason)
         }

@@ -151,7 +151,7 @@ public struct AppPicture: Hashable, Sendable {
             }
         }
         for task in tasks where task.status.reason?.code == .deviceLent {
-            guard let id = task.status.reason.flatMap(DeviceLoan.job(in:)),
+            guard let id = task.status.reason?.borrowingJob,
                 task.isLending(among: tasks.filter { $0.service == task.service }),
                 let job = try state.job(ObjectKey(namespace: key.namespace, name: id))
             else { continue }

@@ -91,6 +91,7 @@ struct TestRestore: Sendable {
             // Broken off, it proves nothing.
             if Task.isCancelled || error is CancellationError { throw error }
             let reason = VolumeCopy.fault(error)
+            // Foreign text: the message ends with the system's description of the error.
             if ["No space left on device", "Disk quota exceeded"].contains(where: { reason.message.hasSuffix($0) }) {
                 throw Self.noRoom(for: file, "the disk became full")
             }

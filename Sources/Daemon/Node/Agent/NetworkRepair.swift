@@ -41,7 +41,7 @@ package final class NetworkRepair: Service {
         return Reason(
             .networkFailed, "this machine does not have the address \(address), which it advertises to the cluster",
             hint: "if the machine has a new address, run `hivemind node set-address \(candidate)`; otherwise add the "
-                + "old address again (`ip address add \(address)/PREFIX dev LINK`)")
+                + "old address again (`ip address add \(address)/PREFIX dev LINK`)", cause: .addressMissing)
     }
 
     package func run() async throws {

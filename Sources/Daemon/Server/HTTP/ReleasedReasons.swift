@@ -12,14 +12,14 @@ enum ReleasedReasons {
         return .known(to: String(agent.dropFirst("hivemind/".count)))
     }
 
-    /// Keys are sorted, and quotes in a text are escaped: so begins a reason and no text.
+    /// Keys are sorted, and quotes in a text are escaped: so only a reason continues like this after its brace or its cause.
     private static func starts(above level: FeatureLevel) -> [(later: [UInt8], known: [UInt8])] {
         Reason.Code.allCases.filter { $0.level > level }
             .flatMap { code in ["hint", "message"].map { (start(code, $0), start(.waiting, $0)) } }
     }
 
     private static func start(_ code: Reason.Code, _ next: String) -> [UInt8] {
-        Array(#"{"code":"\#(code.rawValue)","\#(next)":""#.utf8)
+        Array(#""code":"\#(code.rawValue)","\#(next)":""#.utf8)
     }
 
     /// Pure.
@@ -34,11 +34,14 @@ enum ReleasedReasons {
         var rest: ArraySlice<UInt8> = buffer.array[...]
         var bytes: [UInt8] = []
         while let brace = rest.firstIndex(of: UInt8(ascii: "{")) {
-            bytes += rest[..<brace]
-            rest = rest[brace...]
-            let found = starts.first { rest.starts(with: $0.later) }
-            bytes += found?.known ?? [UInt8(ascii: "{")]
-            rest = rest.dropFirst(found?.later.count ?? 1)
+            // A cause sorts before the code, and its value has no comma.
+            let hasCause = rest[brace...].starts(with: #"{"cause":""#.utf8)
+            let end = hasCause ? rest[brace...].firstIndex(of: UInt8(ascii: ",")) ?? brace : brace
+            bytes += rest[...end]
+            rest = rest[(end + 1)...]
+            guard let found = starts.first(where: { rest.starts(with: $0.later) }) else { continue }
+            bytes += found.known
+            rest = rest.dropFirst(found.later.count)
         }
         var reply = reply
         reply.body = .bytes(ByteBuffer(bytes: bytes + rest))

@@ -87,7 +87,7 @@ extension TaskView {
             "last failure \(age(since: $0.at.milliseconds)) ago: \($0.reason.message)"
         }
         // Hivemind also says "replaced by release 2" of the pods of release 2 when it rolls that release back.
-        if reason?.code == .replaced, reason?.message.hasByteSuffix(" release \(release)") == true {
+        if reason?.isReplacement(byRelease: release) == true {
             return failure ?? "stopped during the rollout of its release"
         }
         return reason?.message ?? failure

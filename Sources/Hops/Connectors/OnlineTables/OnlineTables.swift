@@ -96,6 +96,7 @@ private func run(_ request: OnlineQuery, _ context: StoreContext) throws -> RowR
 }
 
 private func explained(_ error: HopsError, tables: [String]) -> HopsError {
+    // Foreign text: the messages of DuckDB.
     if error.message.containsBytes("single SELECT statement") {
         return HopsError(
             .invalid, "the online tables are read-only and take one SELECT, SHOW or DESCRIBE",

@@ -161,7 +161,7 @@ public final class MySQLConnection: DatabaseConnection {
         let started = ContinuousClock.now
         guard library.connect(handle, address.host, user, password, address.database, port, nil, flags) != nil else {
             let number = library.errorNumber(handle)
-            // Error 2002 can also carry a server's reason, such as too many connections.
+            // Foreign text: error 2002 can also carry a server's reason, such as too many connections.
             if number == 2005 || lastError().message.containsBytes("Can't connect to") {
                 let reason = number == 2005 ? "the host name is unknown" : "it accepts no connection"
                 throw HopsError(.unreachable, "cannot reach MySQL at \(endpoint): \(reason)")

@@ -52,7 +52,7 @@ struct ClusterApp: Runtime {
 
     /// A task that is being created has no reason yet.
     private static func isStarting(_ reason: Reason?) -> Bool {
-        reason?.message.hasBytePrefix(HealthCheck.unansweredText) ?? true
+        reason?.has(.notYetHealthy) ?? true
     }
 
     func apply(_ deployment: Deployment, replacing previous: DeploymentSpec?, timeoutSeconds: Int64) throws {

@@ -9,6 +9,7 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
 {
     let source = Engine.parquet([path])
     let described: [Value]
+    // Foreign text: DuckDB names the file that it cannot read.
     do { described = try context.engine.run("DESCRIBE FROM \(source)") } catch let error as HopsError
         where error.code == .invalid || error.message.containsBytes(path)
     {
@@ -34,6 +35,7 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
     }
     let casts = columns.compactMap { column in column.cast.map { (column.field, $0) } }
     if casts.count == columns.count, options.nulls == nil {
+        // Foreign text: DuckDB repeats the marker that the query passes to `error()`.
         do { return try schema.write(casts, from: source + " _hops_input", named: name, in: context) } catch let error
             as HopsError where error.message.containsBytes(ParquetColumn.inexact)
         {

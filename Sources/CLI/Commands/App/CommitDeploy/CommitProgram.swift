@@ -43,7 +43,7 @@ package enum CommitProgram {
         try await LocalFiles.$current.withValue(checkout.files) { [project] in
             do { try await up.run(loaded: project) } catch let error as CLIError
                 where error.code == Problem.Code.imageNotFound.rawValue
-                && reused.contains(where: { error.message.contains($0.image) })
+                && reused.contains(where: { $0.image == error.subject?.name })
             {
                 try await builder.ensure(reused)
                 try await up.run(loaded: project)
@@ -59,8 +59,10 @@ package enum CommitProgram {
         let isPermanent: Bool =
             error.code == nil && [.usage, .permission, .conflict, .rolledBack, .deployFailed].contains(error.exit)
         var hint: String? = error.hint.map(relative)
+        // Released wording: below feature level 7, the state's refusal has no subject.
+        let lacksSecret = error.subject.map { $0.kind == "secret" } ?? error.message.hasPrefix("no secret ")
         // The usual advice, `secret set`, would overwrite the secret of production.
-        if job.previewDomain != nil, error.message.hasPrefix("no secret ") {
+        if job.previewDomain != nil, lacksSecret {
             hint = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
         }
         return SourceFailure(relative(error.message), hint: hint, permanent: isPermanent)

@@ -37,8 +37,10 @@ struct KubeUploads: Sendable {
     }
 
     private static func isInTheWay(_ app: String, in error: CLIError) -> Bool {
-        error.exit == .conflict
-            && (isPortOwner(app, in: error) || ["`", "/"].contains { error.message.contains("\($0)\(app)`") })
+        guard error.exit == .conflict else { return false }
+        if error.owner != nil { return isPortOwner(app, in: error) }
+        // Released wording: below feature level 7, only the message names the app that has a volume.
+        return ["`", "/"].contains { error.message.contains("\($0)\(app)`") }
     }
 
     /// Whether a port conflict names this app as the one that publishes the port.

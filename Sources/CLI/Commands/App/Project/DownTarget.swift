@@ -58,7 +58,7 @@ struct DownTarget {
         var request: ComposeRequest = try options.request(terminal)
         request.isForNames = true
         do { return try request.load(LocalFiles.real.access) } catch {
-            guard error.faults.allSatisfy({ $0.message.hasPrefix("no compose.yaml found") }) else {
+            guard error.faults.allSatisfy({ $0.code == .noProject }) else {
                 throw CLIError.faults(error)
             }
             return nil

@@ -37,7 +37,7 @@ struct DrainRest {
     private var isSettled: Bool { !ending.isEmpty && kept.count + ending.count == count }
 
     private static func runsOnce(_ item: WhyView.Item) -> Bool {
-        // Nodes before 0.3.0 show it only by their hint.
+        // Released wording: nodes before 0.3.0 show it only by their hint.
         item.runsOnce ?? (item.reason?.hint?.contains("hivemind app restart ") == true)
     }
 }

@@ -83,14 +83,17 @@ package struct Checkup: Sendable {
         let about = "node `\(status.node)`"
         let found: [Finding] = status.conditions.map { (condition: String) -> Finding in
             var hint: String? = status.obstacles?.first { $0.message == condition }?.hint
-            // Nodes before 0.3.0 report it only in the text.
+            // Released wording: nodes before 0.3.0 report it only in the text.
             let isLoopback = condition == status.loopbackCondition || condition.contains("an address of `lo` only")
             if hint == nil, isLoopback { hint = Hints.loopbackCluster }
             return Finding(about: about, problem: condition, remedy: hint)
         }
         guard status.leader == nil else { return found }
-        let others: [Finding] = found.filter { !$0.problem.hasPrefix("no leader:") }
-        let lostAddress: [Finding] = others.filter { $0.problem.hasPrefix("this machine does not have the address") }
+        // Released wording: daemons up to 0.3.0 send no `leaderCondition`.
+        let leaderCondition = status.leaderCondition ?? status.conditions.first { $0.hasPrefix("no leader:") }
+        let others: [Finding] = found.filter { $0.problem != leaderCondition }
+        let missing = (status.obstacles ?? []).filter { $0.has(.addressMissing) }.map(\.message)
+        let lostAddress: [Finding] = others.filter { missing.contains($0.problem) }
         let noLeader: Finding = Finding(
             about: about, problem: "the node has no leader, so changes are rejected",
             remedy: lostAddress.isEmpty

@@ -60,7 +60,7 @@ struct ModelServeApply: AsyncParsableCommand {
             }
         } catch var error as CLIError {
             // The API advises verbs of apps; what a model has its definition says, and would say again at the next change.
-            // Below feature level 6 the problem has no cause, and its hint has the released wording.
+            // Released wording: below feature level 6 the problem has no cause.
             let isTooFew: Bool = error.cause == .tooFewReplicas || error.hint?.contains("app scale") == true
             if canary != nil, model.replicas < 2, isTooFew {
                 error.hint = "remove --canary, or set `replicas: 2` in the definition"

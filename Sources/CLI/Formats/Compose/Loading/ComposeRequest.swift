@@ -51,7 +51,7 @@ public struct ComposeRequest: Sendable {
         guard !paths.isEmpty else {
             throw ComposeError([
                 Fault(
-                    code: .missing, key: "", message: "no compose.yaml found in `\(first)` or its parent directories",
+                    code: .noProject, key: "", message: "no compose.yaml found in `\(first)` or its parent directories",
                     hint: "specify the file with -f")
             ])
         }

@@ -38,9 +38,9 @@ package struct DeployPlan: Sendable {
             guard let login else { return try await ask().value }
             return try await login.retrying(ask).value
         } catch let error as CLIError {
-            // Daemons up to version 0.2.0 send no cause.
+            // Released wording: daemons up to version 0.2.0 send no cause.
             let isUnknownPath = error.cause == .unknownPath || error.message.hasPrefix("there is nothing at ")
-            // Released wording: only a daemon without the route for plans answers like this.
+            // Only a daemon without the route for plans answers like this.
             if id == nil, error.exit == .notFound, isUnknownPath { return nil }
             throw await ImageProblem.deployError(error, app: app, client: client)
         }

@@ -102,7 +102,8 @@ package enum DeclarationCheck {
             else { return }
             throw Problem(
                 .notFound, "no secret `\(name)`",
-                hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE")
+                hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE"
+            ).about(Problem.Subject(kind: "secret", name: name, namespace: item.app.namespace))
         case .standby(let rule):
             try rule.validate()
             guard let name = rule.node, try !view.nodes().contains(where: { $0.name == name }) else { return }

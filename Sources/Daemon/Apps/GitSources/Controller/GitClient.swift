@@ -87,6 +87,7 @@ struct GitClient: Sendable {
             "clone", "--quiet", "--bare", "--no-local", "--template=", "--no-tags", "--single-branch",
             "--branch=\(branch)",
         ]
+        // Foreign text: git's message for a server without shallow clones.
         do { try await git(clone + ["--depth=1", "--", url.text, "clone"], seconds: 600) } catch let failure
             as SourceFailure
             where failure.message.contains("dumb http")

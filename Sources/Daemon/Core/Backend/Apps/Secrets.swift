@@ -19,6 +19,7 @@ extension NodeBackend {
         }
         guard let secret: SecretView = found.first else {
             throw Problem(.notFound, "no secret `\(key)`", hint: "run `hivemind secret ls` to list the secrets")
+                .about(Problem.Subject(kind: "secret", key))
         }
         return secret
     }

@@ -49,7 +49,8 @@ extension NodeBackend {
         do { return try await RemoteSession(opening, on: node, calls) } catch let error as PeerError {
             throw Problem(
                 .runtimeUnavailable, "node `\(node.name)`, which has \(subject), is not responding: \(error.message)",
-                hint: "run `hivemind node ls` to check the nodes")
+                hint: "run `hivemind node ls` to check the nodes"
+            ).because(error)
         }
     }
 

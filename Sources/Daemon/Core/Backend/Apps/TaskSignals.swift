@@ -39,7 +39,8 @@ extension NodeBackend {
                 .timeout,
                 "node `\(node.name)`, which runs task `\(id)` of app `\(task.app.name)`, is not responding: "
                     + "\(error)",
-                hint: "run `hivemind why node \(node.name)` to see the cause")
+                hint: "run `hivemind why node \(node.name)` to see the cause"
+            ).because(error)
         }
         guard answer.isSignalled == true else {
             throw Problem(

@@ -34,12 +34,13 @@ extension NodeBackend {
         let obstacles = networkRepair.obstacles
         conditions += (obstacles + webObstacles.all.map(\.reason)).map(\.message)
         if let condition = status.condition { conditions.insert(condition, at: 0) }
+        let noLeader = "no leader: changes are rejected until a majority of the voters is reachable"
         if membership.isRemoved() {
             conditions.insert(
                 "the cluster removed this node permanently: run `hivemind cluster leave --yes` to reset it so that "
                     + "it can join again", at: 0)
         } else if status.consensus.leader == nil {
-            conditions.insert("no leader: changes are rejected until a majority of the voters is reachable", at: 0)
+            conditions.insert(noLeader, at: 0)
         }
         if let condition = core.scheduledSnapshots.condition { conditions.append(condition) }
         // A missing address is among the obstacles, with what helps.
@@ -68,6 +69,7 @@ extension NodeBackend {
             snapshot: core.snapshots.store.newest.map { SnapshotView($0, .log, in: core.snapshots.store) },
             conditions: conditions, obstacles: obstacles.isEmpty ? nil : obstacles)
         if membership.isRemoved() { view.removed = true }
+        if conditions.contains(noLeader) { view.leaderCondition = noLeader }
         if let condition = membership.overlayCondition() {
             let own: NodeRow? = try await state.read { try $0.nodes() }.first { $0.id == identity.id }
             if own?.address.hasPrefix("127.") == true { view.loopbackCondition = condition }

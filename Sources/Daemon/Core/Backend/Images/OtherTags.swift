@@ -8,7 +8,8 @@ extension NodeBackend {
     func naming<Value: Sendable>(
         otherTagsOf image: String, in namespace: String, _ find: () async throws -> Value
     ) async throws -> Value {
-        do { return try await find() } catch let problem as Problem {
+        do { return try await find() } catch var problem as Problem {
+            problem.subject = problem.subject ?? Problem.Subject(kind: "image", name: image)
             guard [.imageNotFound, .registryUnreachable, .registryDenied].contains(problem.code) else { throw problem }
             let specs = try await state.read { try $0.services(namespace: namespace) }.filter { !$0.removed }.map(
                 \.spec)
@@ -35,6 +36,7 @@ enum OtherTags {
             for text in known {
                 let other = try ImageReference(text)
                 guard other.name == wanted.name, other.description != wanted.description else { continue }
+                // Display only: the hint names each image once.
                 if !hint.contains(other.description) { names.insert(text) }
             }
             return Array(names.sorted().prefix(namesMax))

@@ -236,7 +236,8 @@ extension NodeBackend {
         guard try await !state.read({ try $0.secrets(namespace: secret.namespace, name: secret.name) }).isEmpty else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
-                hint: "create it with \(content): hivemind secret set \(secret.name)\(source)")
+                hint: "create it with \(content): hivemind secret set \(secret.name)\(source)"
+            ).about(Problem.Subject(kind: "secret", secret))
         }
         if own?.bucket == access { return BucketUse(access: access) }
         try await write(.putBackupPlace(PutBackupPlace(volume: key, place: place, bucket: access)))

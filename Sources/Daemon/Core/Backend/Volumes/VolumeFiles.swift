@@ -22,7 +22,8 @@ extension NodeBackend {
             throw Problem(
                 .runtimeUnavailable,
                 "node `\(node.name)`, which has volume `\(key)`, is not responding: \(error.message)",
-                hint: "run `hivemind node ls` to check the nodes")
+                hint: "run `hivemind node ls` to check the nodes"
+            ).because(error)
         }
     }
 }

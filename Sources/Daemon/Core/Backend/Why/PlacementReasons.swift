@@ -36,7 +36,7 @@ struct PlacementReasons: Sendable {
         let scheduler = Scheduler(try ClusterPicture(state), now: Clock.now())
         return idle.compactMap { service in
             scheduler.refusal(of: service).map {
-                Reason($0.code, "no node can run service `\(service.name)`: \($0.message)", hint: $0.hint)
+                $0.prefixed("no node can run service `\(service.name)`: ")
             }
         }
     }

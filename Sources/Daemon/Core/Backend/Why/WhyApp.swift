@@ -38,7 +38,8 @@ enum WhyApp {
     static func isReported(_ reason: Reason, by items: [WhyView.Item]) -> Bool {
         items.contains { item in
             guard let other = item.reason else { return false }
-            // Many unrelated reasons have the code `waiting`. The reason of a placement quotes that of each node.
+            // Many unrelated reasons have the code `waiting`.
+            // Display only: the reason of a placement quotes that of each node, in any wording.
             return other.code == reason.code && reason.code != .waiting || reason.message.contains(other.message)
         }
     }

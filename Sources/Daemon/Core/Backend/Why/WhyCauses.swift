@@ -36,7 +36,7 @@ struct WhyCauses {
     /// - Parameter incidents: the newest first.
     mutating func add(_ task: TaskRow, current: Reason?, incidents: [TaskIncident], isLooping: Bool) {
         guard !task.hasEndedWell else { return }
-        // The reason of a task that waits for a restart is that of its incident, followed by the delay.
+        // Display only: the reason of a task that waits for a restart is that of its incident, followed by the delay.
         let last: TaskIncident? = incidents.first.flatMap { incident in
             guard let current else { return isLooping ? incident : nil }
             return current.code == incident.reason.code && current.message.hasPrefix(incident.reason.message)

@@ -257,7 +257,7 @@ struct Health: Hashable, Sendable {
             // well fails as a whole.
             let pause = Self.startPauseMilliseconds << Int64(min(failures - 1, 3))
             due = now + min(check.intervalMilliseconds, pause)
-            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(said)")
+            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(said)", cause: .notYetHealthy)
             return nil
         }
         due = now + check.intervalMilliseconds

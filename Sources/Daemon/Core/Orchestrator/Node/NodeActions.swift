@@ -36,7 +36,7 @@ extension NodeReconciler {
             if local.pod != nil {
                 pods.append(id)
             } else if id.memberIndex == nil,
-                local.status != local.row.status || local.incident != nil || local.reloaded != nil
+                !local.status.isRecorded(as: local.row.status) || local.incident != nil || local.reloaded != nil
             {
                 var report = TaskReport(
                     task: id, status: local.status, health: local.taskHealth, incident: local.incident)
@@ -49,7 +49,9 @@ extension NodeReconciler {
         }
         for main in pods.compactMap({ locals[$0] }) {
             let report = report(ofPod: main)
-            if report.status != main.row.status || report.incident != nil { output.reports.append(report) }
+            if !report.status.isRecorded(as: main.row.status) || report.incident != nil {
+                output.reports.append(report)
+            }
         }
         for (key, state) in deletingVolumes.sorted(by: { $0.key < $1.key }) {
             switch state {
@@ -221,7 +223,7 @@ extension NodeReconciler.Local {
     /// for five seconds, unless its whole service stops or its successor has to wait for it.
     fileprivate var proxyDelayEnd: Timestamp? {
         guard row.spec.isRoutedByLabels, !row.spec.mustStopFirst, let reason = row.status.reason,
-            reason.code != .stopped || reason.message == Reason.scaledDown.message
+            reason.code != .stopped || reason.has(.scaledDown)
         else { return nil }
         return retryAt.map { $0 + (5_000 - NodeReconciler.drainMillisecondsMax) }
     }
@@ -233,5 +235,9 @@ extension NodeReconciler.Local {
 }
 
 extension Reason {
-    static let scaledDown: Reason = Reason(.stopped, "the service was scaled down")
+    static let scaledDown: Reason = Reason(.stopped, "the service was scaled down", cause: .scaledDown)
+
+    static func replaced(byRelease release: Int) -> Reason {
+        Reason(.replaced, "replaced by release \(release)", cause: .newRelease, subject: "\(release)")
+    }
 }

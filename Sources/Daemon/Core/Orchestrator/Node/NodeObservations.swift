@@ -171,6 +171,7 @@ extension NodeReconciler {
             // Why it was told to end stays: what becomes of its devices, and whether a job tries again, is told from that.
             var why = local.status.reason.map(Self.withoutTrouble) ?? Reason(.stopped, "it was stopped")
             why.message += "\(Self.trouble)\(reason.message)"
+            why.cause = .removalFailed
             local.status.reason = Self.shortened(why)
         }
         locals[task] = local
@@ -179,13 +180,11 @@ extension NodeReconciler {
     private static let trouble = "; its container cannot be removed yet: "
 
     private static func withoutTrouble(_ reason: Reason) -> Reason {
-        guard let range = reason.message.firstRange(of: trouble) else { return reason }
-        return Reason(reason.code, String(reason.message[..<range.lowerBound]), hint: reason.hint)
+        guard reason.has(.removalFailed) else { return reason }
+        // Display only: cuts off the note that `cleanFailed` added.
+        let end = reason.message.firstRange(of: trouble)?.lowerBound ?? reason.message.endIndex
+        return Reason(reason.code, String(reason.message[..<end]), hint: reason.hint, subject: reason.subject)
     }
-
-    /// Whether a task's reason reports that its container cannot be removed. The reason keeps the code of the stop,
-    /// and released nodes store it too, so there is no field for this.
-    public static func isFailedRemoval(_ reason: Reason) -> Bool { withoutTrouble(reason) != reason }
 
     private mutating func probed(_ container: ContainerID, _ result: ProbeResult, now: Timestamp) -> [Action] {
         guard let (task, attempt) = container.parts, var local = locals[task], local.attempt == attempt,
@@ -265,7 +264,8 @@ extension NodeReconciler {
         func cut(_ text: String) -> String {
             text.count > reasonCharactersMax ? text.prefix(reasonCharactersMax) + "…" : text
         }
-        return Reason(reason.code, cut(reason.message), hint: reason.hint.map(cut))
+        return Reason(
+            reason.code, cut(reason.message), hint: reason.hint.map(cut), cause: reason.cause, subject: reason.subject)
     }
 
     private static func seconds(_ milliseconds: Int64) -> String {

@@ -31,7 +31,9 @@ extension NodeReconciler {
         /// The same reason, with the container's name in front.
         func named(_ reason: Reason) -> Reason {
             let kind = role == .initial ? "init container" : "container"
-            return Reason(reason.code, "\(kind) `\(name)`: \(reason.message)", hint: reason.hint)
+            return Reason(
+                reason.code, "\(kind) `\(name)`: \(reason.message)", hint: reason.hint,
+                cause: role == .initial ? .initContainer : nil)
         }
     }
 

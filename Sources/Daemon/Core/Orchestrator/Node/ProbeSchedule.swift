@@ -112,7 +112,7 @@ struct ProbeSchedule: Hashable, Sendable {
         failures[.readiness, default: 0] += 1
         if !hasBeenReady {
             due[.readiness] = now + earlyPause(check.intervalMilliseconds)
-            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(detail)")
+            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(detail)", cause: .notYetHealthy)
         } else if isReady, failures[.readiness, default: 0] >= check.retries {
             // Set once, because every new text goes through the log.
             (isReady, reason) = (false, Reason(.waiting, "its readiness probe is failing\(detail)"))

@@ -41,7 +41,7 @@ extension Rollout {
                     leastUseful(current, current.count - 1),
                     Reason(.stopped, "its node already runs another task of this service"), &step)
             }
-            let replaced = Reason(.replaced, "replaced by release \(picture.app.release)")
+            let replaced = Reason.replaced(byRelease: picture.app.release)
             if !current.isEmpty {
                 if current.allSatisfy(isStable) { stop(old, replaced, &step) }
                 continue

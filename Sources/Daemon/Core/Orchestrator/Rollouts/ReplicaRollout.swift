@@ -80,7 +80,7 @@ extension Rollout {
             guard !isHalted, pauseEnd(service) == nil, new.count < share?.replicas ?? .max else { return }
             return stop(
                 released.filter { $0.generation != service.generation && picture.closed[$0.node] == nil },
-                Reason(.replaced, "replaced by release \(picture.app.release)"))
+                Reason.replaced(byRelease: picture.app.release))
         }
         // One number at a time goes to a new release unless its rules say otherwise, the highest first.
         let current = new.filter { picture.closed[$0.node] == nil }
@@ -90,7 +90,7 @@ extension Rollout {
         let old = running.filter {
             $0.generation != service.generation && picture.closed[$0.node] == nil && picture.silent[$0.node] == nil
         }
-        let replaced = Reason(.replaced, "replaced by release \(picture.app.release)")
+        let replaced = Reason.replaced(byRelease: picture.app.release)
         guard let share else { return stop(leastUseful(old, batch(service)), replaced) }
         guard hasSettled(old) else { return }
         if new.count < share.replicas {

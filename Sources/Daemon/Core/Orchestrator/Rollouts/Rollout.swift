@@ -346,7 +346,7 @@ public struct Rollout: Sendable {
 
     private func replaced(_ replicas: Replicas) -> Reason {
         replicas.moving.isEmpty
-            ? Reason(.replaced, "replaced by release \(picture.app.release)") : movedAway(replicas)
+            ? Reason.replaced(byRelease: picture.app.release) : movedAway(replicas)
     }
 
     private func movedAway(_ replicas: Replicas) -> Reason {

@@ -31,14 +31,7 @@ struct DeviceLoan: Hashable, Sendable {
         Reason(
             .deviceLent, "its device is lent to job `\(job.name)`",
             hint: "it restarts automatically when that job finishes; to cancel the job: hivemind job cancel "
-                + "\(job.name)")
-    }
-
-    /// The id that such a reason names.
-    static func job(in reason: Reason) -> String? {
-        // What follows is why its container is still there.
-        let parts = reason.message.split(separator: "`", omittingEmptySubsequences: false)
-        return reason.code == .deviceLent && parts.count >= 3 ? String(parts[1]) : nil
+                + "\(job.name)", subject: job.name)
     }
 
     /// - Complexity: most often one look at the tasks that have devices.
@@ -61,8 +54,7 @@ struct DeviceLoan: Hashable, Sendable {
     private static func loan(
         of task: TaskRow, among tasks: [TaskRow], _ services: [ServiceRow], _ state: StateView
     ) throws -> DeviceLoan? {
-        guard task.goal == .stop, !task.devices.isEmpty, let reason = task.status.reason, let id = job(in: reason)
-        else { return nil }
+        guard task.goal == .stop, !task.devices.isEmpty, let id = task.status.reason?.borrowingJob else { return nil }
         let key = ObjectKey(namespace: task.app.namespace, name: id)
         let row = try state.job(key)
         let later = tasks.filter { $0.service == task.service && $0.sequence > task.sequence }

@@ -25,7 +25,7 @@ enum PlacementRefusal {
         // It waits for that one, whatever the others lack.
         if let lent = refusals.first(where: { $0.reason.code == .deviceLent }) { return lent.reason }
         if refusals.count == 1 {
-            return Reason(first.reason.code, "node `\(first.name)`: \(first.reason.message)", hint: first.reason.hint)
+            return first.reason.prefixed("node `\(first.name)`: ")
         }
         let codes = Set(refusals.map(\.reason.code))
         let told =

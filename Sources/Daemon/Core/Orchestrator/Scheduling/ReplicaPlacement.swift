@@ -57,7 +57,7 @@ extension Scheduler {
                     .volumeElsewhere,
                     "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost with its node",
                     hint: VolumeRecovery.command("restore", volume, "--from latest")
-                        + ", or --empty to start without data")
+                        + ", or --empty to start without data", cause: .volumeLost, subject: volume.name)
             }
             return refusal(of: position, want).map { reason in
                 Reason(
@@ -66,7 +66,7 @@ extension Scheduler {
                         + "`\(volume.name)` (\(reason.message))", hint: reason.hint)
             }
         }
-        return refusal(of: own).map { Reason($0.code, "replica \(number): \($0.message)", hint: $0.hint) }
+        return refusal(of: own).map { $0.prefixed("replica \(number): ") }
     }
 }
 

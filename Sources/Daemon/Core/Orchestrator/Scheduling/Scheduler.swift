@@ -507,7 +507,9 @@ public struct Scheduler: Sendable {
                 let fact =
                     home.isBeforeRestore
                     ? "has no data since the cluster was restored" : "was on a node that was removed"
-                return Reason(.volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore)
+                return Reason(
+                    .volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore, cause: .volumeLost,
+                    subject: volume.name)
             }
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// Why something between two members did not work.
 package struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
@@ -52,6 +52,13 @@ package struct PeerError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package var description: String { hint.map { "\(message)\nhint: \($0)" } ?? message }
+}
+
+extension Problem {
+    /// Adds the cause that the failure of a call to another node stands for.
+    package func because(_ error: PeerError) -> Problem {
+        error.code == .notConnected ? because(.nodeUnreachable) : self
+    }
 }
 
 /// One line about an error of this node or of another one, for logs and messages.

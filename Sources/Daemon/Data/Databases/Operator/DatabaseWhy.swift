@@ -43,9 +43,9 @@ extension WhyView {
     fileprivate mutating func explainVolumes(of database: Database) {
         guard database.service.replicas > 1 else { return }
         let volumes: [String] = database.view.members.map { "volume \($0.volume)" }
-        let restores: [String] = database.view.members.map { "volume restore \($0.volume) " }
         func isAdvice(_ about: String, _ reason: Reason?) -> Bool {
-            volumes.contains(about) || restores.contains { reason?.hint?.hasPrefix("hivemind \($0)") == true }
+            volumes.contains(about)
+                || reason?.has(.volumeLost) == true && database.view.members.contains { $0.volume == reason?.subject }
         }
         items.removeAll { isAdvice($0.about, $0.reason) }
         causes?.removeAll { isAdvice($0.about, $0.reason) }

@@ -104,7 +104,8 @@ package enum Authorization {
                 .forbidden,
                 "\(caller) is \(caller.role.phrase) and may not \(verb.rawValue) \(kind.plural): this requires "
                     + (need.role == .admin ? need.role.phrase : "\(need.role.phrase) or an admin"),
-                hint: hint(for: caller, toGet: need.role))
+                hint: hint(for: caller, toGet: need.role)
+            ).because(need.role == .admin ? .needsAdmin : .needsOperator)
         }
         if let right = kind.right { try require(right, of: caller, to: right.phrase) }
         guard let own = caller.namespace else { return }

@@ -38,6 +38,7 @@ func withConnection<Reply>(
             .timedOut: (allowsWrites ? "the server may still finish the statement; check its effect, and " : "")
                 + "set a longer --timeout",
         ]
+        // Foreign text: the messages of the database server.
         if error.message.containsBytes("No database selected") {
             throw HopsError(
                 error.code, address.redacted(error.message),

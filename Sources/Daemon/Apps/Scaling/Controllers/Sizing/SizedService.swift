@@ -36,7 +36,7 @@ struct SizedService: Sendable {
         guard let limit = resources(of: task.spec).memoryBytes else { return [] }
         let incidents: [TaskIncident] = try view.incidents(of: task.id)[task.id] ?? []
         // An init container has a limit of its own.
-        let own: [TaskIncident] = incidents.filter { !$0.reason.message.hasPrefix("init container ") }
+        let own: [TaskIncident] = incidents.filter { !$0.reason.has(.initContainer) }
         return own.filter { $0.reason.code == .outOfMemory }.map {
             UsageHistory.Kill(at: $0.at.milliseconds / 1000, limit: limit)
         }
