@@ -155,7 +155,7 @@ struct FileSource: Source {
         context.allow(try folder.stage(file, at: transfer.path))
         let nested = file.format?.containsBytes("json") == true ? try nestedFields(inJSON: transfer.file) : []
         let others = nested.filter { field in !fields.contains { $0.name == field.name } }
-        let table = try HopsInput.readTable(
+        let table = try HopsStorage.readTable(
             transfer.file, fields: fields + others, options: selection.input, in: context)
         guard link(table.path, path) == 0 else { throw Files.error("read `\(file.name)`") }
         return (path, path)
