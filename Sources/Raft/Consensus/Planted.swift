@@ -9,7 +9,7 @@ public enum Planted {
         case ackBeforeSync, voteNotPersisted, oldTermCommitted, staleAppendTruncates, lateReceiptCounts
         case readWithoutOwnEntry, olderRoundCounts, changeWithoutOwnEntry, rollbackLost, learnerCounted
         case removedReturns, proposesWhileTransferring, appliesBeforeDurable, acknowledgesWhatItTakesBack
-        case readNumbersRepeat, removalRefusesLeader, removedNeverStands, readRoundHangs
+        case readNumbersRepeat, removalRefusesLeader, removedNeverStands, readRoundHangs, formerLeaderWrites
         case tornTailCutAnyway, sealNotRenewed
         case snapshotWrongIndex, snapshotWithoutAnswers, appliedIndexApart, logCutAboveState, dictionaryOrder
         case clockInApply, watchEarly, watchLate, oldStateReplayed, answersForgotten, leaderDecides

@@ -37,10 +37,13 @@ public enum Input: Sendable {
 public struct Proposal: Hashable, Sendable {
     public var token: UInt64
     public var payload: [UInt8]
+    /// If set, the proposal is refused in every other term. It is not stored or sent.
+    public var term: UInt64?
 
-    public init(token: UInt64, payload: [UInt8]) {
+    public init(token: UInt64, payload: [UInt8], term: UInt64? = nil) {
         self.token = token
         self.payload = payload
+        self.term = term
     }
 }
 

@@ -21,6 +21,9 @@ extension RaftNode {
         let bytes = proposal.payload.count
         if bytes > limits.entryBytesMax { return .tooLarge(bytes: bytes, limit: limits.entryBytesMax) }
         guard isLeader else { return .notLeader(leader: leader) }
+        if let required = proposal.term, required != term, !Planted.isActive(.formerLeaderWrites) {
+            return .notLeader(leader: leader)
+        }
         if let transfer, !Planted.isActive(.proposesWhileTransferring) { return .transferring(to: transfer.target) }
         if log.last.index - appliedIndex >= UInt64(limits.unappliedEntriesMax) {
             return .busyEntries(limit: limits.unappliedEntriesMax)

@@ -49,6 +49,8 @@ public struct Touched: Sendable {
     public var configuration: ConfigurationPoint?
     /// Everything that happened, in order, as the `events` table now holds it: for those who follow live.
     public var events: [StateEvent] = []
+    /// The changes that were not refused, in order. They show writes to rows that the other fields do not cover.
+    public var changes: [Change] = []
     /// Where members compare their state.
     public var pictures: [StatePicture] = []
 
@@ -64,6 +66,7 @@ public struct Touched: Sendable {
         policies = policies || other.policies
         configuration = other.configuration ?? configuration
         events += other.events
+        changes += other.changes
         pictures += other.pictures
     }
     /// No object needs another look; events may still have happened.

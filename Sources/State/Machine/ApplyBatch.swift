@@ -167,6 +167,7 @@ private struct ApplyBatch {
             for event in events { try event.insert(into: db) }
             touched.formUnion(applier.touched)
             touched.events += events
+            touched.changes.append(command.change)
         }
         if let request = command.request, try !mayPass(outcome) {
             try Requests.remember(db, request: request, index: applied, at: logTime, outcome)

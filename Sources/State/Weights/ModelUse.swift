@@ -12,6 +12,17 @@ extension StateView {
         ).map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("app")) }
     }
 
+    /// Whether `modelApps` has this app.
+    public func isModelApp(_ key: ObjectKey) throws -> Bool {
+        try db.row(
+            "SELECT 1 FROM specs WHERE namespace = ? AND app = ? AND instr(spec, ?) > 0 LIMIT 1",
+            [key.namespace, key.name, ServedModelLabel.key]) != nil
+    }
+
+    public func hasWeights() throws -> Bool {
+        try StateMachine.level(db) >= .level5 && db.row("SELECT 1 FROM weights LIMIT 1") != nil
+    }
+
     /// For each installed model, whether an app that mounts it has a running task.
     public func weightsInUse() throws -> [ObjectKey: Bool] {
         guard try StateMachine.level(db) >= .level5 else { return [:] }

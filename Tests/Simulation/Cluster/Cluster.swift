@@ -2,6 +2,7 @@
 
 internal import DiskSimulation
 internal import Raft
+internal import RaftLog
 internal import Store
 internal import TestSupport
 
@@ -56,6 +57,8 @@ final class Cluster {
     var watchers: [Watcher] = []
     var nextRequest: UInt64 = 0
     var nextValue: UInt64 = 0
+    /// The term that decided each write of a controller, by its request.
+    var controllerTerms: [UInt64: UInt64] = [:]
     var transferred = 0
     var lastTransferToken: UInt64 = 0
     /// Members whose disk was made to rot.
@@ -169,6 +172,12 @@ final class Cluster {
         case .compare: try proposeComparison()
         case .rotState: rotState()
         case .load(let until): try load(until: until)
+        case .control(let member, let life):
+            if member.isUp, member.life == life { control(member) }
+        case .controllerWrite(let member, let life, let term, let key):
+            guard member.isUp, member.life == life else { return }
+            if member.pausedUntil > now { return plan(event, after: member.pausedUntil - now) }
+            try writeAsController(member, term: term, key: key)
         case .operate: operate()
         case .fault: try causeFault()
         case .fall(let member, let life):
@@ -328,6 +337,7 @@ final class Cluster {
             }
             let outcome = try member.state.apply(entry, clock: now)
             try checker.applied(entry, outcome, to: member.state, by: member)
+            try showController(entry, of: member)
             if !steps.isEmpty { try checker.applied(entry, steps[place], like: outcome, by: member) }
             if options.comparedEvery > 0, entry.index % options.comparedEvery == 0 { try compareState(of: member) }
             for proposed in member.proposed.removeValue(forKey: entry.index) ?? [] {
@@ -339,6 +349,7 @@ final class Cluster {
             }
         }
         feed(member, .applied(member.state.applied.index))
+        control(member)
         try answerReads(member)
         try checkpoint(member)
         planApply(member)

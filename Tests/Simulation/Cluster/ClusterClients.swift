@@ -99,7 +99,7 @@ extension Cluster {
         }
     }
 
-    private func encoded(_ command: ModelCommand, _ padding: Int, at member: Member) throws -> [UInt8] {
+    func encoded(_ command: ModelCommand, _ padding: Int, at member: Member) throws -> [UInt8] {
         guard options.isReal else { return command.encoded(padding: padding) }
         return try command.real(version: command.version, at: clock(of: member), padding: padding)
     }

@@ -30,6 +30,10 @@ enum Event {
     case rotState
     /// One more proposal to whoever leads, until then.
     case load(until: UInt64)
+    /// A timer of the member's controller fires.
+    case control(Member, life: Int)
+    /// A run of a controller has decided, and proposes its write.
+    case controllerWrite(Member, life: Int, term: UInt64, key: Int)
     case operate
     case fault
     case fall(Member, life: Int)

@@ -253,7 +253,7 @@ final class Fleet {
             case .halt(let message): throw Violation(.noTrap, message)
             case .applied(let entries): try answer(entries)
             // Its own machine is none of the fleet's.
-            case .perform, .compare, .nodes, .caughtUp, .checkpoint, .release, .inForce: break
+            case .perform, .compare, .nodes, .caughtUp, .checkpoint, .release, .inForce, .touched: break
             }
         }
         guard let at = core.wakeAt else { return }

@@ -21,6 +21,7 @@ enum Invariant: String, CaseIterable {
     case staleReadsTrue = "stale reads show the state at their index"
     case watchComplete = "watches are complete"
     case rightStatesStay = "a state gives way only to a majority's"
+    case termsKept = "a controller's write is applied only in the term that decided it"
     case diskOpens = "a log opens after a crash"
     // At the end.
     case linearizable = "the history is linearizable"

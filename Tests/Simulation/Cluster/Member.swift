@@ -91,6 +91,7 @@ final class Member {
     var proposed: [UInt64: [Proposed]] = [:]
     var reads: [UInt64: Request] = [:]
     var readsWaiting: [(index: UInt64, request: Request)] = []
+    var controller: SimulatedController?
     var tickFactorPerMille: UInt64 = 1_000
     var pausedUntil: UInt64 = 0
     var comparison = StateComparison()
@@ -133,6 +134,7 @@ final class Member {
         proposed = [:]
         reads = [:]
         readsWaiting = []
+        controller = nil
         comparison = StateComparison()
         isStateWrong = false
         if let pendingInstall { state = pendingInstall.state }

@@ -231,7 +231,7 @@ final class SimulatedNode {
             programmed = balancing
             schedule(.event(.programmed(balancing.index)), after: 0...10)
         case .release(let index): schedule(.event(.released(index)), after: 0...50)
-        case .inForce, .placement, .caughtUp, .checkpoint, .compare, .nodes: break
+        case .inForce, .placement, .caughtUp, .checkpoint, .compare, .nodes, .touched: break
         case .halt(let message): throw Halted(message: message)
         }
     }

@@ -11,6 +11,9 @@ public enum SystemAPI {
         replyType: "application/json")
     public static let why = Endpoint<NoBody, WhyView>(
         .get, "/v1/why/{kind}/{id}", access: .read(.why), group: .apps, summary: "Explain the state of an object")
+    public static let controllerFailures = Endpoint<NoBody, ItemList<ControllerFailure>>(
+        .get, "/v1/why/controllers", access: .read(.why), group: .cluster,
+        summary: "List the errors of the leader's controllers")
     public static let diskUsage = Endpoint<NoBody, NodesList<NodeDiskView>>(
         .get, "/v1/system/df", access: .read(.disk), group: .images, summary: "Show disk usage")
     public static let prunable = Endpoint<NoBody, NodesList<LeftoverView>>(

@@ -37,8 +37,11 @@ public struct NodeCore {
         public var isReady: Bool
         /// Somebody leads: proposals have a chance.
         public var hasLeader: Bool
+        /// The scheduler's writes are accepted only in this term.
+        public var term: UInt64?
 
-        public init(isReady: Bool, hasLeader: Bool) {
+        public init(isReady: Bool, hasLeader: Bool, term: UInt64? = nil) {
+            self.term = term
             self.isReady = isReady
             self.hasLeader = hasLeader
         }
@@ -48,6 +51,8 @@ public struct NodeCore {
         case propose([Proposal])
         /// Entries the state now holds, in order.
         case applied([AppliedEntry])
+        /// Follows `applied`, with the objects of those entries. Nil after the whole state was replaced.
+        case touched(Touched?)
         case perform(Action)
         case publish(NameTable, BalancingTable)
         /// The names and rules in force say what the state at this index asks for: nothing has to be published.
@@ -223,14 +228,16 @@ public struct NodeCore {
 
     // MARK: - Log
 
-    private mutating func propose(_ propositions: [Proposition], now: Timestamp, _ effects: inout [Effect]) throws {
+    private mutating func propose(
+        _ propositions: [Proposition], in term: UInt64? = nil, now: Timestamp, _ effects: inout [Effect]
+    ) throws {
         lastStamp = max(lastStamp, now)
         effects.append(
             .propose(
                 try propositions.map { proposition in
                     Proposal(
                         token: proposition.token,
-                        payload: try Command(at: lastStamp, change: proposition.change).encoded())
+                        payload: try Command(at: lastStamp, change: proposition.change).encoded(), term: term)
                 }))
     }
 
@@ -277,6 +284,7 @@ public struct NodeCore {
         }
         try planner.note(touched)
         effects.append(.applied(applied))
+        effects.append(.touched(touched))
         effects += touched.pictures.map(Effect.compare)
         if touched.nodes { effects.append(.nodes) }
         if isCaughtUp { try follow(touched, now: now, &effects) } else { try catchUp(now: now, &effects) }
@@ -297,6 +305,7 @@ public struct NodeCore {
         waiting = [:]
         reported = [:]
         planner.forgetState()
+        effects.append(.touched(nil))
         effects.append(.nodes)
         if isCaughtUp {
             isCaughtUp = false
@@ -424,7 +433,7 @@ public struct NodeCore {
                 let propositions = changes.enumerated().map { offset, change in
                     proposition(offset == changes.count - 1 ? .step(step) : .partOfStep, change)
                 }
-                try propose(propositions, now: now, &effects)
+                try propose(propositions, in: leadership.term, now: now, &effects)
             }
         }
     }

@@ -356,7 +356,8 @@ package final class ConsensusOwner: Sendable {
                 "leader": "\(change.leader.map { "\($0)" } ?? "none")", "ready": "\(change.isReady)",
             ])
         knows(change.leader != nil)
-        sinks.leadership(NodeCore.Leadership(isReady: change.isReady, hasLeader: change.leader != nil))
+        sinks.leadership(
+            NodeCore.Leadership(isReady: change.isReady, hasLeader: change.leader != nil, term: change.term))
     }
 
     package static func name(_ role: RaftNode.Role) -> String {

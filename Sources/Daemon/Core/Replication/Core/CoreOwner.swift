@@ -93,6 +93,7 @@ package final class CoreOwner: Sendable {
     package let state: StateMachine
     private let writer: LogWriter
     package let feed: EntryFeed
+    package let leaderFeed: LeaderFeed
     /// What an observer has in the place of consensus.
     package let follower: LogFollower
     private let seed: UInt64
@@ -184,6 +185,10 @@ package final class CoreOwner: Sendable {
         writer = try LogWriter(log: file, freeBytesMin: Self.freeBytesMin) { relay.report($0) }
         feed = EntryFeed(writer: writer, proposals: proposals)
         consensus = ConsensusOwner(raft: raft, meta: meta, writer: writer, proposals: proposals, log: log)
+        leaderFeed = LeaderFeed { [consensus, proposals] in
+            let status = consensus.status
+            return status.isLeader && proposals.applied.term == status.term ? status.term : nil
+        }
         var core = NodeCore(node: node, state: state, seed: seed, meta: meta)
         core.minHealthyMilliseconds = Int64(minHealthy / .milliseconds(1))
         stateOwner = StateOwner(
@@ -265,6 +270,7 @@ package final class CoreOwner: Sendable {
                 propose: { [self] in propose($0) },
                 // On the state's thread, if nobody is at the core: waking another one costs more than the turn.
                 applied: { [consensus] in consensus.take([.applied($0)]) },
+                touched: { [leaderFeed] in leaderFeed.note($0) },
                 installed: { [self] install in
                     comparer.trust()
                     consensus.put(.installed(install))
@@ -277,7 +283,10 @@ package final class CoreOwner: Sendable {
             ConsensusOwner.Sinks(
                 committed: { [stateOwner] in stateOwner.put(.committed($0)) },
                 install: { [stateOwner] in stateOwner.put(.install($0)) },
-                leadership: { [stateOwner] in stateOwner.put(.event(.leadership($0))) },
+                leadership: { [stateOwner, leaderFeed] in
+                    stateOwner.put(.event(.leadership($0)))
+                    leaderFeed.note(Touched())
+                },
                 accepted: { [stateOwner] in stateOwner.put(.event(.accepted($0))) },
                 refused: { [stateOwner] in stateOwner.put(.event(.refused($0))) },
                 snapshot: { [transfers] in transfers.want($0) },

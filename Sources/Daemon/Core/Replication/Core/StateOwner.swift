@@ -31,6 +31,7 @@ package final class StateOwner: @unchecked Sendable {
         package var node: CoreOwner.Sinks
         package var propose: @Sendable ([Proposal]) -> Void
         package var applied: @Sendable (UInt64) -> Void
+        var touched: @Sendable (Touched?) -> Void
         var installed: @Sendable (Install) -> Void
         var compare: @Sendable (StatePicture) -> Void
         package var checkpoint: @Sendable (UInt64) -> Void
@@ -41,7 +42,8 @@ package final class StateOwner: @unchecked Sendable {
 
         package init(
             node: CoreOwner.Sinks, propose: @escaping @Sendable ([Proposal]) -> Void,
-            applied: @escaping @Sendable (UInt64) -> Void, installed: @escaping @Sendable (Install) -> Void,
+            applied: @escaping @Sendable (UInt64) -> Void, touched: @escaping @Sendable (Touched?) -> Void,
+            installed: @escaping @Sendable (Install) -> Void,
             compare: @escaping @Sendable (StatePicture) -> Void, checkpoint: @escaping @Sendable (UInt64) -> Void,
             members: @escaping @Sendable (ConfigurationPoint) -> Void,
             begin: @escaping @Sendable (LogPosition, ConfigurationPoint) throws -> Void
@@ -49,6 +51,7 @@ package final class StateOwner: @unchecked Sendable {
             self.node = node
             self.propose = propose
             self.applied = applied
+            self.touched = touched
             self.installed = installed
             self.compare = compare
             self.checkpoint = checkpoint
@@ -260,6 +263,7 @@ package final class StateOwner: @unchecked Sendable {
                 shared.withLock { $0.appsChangedThrough = through }
                 proposals.applied(entries)
                 if let last = entries.last { sinks.applied(last.position.index) }
+            case .touched(let touched): sinks.touched(touched)
             case .perform(let action): sinks.node.perform(action)
             case .publish(let names, let balancing): sinks.node.publish(names, balancing)
             case .inForce(let index): sinks.node.inForce(index)
