@@ -135,8 +135,8 @@ import Testing
         let shared =
             "x-a: &a [\(String(repeating: "1,", count: 700))]\nx-b: &b [\(String(repeating: "*a,", count: 700))]\n"
         #expect(fault(shared + String(repeating: "---\nx-c: *b\n", count: 500)).contains("more than 1000000 values"))
-        let including = "include: [{path: [\(String(repeating: "a.yaml,", count: 500))]}]"
-        #expect(Samples(["compose.yaml": including, "a.yaml": shared]).fault().contains("included and extended files"))
+        let files = ["compose.yaml": "include: [{path: [a, b, c]}]", "a": shared, "b": shared, "c": shared]
+        #expect(Samples(files).fault().contains("included and extended files"))
     }
 
     @Test func `a text with an anchor may be a key`() throws {

@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
-internal import FoundationEssentials
 internal import Logging
 internal import Model
 internal import Store
 
 /// Why a volume exists. Its name cannot tell: a user, an image and two Compose projects can all arrive at `shop-db-data`.
 struct VolumeOrigin: Codable, Hashable, Sendable {
-    static let kind: String = "volume_origin"
-    /// All namespaces share the limit of `FeatureRecord.countMaxPerKind`.
-    static let namespaceMax: Int = 2000
+    static let records: RecordType<ObjectKey, VolumeOrigin> = RecordType(
+        "volume_origin", coding: .snakeCase, level: .level7, owner: { .volume($0) })
 
     /// Of the volume, so that the record does not apply to a later volume of the same name.
     var createdAt: Timestamp
@@ -18,8 +16,6 @@ struct VolumeOrigin: Codable, Hashable, Sendable {
     var project: String?
     /// It was created for an image's `VOLUME` or a mount without a source.
     var anonymous: Bool?
-
-    static func recordName(_ volume: ObjectKey) -> String { "\(volume.namespace)/\(volume.name)" }
 }
 
 extension AppSpec {
@@ -53,9 +49,8 @@ extension StateView {
     }
 
     private func recordedOrigin(of volume: VolumeRow) throws -> VolumeOrigin? {
-        guard let record = try record(VolumeOrigin.kind, VolumeOrigin.recordName(volume.key)) else { return nil }
-        let origin = try JSON.decode(VolumeOrigin.self, from: Data(record.value.utf8))
-        return origin.createdAt == volume.createdAt ? origin : nil
+        let origin = try get(VolumeOrigin.records, volume.key)?.value
+        return origin?.createdAt == volume.createdAt ? origin : nil
     }
 
     /// The existing volumes of these names, which may be templates such as `data-{replica}`.
@@ -147,33 +142,13 @@ extension NodeBackend {
         await record(origins)
     }
 
-    /// A failure is only logged: the app has changed already, and a volume without a record is kept by `rm --volumes`.
+    /// A failure, as below feature level 7, is only logged: the app has changed, and `rm --volumes` keeps a volume without a record.
     func record(_ origins: [ObjectKey: VolumeOrigin]) async {
         guard let namespace = origins.keys.first?.namespace else { return }
         do {
-            let (stale, live) = try await state.read { view -> ([ChangeRecords.Item], Int) in
-                let names = Set(try view.volumes().map { VolumeOrigin.recordName($0.key) })
-                let records = try view.recordVersions(VolumeOrigin.kind)
-                return (
-                    records.filter { !names.contains($0.name) }.prefix(500).map {
-                        .delete(VolumeOrigin.kind, $0.name, if: .version($0.version))
-                    }, records.count { names.contains($0.name) && $0.name.hasPrefix("\(namespace)/") }
-                )
-            }
-            let items = try origins.map { key, origin in
-                ChangeRecords.Item.put(
-                    VolumeOrigin.kind, VolumeOrigin.recordName(key),
-                    value: String(decoding: try JSON.encode(origin), as: UTF8.self))
-            }
+            let items = try origins.sorted { $0.key < $1.key }.map { try VolumeOrigin.records.put($0.key, $0.value) }
             // The request's idempotency key belongs to the change of the app.
-            try await Self.$writeKey.withValue(nil) {
-                // A write of its own, because a concurrent deploy may have deleted the same records.
-                if !stale.isEmpty { _ = try? await write(.changeRecords(ChangeRecords(stale))) }
-                guard live + items.count <= VolumeOrigin.namespaceMax else {
-                    throw Problem(.conflict, "limit of \(VolumeOrigin.namespaceMax) records reached")
-                }
-                try await write(.changeRecords(ChangeRecords(items)))
-            }
+            _ = try await Self.$writeKey.withValue(nil) { try await write(.changeRecords(ChangeRecords(items))) }
         } catch {
             log.warning(
                 "cannot record the owners of volumes", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
