@@ -42,7 +42,7 @@ extension Validation {
         for name in names {
             faults.add(
                 path.isEmpty ? name : "\(path).\(name)",
-                name == "grant" ? "can be set only by the cluster" : "is not supported by this version",
+                name.hasSuffix("grant") ? "can be set only by the cluster" : "is not supported by this version",
                 hint: "remove the field")
         }
         return names.isEmpty
