@@ -148,6 +148,13 @@ import Testing
         #expect(ServiceSpec(name: "a", image: "a", update: UpdateRules(parallelism: 2)).level == .level5)
     }
 
+    @Test func `a canary also needs the feature level of its services`() throws {
+        var service = F.service("web")
+        service.imageOwner = "team"
+        let deploy = PutApp(spec: AppSpec(key: key, services: [service]), canary: try CanaryShare("1"))
+        #expect(Change.putApp(deploy).level == .level6)
+    }
+
     @Test(arguments: [
         ("10%", 10, 1), ("10%", 11, 2), ("99%", 3, 2), ("1%", 1, 0), ("5", 3, 2), ("2", 10, 2), ("1", 0, 0),
     ])

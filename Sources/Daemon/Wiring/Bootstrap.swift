@@ -71,7 +71,7 @@ struct Bootstrap: Service {
     private func propose(_ change: Change) async throws {
         while true {
             do {
-                try await core.propose(change, deadline: .seconds(10))
+                try await core.propose(change, as: .duty("node registration"), deadline: .seconds(10))
                 return
             } catch let problem as Problem {
                 guard [.noLeader, .busy, .timeout, .noSpace].contains(problem.code) else {

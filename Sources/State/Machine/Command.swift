@@ -160,12 +160,18 @@ public enum Change: Hashable, Sendable {
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
         case .stageFile, .changeServiceSize: .level6
         case .changeRecords(let body): body.level
-        case .putApp(let body) where body.files != nil || body.skipApps != nil || body.exactSize != nil: .level6
-        case .putApp(let body): body.canary != nil ? .level5 : body.spec.services.map(\.level).max() ?? .first
+        case .putApp(let body): body.level
         // Below it the token would have all rights of its role.
         case .putAPIToken(let body): body.without == nil ? .first : .level5
         case .assignTasks(let body): body.tasks.contains { $0.replica != nil || $0.devices != nil } ? .level5 : .first
-        default: .first
+        case .initializeCluster, .putNode, .scaleService, .restartApp, .deleteApp, .removeApp, .stopTasks, .recordTasks,
+            .removeTasks, .endRollout, .putVolume, .deleteVolume, .removeVolume, .putConfig, .deleteConfig,
+            .compareState, .putAuthority, .putJoinToken, .removeJoinToken, .admitNode, .removeNode, .setNode,
+            .setLiveness, .rotateJoinToken, .changeCertificates, .changeAuthority, .moveTasks, .removeAPIToken,
+            .setCluster, .giveMember, .succeedCluster:
+            .first
+        // It is how the state leaves the first level. The state machine checks that every node knows the new one.
+        case .raiseLevel: .first
         }
     }
 }
@@ -331,6 +337,13 @@ public struct PutApp: Hashable, Codable, Sendable {
         self.condition = condition
         self.progressDeadlineMilliseconds = progressDeadlineMilliseconds
         self.canary = canary
+    }
+
+    /// The highest level that the command's own fields or one of its services need.
+    fileprivate var level: FeatureLevel {
+        let own: FeatureLevel =
+            files != nil || skipApps != nil || exactSize != nil ? .level6 : canary != nil ? .level5 : .first
+        return spec.services.reduce(own) { max($0, $1.level) }
     }
 }
 

@@ -71,12 +71,12 @@ extension Applier {
     func applyWithinQuota(_ change: Change) throws -> Applied.Outcome {
         let view = StateView(db: db)
         if case .stageFile(let upload) = change { return try stageWithinQuota(upload) }
-        guard let (namespace, kinds) = change.storedKinds, let limits = try view.storageLimits(of: namespace) else {
-            return try applyWithinTaskQuota(change)
-        }
+        let impact = change.impact, kinds = impact.stores
+        guard let namespace = impact.namespace, !kinds.isEmpty, let limits = try view.storageLimits(of: namespace)
+        else { return try applyWithinTaskQuota(change, impact) }
         if case .putConfig(let put) = change, try !addsBytes(put) { return try apply(change) }
         let before = try view.stored(kinds, in: namespace)
-        let outcome = try applyWithinTaskQuota(change)
+        let outcome = try applyWithinTaskQuota(change, impact)
         guard case .done = outcome,
             let problem = limits.refusal(in: namespace, before: before, after: try view.stored(kinds, in: namespace))
         else { return outcome }
@@ -110,7 +110,9 @@ extension Applier {
 
     /// Whether a quota can refuse the change because of the objects that it stores.
     func hasStorageLimits(for change: Change) throws -> Bool {
-        try change.storedKinds.map { try StateView(db: db).hasStorageLimits($0.namespace) } ?? false
+        let impact = change.impact
+        guard let namespace = impact.namespace, !impact.stores.isEmpty else { return false }
+        return try StateView(db: db).hasStorageLimits(namespace)
     }
 
     /// Why a schedule cannot queue another job; nil when it can.
@@ -121,16 +123,20 @@ extension Applier {
         return limits.refusal(in: namespace, before: before, after: before.mapValues { $0 + 1 })
     }
 
-    private func applyWithinTaskQuota(_ change: Change) throws -> Applied.Outcome {
+    private func applyWithinTaskQuota(_ change: Change, _ impact: ChangeImpact) throws -> Applied.Outcome {
         let view = StateView(db: db)
         if case .restoreVolume(let restore) = change, let problem = try refusal(ofCreating: restore) {
             return .refused(problem)
         }
-        var namespace = change.growingNamespace
-        if namespace == nil, let other = change.overlappingNamespace, try StateMachine.level(db) >= .level6 {
-            namespace = other
+        let isCounted =
+            switch impact.growth {
+            case .direct: true
+            case .overlap: try StateMachine.level(db) >= .level6
+            case nil: false
+            }
+        guard isCounted, let namespace = impact.namespace, let quota = try view.quota(of: namespace) else {
+            return try apply(change)
         }
-        guard let namespace, let quota = try view.quota(of: namespace) else { return try apply(change) }
         let before = try view.use(of: namespace)
         let outcome = try apply(change)
         guard case .done = outcome,
@@ -155,57 +161,5 @@ extension Applier {
     func refusal(ofEver job: JobSpec, in namespace: String) throws -> Problem? {
         try StateView(db: db).quota(of: namespace)?.limits.refusal(
             in: namespace, before: NamespaceUse(), after: NamespaceUse().adding(job, id: job.service.name))
-    }
-}
-
-extension Change {
-    /// What people ask for, and jobs whose turn has come. Going back to what ran before is never refused, nor is starting what is
-    /// stopped: that has kept its place.
-    fileprivate var growingNamespace: String? {
-        switch self {
-        case .putApp(let change): change.spec.key.namespace
-        case .scaleService(let change): change.app.namespace
-        case .changeServiceSize(let change): change.app.namespace
-        case .rollBackApp(let change): change.app.namespace
-        case .startJob(let change): change.job.namespace
-        case .putVolume(let change): change.volume.namespace
-        case .putWeights(let change): change.weights.namespace
-        default: nil
-        }
-    }
-
-    /// Changes that can make two releases run side by side: a pause, or a new blue-green release of the same spec.
-    fileprivate var overlappingNamespace: String? {
-        switch self {
-        case .guideRollout(let change) where change.step == .take(.pause): change.app.namespace
-        case .restartApp(let change): change.app.namespace
-        case .changeService(let change) where change.action != .stop: change.app.namespace
-        case .putConfig(let change): change.config.namespace
-        case .putSecret(let change): change.secret.namespace
-        default: nil
-        }
-    }
-
-    /// The kinds of stored objects that a change can add to.
-    fileprivate var storedKinds: (namespace: String, kinds: [StoredKind])? {
-        switch self {
-        case .putApp(let change) where change.files == nil: (change.spec.key.namespace, [.specBytes])
-        case .putApp(let change):
-            (change.spec.key.namespace, [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
-        case .putConfig(let change): (change.config.namespace, [.configs, .configBytes])
-        case .putSecret(let change): (change.secret.namespace, [.secrets, .secretBytes])
-        case .putCron(let change): (change.cron.namespace, [.schedules, .specBytes])
-        case .putVolumeBackup(let change): (change.volume.namespace, [.schedules])
-        case .putWebRoute(let change): (change.namespace, [.routes, .headerRoutes, .specBytes])
-        case .putNetworkPolicy(let change): (change.policy.namespace, [.policies, .specBytes])
-        case .changeEgress(.put(let key, _)), .changeTenantPolicy(.putEgress(let key, _)),
-            .changeTenantPolicy(.putIngress(let key, _)):
-            (key.namespace, [.policies, .specBytes])
-        case .putExternalService(let change): (change.service.namespace, [.externalServices])
-        case .putJob(let change): (change.namespace, [.queuedJobs, .specBytes])
-        case .putWeights(let change): (change.weights.namespace, [.models])
-        case .changeRecords(let change): change.quotaNamespace.map { ($0, [StoredKind.resources, .resourceBytes]) }
-        default: nil
-        }
     }
 }

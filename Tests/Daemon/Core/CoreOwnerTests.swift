@@ -37,7 +37,7 @@ import Testing
             defer { core.stop() }
             try await eventually("a leader", within: .seconds(60)) { core.status.consensus.isReady }
             let problem = await #expect(throws: Problem.self) {
-                try await core.propose(.giveMember(NodeChange(node: "gone")), deadline: .seconds(20))
+                try await core.propose(.giveMember(NodeChange(node: "gone")), as: .duty("test"), deadline: .seconds(20))
             }
             #expect(problem?.code == .notFound)
         }
@@ -47,12 +47,15 @@ import Testing
         try await withCoreGroup { group in
             try group.start(1, founders: [1])
             let first = try await group.leader(), term = first.core.consensus.status.term
-            try await CoreOwner.$requiredTerm.withValue(term) { try await first.put("a", "in time") }
+            try await first.put("a", "in time", as: .leader(term: term))
             await group.stop(1)
             try group.start(1, founders: [1], hasLog: true)
             let second = try await group.leader()
             await #expect(throws: CoreOwner.noLeader) {
-                try await CoreOwner.$requiredTerm.withValue(term) { try await second.put("a", "late") }
+                try await second.put("a", "late", as: .leader(term: term))
+            }
+            await #expect(throws: CoreOwner.noLeader, "a duty inside the leader's work") {
+                try await Authority.leader(term: term).perform { try await second.put("a", "late") }
             }
             try await second.put("b", "any term")
             #expect(try await second.get("a") == "in time")
@@ -67,10 +70,12 @@ import Testing
                 id: "node1", name: "node1", member: 1, address: "127.0.0.1", subnet: AddressRanges.standard.containers,
                 cpuMillis: 1000, memoryBytes: 1 << 30, version: BuildInfo.version)
             let beginning: [Change] = [.putNode(node), .raiseLevel(RaiseLevel(level: .newest))]
-            for change in beginning { try await core.propose(change, deadline: .seconds(20)) }
+            for change in beginning { try await core.propose(change, as: .duty("test"), deadline: .seconds(20)) }
             core.isShortOfSpace.withLock { $0 = true }
             func code(_ change: Change) async throws -> Problem.Code? {
-                do { try await core.propose(change, deadline: .seconds(20)) } catch let problem as Problem {
+                do { try await core.propose(change, as: .duty("test"), deadline: .seconds(20)) } catch let problem
+                    as Problem
+                {
                     return problem.code
                 }
                 return nil

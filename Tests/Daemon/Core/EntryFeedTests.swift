@@ -170,7 +170,8 @@ import Testing
         for number in 0..<20 {
             let config = ObjectKey(namespace: "default", name: "c\(number)")
             _ = try await core.propose(
-                .putConfig(PutConfig(config: config, data: "\(number)", condition: .none)), deadline: .seconds(5))
+                .putConfig(PutConfig(config: config, data: "\(number)", condition: .none)), as: .duty("test"),
+                deadline: .seconds(5))
         }
         let copy = try StateMachine(path: nil, initialMembership: membership)
         var position = LogPosition.origin

@@ -146,7 +146,7 @@ import Testing
             // Only one of two is left: nothing is agreed.
             group.cut(1)
             await #expect(throws: Problem.self) {
-                _ = try await node.core.propose(.compareState, deadline: .milliseconds(300))
+                _ = try await node.core.propose(.compareState, as: .duty("test"), deadline: .milliseconds(300))
             }
         }
     }
@@ -210,7 +210,7 @@ import Testing
             var observer = try group.start(9)
             try await eventually("it follows", within: Self.patience) { try await observer.get("c9") == "right" }
             func compare() async throws {
-                _ = try await leader.core.propose(.compareState, deadline: .seconds(20))
+                _ = try await leader.core.propose(.compareState, as: .duty("test"), deadline: .seconds(20))
             }
             try await compare()
             try await observer.put("own", "1")

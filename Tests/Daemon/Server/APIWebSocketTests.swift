@@ -6,7 +6,7 @@ import Testing
 
 extension RawConnection {
     /// The handshake of RFC 6455, 1.3.
-    fileprivate func openWebSocket(_ path: String, _ headers: String = "") throws -> Answer {
+    func openWebSocket(_ path: String, _ headers: String = "") throws -> Answer {
         try send(
             """
             GET \(path) HTTP/1.1\r\nHost: node:4483\r\nUpgrade: websocket\r\nConnection: Upgrade\r
@@ -15,7 +15,7 @@ extension RawConnection {
         return try head()
     }
 
-    fileprivate func message() throws -> (opcode: UInt8, payload: [UInt8]) {
+    func message() throws -> (opcode: UInt8, payload: [UInt8]) {
         let head = try take(2)
         var length = Int(head[1])
         if length == 126 { length = try take(2).reduce(0) { $0 << 8 | Int($1) } }
@@ -33,7 +33,7 @@ extension RawConnection {
     }
 
     /// As clients send it, under a mask.
-    fileprivate func say(_ opcode: UInt8, _ payload: String) throws {
+    func say(_ opcode: UInt8, _ payload: String) throws {
         let mask: [UInt8] = [1, 2, 3, 4]
         try send(
             [0x80 | opcode, 0x80 | UInt8(payload.utf8.count)] + mask

@@ -53,11 +53,11 @@ final class CoreGroup: Sendable {
             await tasks.value
         }
 
-        func put(_ key: String, _ data: String) async throws {
+        func put(_ key: String, _ data: String, as authority: Authority = .duty("test")) async throws {
             _ = try await core.propose(
                 .putConfig(
                     PutConfig(config: ObjectKey(namespace: "default", name: key), data: data, condition: .none)),
-                deadline: .seconds(20))
+                as: authority, deadline: .seconds(20))
         }
 
         func get(_ key: String) async throws -> String? {

@@ -93,7 +93,8 @@ private func runNode(_ options: SimulatedNode.Options, _ body: @Sendable (Simula
         let node = SimulatedNode(backend: assembly.backend, runtime: runtime, directory: directory)
         try await withServices(started.map { .init(service: $0) }) { _ in
             if peers == nil { try await node.waitUntilReady() }
-            try await body(node)
+            // Only the test's own calls of the backend get this authority: the services and servers set theirs.
+            try await Authority.duty("test").perform { try await body(node) }
         }
     }
 }

@@ -75,6 +75,7 @@ struct CommandRecords: Sendable {
     private func propose(_ items: [ChangeRecords.Item], request: String?) async throws
         -> (index: UInt64, effect: Applied.Effect)
     {
-        try await backend.core.propose(.changeRecords(ChangeRecords(items)), request: request, deadline: .seconds(5))
+        try await backend.core.propose(
+            .changeRecords(ChangeRecords(items)), as: .duty("hub link"), request: request, deadline: .seconds(5))
     }
 }

@@ -139,7 +139,8 @@ final class LinkSession: Sendable {
         stored.link.agentId = hub.agentId
         let item: ChangeRecords.Item = try stored.link.item(
             sealedToken: stored.record.sealed, if: .version(stored.record.version))
-        try await backend.core.propose(.changeRecords(ChangeRecords([item])), deadline: .seconds(5))
+        try await backend.core.propose(
+            .changeRecords(ChangeRecords([item])), as: .duty("hub link"), deadline: .seconds(5))
     }
 
     private func report(onlyIfChanged: Bool) async throws -> FleetPlan.Event {

@@ -106,7 +106,7 @@ struct SecretLinks: Sendable {
                 let act = Act(
                     at: Clock.now(), actor: "secret store", what: "refresh", kind: "secret", namespace: key.namespace,
                     name: key.name)
-                try await RequestContext.$current.withValue(RequestContext(caller: source.caller, act: act)) {
+                try await RequestContext(caller: source.caller, act: act).perform {
                     _ = try await backend.writeSecret(key, value, source: update)
                 }
                 return true
@@ -137,7 +137,7 @@ struct SecretLinks: Sendable {
 
     /// The status of a source is not a change by the user who asked for a refresh.
     private func writeUnaudited(_ change: ChangeRecords) async throws {
-        try await backend.core.propose(.changeRecords(change), deadline: .seconds(10))
+        try await backend.core.propose(.changeRecords(change), as: .duty("secret links"), deadline: .seconds(10))
     }
 
     private static func update(_ record: FeatureRecord, _ view: SecretSourceView) throws -> ChangeRecords {

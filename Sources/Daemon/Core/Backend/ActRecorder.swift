@@ -108,7 +108,8 @@ package final class ActRecorder: Service {
     private func store(_ acts: [Act], id: String?) async -> Bool {
         do {
             guard try await state.read({ try $0.meta().level >= .level5 }) else { return false }
-            try await core.propose(.recordActs(RecordActs(acts: acts)), request: id, deadline: Self.deadline)
+            try await core.propose(
+                .recordActs(RecordActs(acts: acts)), as: .duty("audit"), request: id, deadline: Self.deadline)
             return true
         } catch {
             log.debug("cannot store audit records yet", metadata: ["records": "\(acts.count)", "error": "\(error)"])

@@ -109,6 +109,8 @@ package final class NodeBackend: Sendable {
         try await state.read { state in ItemList(items: try read(state), index: try state.meta().appliedIndex) }
     }
 
+    /// Checks a change and writes it, with the authority of the running task.
+    ///
     /// - Parameter idempotencyKey: a change with the same key takes effect once.
     /// - Returns: the entry that took effect, and what it did.
     /// - Throws: `Problem`, also what the state says when it refuses the change.
@@ -116,15 +118,29 @@ package final class NodeBackend: Sendable {
     package func write(
         _ change: Change, idempotencyKey: String? = nil
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        try await write(change, key: idempotencyKey ?? Self.writeKey, auditing: try RequestContext.required())
+    }
+
+    /// Like `write`, for a change that only prepares the request's own. The request keeps its audit record and its
+    /// idempotency key for that one.
+    package func writePrerequisite(_ change: Change) async throws {
+        _ = try await write(change, key: nil, auditing: nil)
+    }
+
+    private func write(
+        _ change: Change, key: String?, auditing context: RequestContext?
+    ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        let authority = try Authority.required()
         try await permit(change)
         try await enforcePolicies(on: change)
-        for serviceOperator in serviceOperators { try await serviceOperator.admit(change, self) }
+        if let operation = change.impact.operation {
+            for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
+        }
         if let run = DryRun.current { throw try await tried(change, run) }
-        let context = RequestContext.current
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }
-        let request: String? = idempotencyKey ?? Self.writeKey
-        let result = try await core.propose(change, request: request, act: act, deadline: Self.writeDeadline)
+        let result = try await core.propose(
+            guarded: change, as: authority, request: key, act: act, deadline: Self.writeDeadline)
         if act != nil { context?.markRecorded() }
         return result
     }

@@ -77,7 +77,7 @@ package struct AddressKeeper: Service {
         row.address = joined.advertise
         row.peerAddress = "\(PeerAddress(host: joined.advertise, port: joined.peerPort))"
         row.apiAddress = "\(PeerAddress(host: joined.advertise, port: joined.apiPort))"
-        try await core.propose(.putNode(row), deadline: Self.interval)
+        try await core.propose(.putNode(row), as: .duty("node registration"), deadline: Self.interval)
     }
 
     private func announcedAddresses(askingOf nodes: [NodeRow]) async -> [MemberID: PeerAddress] {

@@ -121,7 +121,7 @@ package final class LeaderDuties: Service {
             // A node that led until now asks the next one, which may not be ready yet.
             try await core.changeMembership(.remove(node.member), isPatient: true)
         }
-        try await core.propose(.removeNode(NodeChange(node: id)), deadline: Self.callDeadline)
+        try await core.propose(.removeNode(NodeChange(node: id)), as: .duty("membership"), deadline: Self.callDeadline)
         log.notice("node removed", metadata: ["node": "\(node.name)", "member": "\(node.member)"])
     }
 
@@ -187,7 +187,8 @@ package final class LeaderDuties: Service {
             subnet: AddressRanges.standard.containers, pin: NodeRow.Pin(rawValue: application.pin) ?? .auto,
             cpuMillis: application.cpuMillis, memoryBytes: application.memoryBytes, version: version)
         try await core.propose(
-            .admitNode(AdmitNode(token: application.tokenId, node: node)), deadline: Self.callDeadline)
+            .admitNode(AdmitNode(token: application.tokenId, node: node)), as: .duty("membership"),
+            deadline: Self.callDeadline)
         let (row, meta, nodes, settings) = try await state.read { view in
             (try view.node(application.node), try view.meta(), try view.nodes(), try view.settings())
         }
@@ -277,7 +278,8 @@ package final class LeaderDuties: Service {
             guard row?.member == member else { return }
             if known?.shown != certificate {
                 try await core.propose(
-                    .changeCertificates(.record(node: node, certificate)), deadline: .seconds(2))
+                    .changeCertificates(.record(node: node, certificate)), as: .duty("membership"),
+                    deadline: .seconds(2))
             }
             watched { $0.recorded[node] = certificate }
         } catch {
@@ -296,6 +298,7 @@ package final class LeaderDuties: Service {
                     AuthorityRow(
                         id: id, certificate: try authority.certificateText,
                         sealedKey: try key.seal(try authority.keyText), createdAt: Clock.now(), phase: .coming))),
+            as: .duty("membership"),
             deadline: Self.callDeadline)
         log.notice("started rotating the cluster's certificate authority", metadata: ["authority": "\(id)"])
     }
@@ -310,7 +313,7 @@ package final class LeaderDuties: Service {
                     certificates: try view.certificates())
             }
             guard let change = exchange.next else { return }
-            try await core.propose(.changeAuthority(change), deadline: .seconds(2))
+            try await core.propose(.changeAuthority(change), as: .duty("membership"), deadline: .seconds(2))
             switch change {
             case .issue(let id):
                 log.notice(
@@ -457,7 +460,8 @@ package final class LeaderDuties: Service {
                     "node is \(item.liveness.rawValue)",
                     metadata: ["node": "\(nodes.first { $0.id == item.node }?.name ?? item.node.raw)"])
             }
-            try await core.propose(.setLiveness(SetLiveness(items: items)), deadline: .seconds(2))
+            try await core.propose(
+                .setLiveness(SetLiveness(items: items)), as: .duty("membership"), deadline: .seconds(2))
         } catch {
             log.debug("cannot record node liveness", metadata: ["error": "\(error)"])
         }
@@ -498,7 +502,8 @@ package final class LeaderDuties: Service {
             guard !meta.previousClusterID.isEmpty else { return }
             for node in nodes
             where node.member != core.member && meta.configuration.membership.removed.contains(node.member) {
-                try await core.propose(.giveMember(NodeChange(node: node.id)), deadline: .seconds(2))
+                try await core.propose(
+                    .giveMember(NodeChange(node: node.id)), as: .duty("membership"), deadline: .seconds(2))
                 log.notice("a node of the previous cluster can now rejoin", metadata: ["node": "\(node.name)"])
             }
         } catch {

@@ -39,7 +39,8 @@ package struct LevelRaiser: Service {
             guard meta.level < .newest, status.isReady else { return meta.level }
             let silent = status.progress.filter { $0.id != core.member && $0.silentTicks >= Self.silentTicks }
             guard let next = LevelPlan.next(meta, nodes, silent: Set(silent.map(\.id))) else { return meta.level }
-            try await core.propose(.raiseLevel(RaiseLevel(level: next)), deadline: .seconds(5))
+            try await core.propose(
+                .raiseLevel(RaiseLevel(level: next)), as: .duty("feature level"), deadline: .seconds(5))
             log.notice(
                 "raised the cluster's feature level; versions that do not support it are now rejected",
                 metadata: ["level": "\(next.rawValue)", "first release": "\(next.release)"])

@@ -322,7 +322,9 @@ package final class NodeFollower: Service {
             guard settings.isEncrypted, isKnown else { return true }
             let end = try files.ensureTrafficKey().end
             guard end != told else { return true }
-            try await core.propose(.recordNodeKey(RecordNodeKey(node: own, end: end)), deadline: .seconds(5))
+            try await core.propose(
+                .recordNodeKey(RecordNodeKey(node: own, end: end)), as: .duty("node registration"),
+                deadline: .seconds(5))
             log.notice("published this node's encryption key", metadata: ["key": "\(end.key)"])
             return true
         } catch {

@@ -125,7 +125,7 @@ package struct WeightsKeeper: Service {
         let change = ChangeWeights(
             weights: ObjectKey(namespace: row.key.namespace, name: row.weights),
             action: .record(volume: row.key.name, version: row.version, phase: phase, reason: reason))
-        try await core.propose(.changeWeights(change), deadline: Self.deadline)
+        try await core.propose(.changeWeights(change), as: .duty("model downloads"), deadline: Self.deadline)
     }
 
     package static func reason(of error: any Error) -> Reason {

@@ -136,6 +136,6 @@ package struct VolumeBackupMaker: Service {
     private func propose(_ end: RecordVolumeBackup.End?, of row: VolumeBackupRow, due: Timestamp) async throws {
         let place = try await state.read { try $0.meta().level >= .level6 } ? row.rule.directory : nil
         let change = RecordVolumeBackup(volume: row.volume, due: due, end: end, place: place)
-        try await core.propose(.recordVolumeBackup(change), deadline: Self.deadline)
+        try await core.propose(.recordVolumeBackup(change), as: .duty("volume backups"), deadline: Self.deadline)
     }
 }

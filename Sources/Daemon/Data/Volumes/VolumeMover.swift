@@ -68,7 +68,8 @@ package struct VolumeMover: Service {
     }
 
     private func propose(_ step: StepVolumeMove) async throws {
-        let (_, effect) = try await core.propose(.stepVolumeMove(step), deadline: Self.deadline)
+        let (_, effect) = try await core.propose(
+            .stepVolumeMove(step), as: .duty("volume moves"), deadline: Self.deadline)
         guard effect == .changed, step.from != step.to else { return }
         log.notice(
             "volume move entered a new phase",

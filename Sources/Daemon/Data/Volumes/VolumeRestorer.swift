@@ -121,7 +121,8 @@ package final class VolumeRestorer: Service {
 
     private func propose(_ step: RestoreVolume.Step, _ key: ObjectKey) async throws {
         try await core.propose(
-            .restoreVolume(RestoreVolume(volume: key, node: node, step: step)), deadline: Self.deadline)
+            .restoreVolume(RestoreVolume(volume: key, node: node, step: step)), as: .duty("volume restores"),
+            deadline: Self.deadline)
     }
 
     // MARK: - Housekeeping
@@ -166,7 +167,9 @@ package final class VolumeRestorer: Service {
     }
 
     private func record(_ copy: ObjectKey) async throws {
-        try await core.propose(.recordOldCopy(RecordOldCopy(volume: copy, node: node)), deadline: Self.deadline)
+        try await core.propose(
+            .recordOldCopy(RecordOldCopy(volume: copy, node: node)), as: .duty("volume restores"),
+            deadline: Self.deadline)
         log.notice("keeping an old copy of a volume until you delete it", metadata: ["volume": "\(copy)"])
     }
 }

@@ -112,6 +112,6 @@ package struct AlertWatcher: Service {
     }
 
     private func propose(_ change: ChangeAlerts) async throws {
-        try await core.propose(.changeAlerts(change), deadline: .seconds(5))
+        try await core.propose(.changeAlerts(change), as: .duty("alerts"), deadline: .seconds(5))
     }
 }

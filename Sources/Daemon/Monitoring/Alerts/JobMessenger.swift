@@ -93,7 +93,8 @@ package struct JobMessenger: Service {
     private func note(_ memory: inout Memory) async throws {
         guard !memory.told.isEmpty else { return }
         let told = memory.told.sorted { $0.key < $1.key }.map { ToldJobs(target: $0.key, place: $0.value) }
-        try await core.propose(.changeAlerts(ChangeAlerts(jobs: told)), deadline: .seconds(5))
+        try await core.propose(
+            .changeAlerts(ChangeAlerts(jobs: told)), as: .duty("job notifications"), deadline: .seconds(5))
         memory.told = [:]
     }
 

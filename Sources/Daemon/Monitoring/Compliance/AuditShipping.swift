@@ -28,7 +28,7 @@ package final class AuditShipping: Service {
     private var isLeading: Bool { backend.core.consensus.status.isReady }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("audit shipping").performUntilShutdown {
             await withDiscardingTaskGroup { group in
                 while !Task.isCancelled {
                     for name in await self.targets() where self.running.withLock({ $0.insert(name).inserted }) {

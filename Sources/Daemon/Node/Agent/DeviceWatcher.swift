@@ -58,7 +58,7 @@ package struct DeviceWatcher: Service {
         let devices = sightings.next(await runtime.devices(), known: known)
         guard devices != known || row.platform != NodePlatform.own else { return true }
         let report = RecordDevices(node: node, devices: devices, platform: NodePlatform.own)
-        try await core.propose(.recordDevices(report), deadline: .seconds(5))
+        try await core.propose(.recordDevices(report), as: .duty("devices"), deadline: .seconds(5))
         guard devices != known else { return true }
         log.notice(
             "the devices of this node changed",

@@ -22,7 +22,7 @@ package actor DiscoveryService: Service {
     package init(backend: NodeBackend) { self.backend = backend }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown { await self.follow() }
+        await Authority.duty("node discovery").performUntilShutdown { await self.follow() }
         responder?.stop()
     }
 

@@ -90,7 +90,7 @@ package struct CertificateKeeper: Service {
         case .examine(let given): try await examine(given, known, now: now)
         case .forget(var row):
             row.open = nil
-            try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+            try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
         case .withdraw(let row, let settings): try await withdraw(row, settings)
         case .ask(let domain, let settings): try await ask(domain, settings, known, now: now)
         case .checkRenewal(let domain, let settings): try await checkRenewal(domain, settings)
@@ -111,7 +111,7 @@ package struct CertificateKeeper: Service {
             row.fault = Self.why(error)
             row.faults = (known.first { $0.name == row.name && $0.open == row.open }?.faults ?? 0) + 1
         }
-        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
     }
 
     package static func why(_ error: any Error) -> String {
@@ -138,7 +138,7 @@ package struct CertificateKeeper: Service {
             // It harms nobody, and a certificate must not wait for it.
             if row.faults >= Self.withdrawalsMax { row.open = nil }
         }
-        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
     }
 
     private func ask(
@@ -168,7 +168,7 @@ package struct CertificateKeeper: Service {
             try await settle(account, fault: isOfAccount ? error : nil)
             guard !isOfAccount, let current = try await row(of: domain) else { return }
             let refused = Self.refused(current, error, now: Clock.now())
-            try await core.propose(.putWebCertificate(refused), deadline: .seconds(10))
+            try await core.propose(.putWebCertificate(refused), as: .duty("web certificates"), deadline: .seconds(10))
             return
         }
         try await keep(new, of: domain, now: now)
@@ -214,7 +214,7 @@ package struct CertificateKeeper: Service {
     private func update(_ old: WebCertificateRow, _ change: (inout WebCertificateRow) -> Void) async throws {
         var row = try await row(of: old.name) ?? old
         change(&row)
-        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
     }
 
     /// Authorities give few: what one gave is not asked for again because it cannot be written down at once.
@@ -248,7 +248,7 @@ package struct CertificateKeeper: Service {
         } else {
             (row.fault, row.faults, row.retryAt) = (nil, 0, nil)
         }
-        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
     }
 
     /// Whatever went wrong, there is a pause before the next try.
@@ -321,6 +321,6 @@ package struct CertificateKeeper: Service {
     private func put(_ row: WebCertificateRow, _ text: String) async throws {
         var row = row
         row.sealed = try await seal.seal(Secret(text))
-        try await core.propose(.putWebCertificate(row), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
     }
 }

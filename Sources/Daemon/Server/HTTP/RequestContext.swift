@@ -1,11 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Replication
 package import Store
 internal import Synchronization
 
 /// The caller and the audit record of a request that may change something. The backend reads it for each write.
-package final class RequestContext: Sendable {
-    @TaskLocal package static var current: RequestContext?
+package final class RequestContext: Requester {
+    /// The request that the running task serves, if any. To decide whether a write may pass, use `required`.
+    package static var current: RequestContext? {
+        if case .request(let requester, _) = Authority.current { requester as? RequestContext } else { nil }
+    }
+
+    /// The request that the running task writes for; nil when it writes for the leader or for a duty.
+    /// - Throws: `internal` when the task has no authority.
+    package static func required() throws -> RequestContext? {
+        switch try Authority.required() {
+        case .request(let requester, _):
+            guard let context = requester as? RequestContext else {
+                throw Problem(.internal, "cannot identify the caller", hint: "this is a bug; please report it")
+            }
+            return context
+        case .leader, .duty: return nil
+        }
+    }
 
     package let caller: Caller
     /// False for a request that changes nothing, although its method is not GET.
@@ -18,6 +35,15 @@ package final class RequestContext: Sendable {
         self.caller = caller
         self.isAudited = isAudited
         state = Mutex((act, false))
+    }
+
+    /// Runs `work` with the authority of this request.
+    /// - Parameter term: its writes fail once this term has ended. A request inside a leader's work keeps that term.
+    package func perform<Value>(
+        inTerm term: UInt64? = Authority.current?.term, isolation: isolated (any Actor)? = #isolation,
+        _ work: () async throws -> Value
+    ) async rethrows -> Value {
+        try await Authority.request(self, term: term).perform(isolation: isolation, work)
     }
 
     var act: Act { state.withLock { $0.act } }

@@ -67,7 +67,7 @@ final class OperatorRun {
 
     /// Writes as `CoreOwner.propose` does. A slow write often outlasts its leader, which forwards it to the next one.
     /// - Parameters:
-    ///   - term: as `CoreOwner.requiredTerm`.
+    ///   - term: as `Authority.term`.
     ///   - done: gets nil if the outcome is unknown. After the deadline, the write may still commit.
     func write(
         _ change: Change, requiring term: UInt64? = nil, deadline: UInt64 = 6_000,

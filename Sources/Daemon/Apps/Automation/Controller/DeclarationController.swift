@@ -82,7 +82,7 @@ package final class DeclarationController: Service {
             let record: String = try DeclarationStatus.recordName(of: item)
             running.withLock { _ = $0.insert(id) }
             group.addTask {
-                await CoreOwner.$requiredTerm.withValue(term) { await self.perform(step, on: id, record: record) }
+                await Authority.leader(term: term).perform { await self.perform(step, on: id, record: record) }
             }
         }
         try await Self.forget(status.resolved, backend)
@@ -94,7 +94,8 @@ package final class DeclarationController: Service {
     static func forget(_ records: [String], _ backend: NodeBackend) async throws {
         guard !records.isEmpty else { return }
         let items: [ChangeRecords.Item] = records.map { .delete(DeclarationStatus.failureKind, $0) }
-        try await backend.core.propose(.changeRecords(ChangeRecords(items)), deadline: .seconds(10))
+        try await backend.core.propose(
+            .changeRecords(ChangeRecords(items)), as: .duty("declarations"), deadline: .seconds(10))
     }
 
     private func perform(_ step: AutomationPlan.Step, on id: DeclarationID, record: String) async {
@@ -115,7 +116,7 @@ package final class DeclarationController: Service {
         do {
             let value: String = String(decoding: try JSON.encode(reason), as: UTF8.self)
             let change: ChangeRecords = ChangeRecords([.put(DeclarationStatus.failureKind, record, value: value)])
-            try await backend.core.propose(.changeRecords(change), deadline: .seconds(10))
+            try await backend.core.propose(.changeRecords(change), as: .duty("declarations"), deadline: .seconds(10))
         } catch {
             // Without the record, nothing else delays the retry.
             try? await Task.sleep(for: .seconds(10))

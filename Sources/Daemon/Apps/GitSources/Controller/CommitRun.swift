@@ -156,7 +156,10 @@ struct CommitRun: Sendable {
     private func routesForThisTerm() -> RouteTable {
         let term: UInt64 = backend.core.consensus.status.term
         let wrapped: [Route] = routes.routes.wrapping(AppAPI.put.description) { _, next in
-            try await CoreOwner.$requiredTerm.withValue(term) { try await next() }
+            guard let context = try RequestContext.required() else {
+                throw Problem(.internal, "the deploy has no caller", hint: "this is a bug; please report it")
+            }
+            return try await context.perform(inTerm: term) { try await next() }
         }
         return RouteTable(routes: wrapped, errorFormats: routes.errorFormats)
     }

@@ -40,7 +40,7 @@ package final class SourceController: Service {
             switch call {
             case .sourceClock: return SourceCall.Answer(now: Clock.now())
             case .sourceWebhook(let webhook):
-                try await webhook.verify(store)
+                try await Authority.duty("git sources").perform { try await webhook.verify(store) }
                 schedule.withLock { $0.requestCheck(of: webhook.app) }
                 return SourceCall.Answer()
             }
@@ -48,7 +48,7 @@ package final class SourceController: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown { [self] in
+        await Authority.duty("git sources").performUntilShutdown { [self] in
             var cleaningAt: Int64 = 0
             while true {
                 do { try await Task.sleep(for: .milliseconds(decoded.withLock { $0.isEmpty } ? 2_000 : 500)) } catch {

@@ -45,7 +45,8 @@ package struct ResourceCollector: Service {
         var failure: Problem?
         for step in steps {
             do {
-                try await backend.core.propose(step.change, act: step.act, deadline: .seconds(10))
+                try await backend.core.propose(
+                    step.change, as: .duty("resource collection"), act: step.act, deadline: .seconds(10))
                 hasProgress = true
             } catch let problem as Problem where [.preconditionFailed, .notFound].contains(problem.code) {
                 // Another write came first. The next pass sees it.

@@ -58,7 +58,7 @@ package struct Autoscaler: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("autoscaling").performUntilShutdown {
             var memory = Memory()
             while true {
                 do { try await Task.sleep(for: Self.interval) } catch { return }

@@ -30,7 +30,7 @@ package struct CanaryWatcher: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("canary releases").performUntilShutdown {
             while true {
                 do { try await Task.sleep(for: Self.interval) } catch { return }
                 guard backend.core.consensus.status.isReady else { continue }

@@ -35,7 +35,7 @@ package struct ModelWatcher: Service {
                         // With many models, this keeps the watcher below a fifth of a core.
                         pause = min(max(Self.pauseMin, (ContinuousClock.now - start) * 4), .seconds(2))
                         if let change, backend.core.consensus.status.isReady {
-                            try await backend.core.propose(change, deadline: .seconds(5))
+                            try await backend.core.propose(change, as: .duty("model events"), deadline: .seconds(5))
                         } else if change == nil {
                             seen = index
                         }

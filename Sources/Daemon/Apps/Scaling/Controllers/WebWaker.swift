@@ -21,7 +21,7 @@ package struct WebWaker: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("waking idle services").performUntilShutdown {
             var known: (index: UInt64, sleepers: [WebAddress: [SleepingService]]) = (0, [:])
             var refused: Set<SleepingService> = []
             while true {

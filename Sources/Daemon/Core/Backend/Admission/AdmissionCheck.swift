@@ -10,21 +10,22 @@ extension NodeBackend {
     /// Rejects a change that installs or starts something against a policy. Every write passes here.
     /// - Parameter judgesScans: false before the digests of the images are known.
     func enforcePolicies(on change: Change, judgesScans: Bool = true) async throws {
-        guard let namespace = AdmissionCheck.namespace(of: change), !Self.isStartingScanner else { return }
+        let context: RequestContext? = try RequestContext.required()
+        let impact = change.impact
+        guard let start = impact.start, let namespace = impact.namespace, !Self.isStartingScanner else { return }
         // A follower may not have applied the newest policy yet.
         if !core.status.consensus.isReady, try await state.read({ try $0.meta().level >= .level6 }) {
             try await catchUp()
         }
-        let context: RequestContext? = RequestContext.current
         let started: [ServiceSpec] = try await state.read { view in
             let check: AdmissionCheck = AdmissionCheck(view)
             let policies: [AdmissionPolicy] = try check.enforce(in: namespace, context) {
-                try check.requests(of: change, in: namespace)
+                try check.requests(of: impact, in: namespace)
             }
-            return policies.contains { $0.vulnerabilities != nil } ? try check.services(startedBy: change) : []
+            return policies.contains { $0.vulnerabilities != nil } ? try check.services(startedBy: impact) : []
         }
         // A scan that expires must not keep an admitted app from autoscaling or waking up.
-        if case .scaleService = change, context == nil { return }
+        if case .replicas = start, context == nil { return }
         guard judgesScans, !started.isEmpty else { return }
         try await enforceScans(of: started.flatMap(\.containers), in: namespace)
     }
@@ -35,7 +36,7 @@ extension NodeBackend {
     {
         let weights: AdmissionRequest.Weights = AdmissionRequest.Weights(
             model: source.model, hub: source.endpoint, license: license, sizeBytes: sizeBytes)
-        let context: RequestContext? = RequestContext.current
+        let context: RequestContext? = try RequestContext.required()
         let isRecorded: Bool = try await state.read { view in
             let check: AdmissionCheck = AdmissionCheck(view)
             try check.enforce(in: namespace, context) { [AdmissionRequest(installing: weights)] }
@@ -48,6 +49,7 @@ extension NodeBackend {
         try await core.propose(
             .changeRecords(
                 ChangeRecords([item], keepNewest: [AdmissionCheck.licenseKind: FeatureRecord.countMaxPerKind])),
+            as: .duty("model metadata"),
             deadline: Self.writeDeadline)
     }
 }
@@ -72,22 +74,6 @@ struct AdmissionCheck {
     }
 
     static func name(of source: WeightsSource) -> String { "\(source.endpoint)/\(source.model)@\(source.commit)" }
-
-    /// Nil for a change that starts nothing, such as stopping or deleting.
-    static func namespace(of change: Change) -> String? {
-        switch change {
-        case .putApp, .rollBackApp, .putJob, .putCron, .putWeights: Workloads.namespace(of: change)
-        case .startApp(let body), .restartApp(let body): body.app.namespace
-        case .changeService(let body) where body.action != .stop: body.app.namespace
-        case .scaleService(let body) where body.replicas > 0: body.app.namespace
-        case .putAutoscaler(let body) where body.rule != nil: body.app.namespace
-        case .guideRollout(let body) where [.take(.promote), .take(.resume)].contains(body.step): body.app.namespace
-        case .setCron(let body) where !body.paused: body.cron.namespace
-        case .changeServiceSize(let body):
-            if case .resize(let resize) = body.step, resize.replacesTasks { body.app.namespace } else { nil }
-        default: nil
-        }
-    }
 
     /// - Parameter context: receives the warnings. The state is read on a thread that has no task-local values.
     /// - Returns: the policies of the namespace.
@@ -121,26 +107,24 @@ struct AdmissionCheck {
         ).about(Problem.Subject(kind: AdmissionAPI.subjectKind, name: name))
     }
 
-    func requests(of change: Change, in namespace: String) throws -> [AdmissionRequest] {
-        if case .putWeights(let body) = change {
-            return [AdmissionRequest(installing: try weights(body.source, body.files))]
+    func requests(of impact: ChangeImpact, in namespace: String) throws -> [AdmissionRequest] {
+        if case .model(let source, let files) = impact.start {
+            return [AdmissionRequest(installing: try weights(source, files))]
         }
         let installed: [WeightsRow] = try view.weights(namespace: namespace)
-        return try services(startedBy: change).map { try request($0, installed) }
+        return try services(startedBy: impact).map { try request($0, installed) }
     }
 
-    func services(startedBy change: Change) throws -> [ServiceSpec] {
-        switch change {
-        case .startApp(let body), .restartApp(let body): return try services(of: body.app)
-        case .guideRollout(let body): return try services(of: body.app)
-        case .changeService(let body): return try services(of: body.app).filter { $0.name == body.service }
-        case .putAutoscaler(let body): return try services(of: body.app).filter { $0.name == body.service }
-        case .changeServiceSize(let body): return try services(of: body.app).filter { $0.name == body.service }
-        case .scaleService(let body):
-            return try view.services(namespace: body.app.namespace, app: body.app.name)
-                .filter { $0.name == body.service && $0.replicas < body.replicas }.map(\.spec)
-        case .setCron(let body): return try view.cron(body.cron).map { [$0.spec.service] } ?? []
-        default: return try Workloads.services(deployedBy: change, view)
+    func services(startedBy impact: ChangeImpact) throws -> [ServiceSpec] {
+        switch impact.start {
+        case .deployment: try impact.deployedServices(in: view)
+        case .app(let app): try services(of: app)
+        case .service(let name, let app): try services(of: app).filter { $0.name == name }
+        case .replicas(let count, let name, let app):
+            try view.services(namespace: app.namespace, app: app.name)
+                .filter { $0.name == name && $0.replicas < count }.map(\.spec)
+        case .schedule(let key): try view.cron(key).map { [$0.spec.service] } ?? []
+        case .model, nil: []
         }
     }
 

@@ -8,16 +8,16 @@ internal import Store
 extension NodeBackend {
     /// Checks a change of the current request against the workloads that it affects. Every write passes here.
     func permit(_ change: Change) async throws {
-        guard let caller = RequestContext.current?.caller, caller.isRestricted,
-            let namespace = Workloads.namespace(of: change)
-        else { return }
+        guard let caller = try RequestContext.required()?.caller, caller.isRestricted else { return }
+        let impact = change.impact
+        guard let access = impact.access, let namespace = impact.namespace else { return }
         // A node that is behind may not know yet that an app has become privileged.
         try await catchUp()
         let ports = webObstacles.ports
         try await state.read { view in
-            let deployed = try Workloads.services(deployedBy: change, view)
+            let deployed = try impact.deployedServices(in: view)
             try Authorization.judge(caller, portsOf: deployed, web: ports)
-            try Workloads(view, namespace: namespace, caller: caller).judge(change, deployed: deployed)
+            try Workloads(view, namespace: namespace, caller: caller).judge(access, deployed: deployed)
         }
     }
 
@@ -89,67 +89,33 @@ struct Workloads: Sendable {
             }
     }
 
-    /// Nil for a change that gives no control of a workload, such as stopping, restarting or scaling it.
-    static func namespace(of change: Change) -> String? {
-        switch change {
-        case .putApp(let body): body.spec.key.namespace
-        case .rollBackApp(let body): body.app.namespace
-        case .deleteApp(let body): body.app.namespace
-        case .putAutoscaler(let body): body.rule?.command == nil ? nil : body.app.namespace
-        case .putJob(let body): body.namespace
-        case .removeJob(let body): body.job.namespace
-        case .putCron(let body): body.cron.namespace
-        case .deleteCron(let body): body.cron.namespace
-        case .putConfig(let body): body.config.namespace
-        case .putSecret(let body): body.secret.namespace
-        case .renameVolume(let body): body.volume.namespace
-        case .deleteVolume(let body): body.volume.namespace
-        case .putWeights(let body): body.weights.namespace
-        default: nil
-        }
-    }
-
-    static func services(deployedBy change: Change, _ view: StateView) throws -> [ServiceSpec] {
-        switch change {
-        case .putApp(let body): body.spec.services
-        case .rollBackApp(let body): try view.releases(of: body.app).first { $0.number == body.release }?.services ?? []
-        case .putJob(let body): [body.spec.service]
-        case .putCron(let body): [body.spec.service]
-        default: []
-        }
-    }
-
-    func judge(_ change: Change, deployed: [ServiceSpec]) throws(Problem) {
-        switch change {
-        case .putApp(let body):
-            try judge(changing: body.spec.key)
+    func judge(_ access: ChangeImpact.Access, deployed: [ServiceSpec]) throws(Problem) {
+        switch access {
+        case .deployApp(let app, let files):
+            try judge(changing: app)
             if let host = deployed.first(where: { $0.standalone != nil })?.options?.networkOf {
                 try judge("share the network of task `\(host)`") { $0.spec.standalone?.task.raw == host }
             }
-            for file in body.files ?? [] { try judge(writing: file.kind, file.name) }
-        case .rollBackApp(let body):
-            try judge(changing: body.app)
+            for file in files { try judge(writing: file.kind, file.name) }
+        case .rollBackApp(let app):
+            try judge(changing: app)
             // A rollback makes the old content of its files the newest, which the next run of a schedule gets.
             let files = Set(deployed.flatMap(\.fileKeys))
-            try judge("restore the files of `\(body.app.name)`") {
+            try judge("restore the files of `\(app.name)`") {
                 $0.isSchedule && !files.isDisjoint(with: $0.spec.fileKeys)
             }
-        case .putCron(let body): try judge(changing: body.cron, isSchedule: true)
-        case .deleteApp(let body): try judge(deleting: body.app)
-        case .removeJob(let body): try judge(deleting: body.job)
-        case .deleteCron(let body): try judge(deleting: body.cron, isSchedule: true)
-        case .putAutoscaler(let body):
-            try judge("run a command in app `\(body.app.name)`") { $0.key == body.app && !$0.isSchedule }
-        case .putJob(let body):
-            try Authorization.judge(caller, to: "run job `\(body.name)`", affecting: "the job", deployed)
-        case .putConfig(let body): try judge(writing: .config, body.config.name)
-        case .putSecret(let body): try judge(writing: .secret, body.secret.name)
-        case .renameVolume(let body):
-            for name in [body.volume.name, body.name] { try judge(volume: name, "rename volume `\(body.volume)`") }
-        case .deleteVolume(let body): try judge(volume: body.volume.name, "delete volume `\(body.volume)`")
-        case .putWeights(let body):
-            for place in body.places { try judge(volume: place.volume, "install a model into `\(place.volume)`") }
-        default: break
+        case .putSchedule(let key): try judge(changing: key, isSchedule: true)
+        case .delete(let key, let isSchedule): try judge(deleting: key, isSchedule: isSchedule)
+        case .runCommand(let app):
+            try judge("run a command in app `\(app.name)`") { $0.key == app && !$0.isSchedule }
+        case .runJob(let name):
+            try Authorization.judge(caller, to: "run job `\(name)`", affecting: "the job", deployed)
+        case .writeFile(let kind, let name): try judge(writing: kind, name)
+        case .renameVolume(let volume, let newName):
+            for name in [volume.name, newName] { try judge(volume: name, "rename volume `\(volume)`") }
+        case .deleteVolume(let volume): try judge(volume: volume.name, "delete volume `\(volume)`")
+        case .installModel(let volumes):
+            for volume in volumes { try judge(volume: volume, "install a model into `\(volume)`") }
         }
         for name in deployed.flatMap(\.volumeNames) { try judge(volume: name, "mount volume `\(name)`") }
     }
@@ -193,7 +159,7 @@ struct Workloads: Sendable {
     }
 
     /// Its volumes would stay, and nothing would show any more whose data they hold.
-    private func judge(deleting key: ObjectKey, isSchedule: Bool = false) throws(Problem) {
+    private func judge(deleting key: ObjectKey, isSchedule: Bool) throws(Problem) {
         try judge("delete `\(key.name)`, which has volumes") {
             $0.key == key && $0.isSchedule == isSchedule && !$0.spec.volumeNames.isEmpty
         }

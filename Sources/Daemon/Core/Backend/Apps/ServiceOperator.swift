@@ -7,8 +7,8 @@ internal import Synchronization
 package protocol ServiceOperator: Sendable {
     /// Runs before the images of a deploy or a plan are looked up.
     func prepare(_ spec: AppSpec, _ backend: NodeBackend) async throws
-    /// Runs before every write of the API.
-    func admit(_ change: Change, _ backend: NodeBackend) async throws
+    /// Runs before every write of the backend that can damage a managed service.
+    func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws
 }
 

@@ -46,7 +46,7 @@ extension NodeBackend {
         let hash: String = Hexadecimal.text(Authentication.digest(of: token))
         // Every role may call this route, so it is not audited as a write by itself.
         let act = Act(by: caller, what: "renew", kind: .token, namespace: "", name: id)
-        return try await RequestContext.$current.withValue(RequestContext(caller: caller, act: act)) {
+        return try await RequestContext(caller: caller, act: act).perform {
             try await changeRotation(of: id) { try await Self.renewed($0, to: hash, by: caller, grace: request.grace) }
         }
     }

@@ -78,7 +78,9 @@ extension NodeBackend {
         let event: Announcement = Announcement(
             kind: "hub", type: "hf.refresh.\(step)", namespace: nil, name: hub.hub.host, data: data)
         do {
-            try await core.propose(try Announcement.change([event], with: records), deadline: Self.hubReportDeadline)
+            try await core.propose(
+                try Announcement.change([event], with: records), as: .duty("model metadata"),
+                deadline: Self.hubReportDeadline)
         } catch {
             // Also the case in a cluster with nodes of an older version.
             log.info("cannot record a hub refresh", metadata: ["error": "\(failureText(error))"])

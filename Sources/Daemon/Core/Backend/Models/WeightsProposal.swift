@@ -20,6 +20,7 @@ extension NodeBackend {
         let item: ChangeRecords.Item = try .put(Self.traitsKind, AdmissionCheck.name(of: source), encoding: traits)
         try await core.propose(
             .changeRecords(ChangeRecords([item], keepNewest: [Self.traitsKind: FeatureRecord.countMaxPerKind])),
+            as: .duty("model metadata"),
             deadline: Self.writeDeadline)
     }
 

@@ -156,7 +156,8 @@ extension NodeBackend {
     /// What is there is found again without it.
     func note(_ change: Change?, of key: ObjectKey) async {
         guard let change else { return }
-        do { try await write(change) } catch {
+        // A session can end after its request, and then has no caller.
+        do { _ = try await Authority.duty("volume backups").perform { try await write(change) } } catch {
             log.warning(
                 "cannot record the result of a backup",
                 metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])

@@ -53,7 +53,8 @@ extension NodeBackend {
     }
 
     private func removeClone(_ key: ObjectKey) async {
-        do { _ = try await deleteVolume(key) } catch {
+        // A session can end after its request, and then has no caller.
+        do { _ = try await Authority.duty("volume clones").perform { try await deleteVolume(key) } } catch {
             log.warning(
                 "cannot delete the empty volume of a failed clone",
                 metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])

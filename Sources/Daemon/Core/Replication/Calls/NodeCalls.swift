@@ -119,7 +119,8 @@ package final class NodeCalls: Sendable {
     /// Answers a call of this node to itself, without encoding it.
     private func carryOut<Call: NodeCall>(_ call: Call, for member: MemberID) async throws -> Call.Answer {
         for case let handler as NodeCallHandler<Call> in try registeredHandlers() {
-            return try await handler.answer(call, member)
+            // A call from another node brings no authority, and this one must behave the same.
+            return try await Authority.withhold { try await handler.answer(call, member) }
         }
         throw Problem(.internal, "this node has no handler for \(Call.self)")
     }

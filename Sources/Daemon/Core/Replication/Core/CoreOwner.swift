@@ -354,7 +354,7 @@ package final class CoreOwner: Sendable {
             let applied = proposals.appliedIndex
             guard consensus.status.isReady, peers.withLock({ $0 != nil }), applied != compared else { continue }
             do {
-                compared = try await propose(.compareState, deadline: .seconds(5)).index
+                compared = try await propose(.compareState, as: .duty("state comparison"), deadline: .seconds(5)).index
             } catch {
                 log.debug("cannot start a comparison of the cluster state", metadata: ["error": "\(error)"])
             }

@@ -9,11 +9,25 @@ internal import Synchronization
 
 /// Changes of this node's clients and of its own core, taken here or carried to whoever leads.
 extension CoreOwner {
-    /// Set by a leader for writes that have no precondition. They fail once this term has ended: if they were
-    /// forwarded, they could overwrite newer decisions of the next leader.
-    @TaskLocal package static var requiredTerm: UInt64?
+    /// Proposes a change of the leader or of a duty. No rights or admission policies are checked, so a caller's change
+    /// must go through `NodeBackend.write`.
+    ///
+    /// - Throws: `internal` for a caller's change; else as `propose(guarded:)`.
+    @discardableResult
+    package func propose(
+        _ change: Change, as authority: Authority, request: String? = nil, act: Act? = nil, deadline: Duration
+    ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        // A request may have a duty do its bookkeeping, but not anything that the guards could deny to its caller.
+        guard !authority.isRequest, Authority.current?.isRequest != true || !change.impact.needsGuards else {
+            throw Problem(
+                .internal, "cannot write a caller's change without checking its permissions: nothing was changed",
+                hint: "this is a bug; please report it")
+        }
+        return try await propose(guarded: change, as: authority, request: request, act: act, deadline: deadline)
+    }
 
-    /// Proposes a change, here or at whoever leads, and waits until it is applied here.
+    /// Proposes a change, here or at whoever leads, and waits until it is applied here. Only `NodeBackend.write`
+    /// calls this directly, once the change has passed its guards.
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.
     /// - Parameter act: the audit record to store with the change; only from feature level 6 on.
@@ -22,8 +36,10 @@ extension CoreOwner {
     ///   `timeout` may still take effect.
     @discardableResult
     package func propose(
-        _ change: Change, request: String? = nil, act: Act? = nil, deadline: Duration
+        guarded change: Change, as authority: Authority, request: String?, act: Act?, deadline: Duration
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
+        // A duty that is part of a leader's work ends with that leader's term.
+        let requiredTerm = authority.term ?? Authority.current?.term
         if proposals.isFull || consensus.isFull {
             throw Problem(.busy, "too many requests are queued on this node", hint: "try again in a moment")
         }
@@ -38,7 +54,7 @@ extension CoreOwner {
         var isInDoubt = false
         while true {
             let status = consensus.status
-            if let term = Self.requiredTerm, term != status.term { throw isInDoubt ? Self.inDoubt : Self.noLeader }
+            if let term = requiredTerm, term != status.term { throw isInDoubt ? Self.inDoubt : Self.noLeader }
             let outcome: Proposals.Outcome
             if status.isLeader {
                 outcome = await proposals.propose(deadline: end) { [payload] token in

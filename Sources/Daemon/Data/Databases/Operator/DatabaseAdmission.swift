@@ -23,59 +23,55 @@ struct DatabaseAdmission: ServiceOperator {
         if hasDatabase { try await tools.ensure(backend) }
     }
 
-    func admit(_ change: Change, _ backend: NodeBackend) async throws {
-        switch change {
-        case .putApp(let body): try await createStates(of: body.spec, backend)
-        case .rollBackApp(let body):
+    func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws {
+        switch operation {
+        case .deploy(let spec): try await createStates(of: spec, backend)
+        case .rollBack(let app, let release):
             let spec: AppSpec = try await backend.state.read { view in
                 let spec: AppSpec = AppSpec(
-                    key: body.app,
-                    services: try view.releases(of: body.app).first { $0.number == body.release }?.services ?? [])
+                    key: app, services: try view.releases(of: app).first { $0.number == release }?.services ?? [])
                 try Self.check(spec, view)
                 return spec
             }
             try await createStates(of: spec, backend)
-        case .scaleService(let body):
-            if try await hasDatabase(body.app, body.service, backend) {
-                try DatabaseService.check(replicas: body.replicas)
-            }
-        case .putAutoscaler(let body) where body.rule != nil:
-            guard try await hasDatabase(body.app, body.service, backend) else { return }
+        case .scale(let app, let service, let replicas):
+            if try await hasDatabase(app, service, backend) { try DatabaseService.check(replicas: replicas) }
+        case .autoscale(let app, let service):
+            guard try await hasDatabase(app, service, backend) else { return }
             throw Problem(
                 .conflict, "cannot autoscale a database: each new replica copies all data",
                 hint: "use `hivemind app scale`")
-        case .renameApp(let body):
-            guard try await hasDatabase(body.app, nil, backend) else { return }
+        case .renameApp(let app):
+            guard try await hasDatabase(app, nil, backend) else { return }
             throw Problem(
                 .conflict,
-                "cannot rename app `\(body.app)`: the secrets and backups of its database are named after it",
+                "cannot rename app `\(app)`: the secrets and backups of its database are named after it",
                 hint: "create another database, and fill it with `hivemind database restore --source`")
-        case .renameVolume(let body):
-            try await admit(overwriting: ObjectKey(namespace: body.volume.namespace, name: body.name), backend)
-            let owner: Database? = try await backend.state.read { try Self.owner(of: body.volume, $0)?.database($0) }
-            if owner != nil { try await admit(overwriting: body.volume, backend) }
-        case .deleteSecret(let body):
+        case .renameVolume(let volume, let name):
+            try await admit(overwriting: ObjectKey(namespace: volume.namespace, name: name), backend)
+            let owner: Database? = try await backend.state.read { try Self.owner(of: volume, $0)?.database($0) }
+            if owner != nil { try await admit(overwriting: volume, backend) }
+        case .deleteSecret(let secret):
             let user: Database? = try await backend.state.read { view in
-                try Database.all(view, namespace: body.secret.namespace).first {
-                    $0.view.passwordSecret == body.secret.name
-                        || $0.stored?.state.bucketSecrets.contains(body.secret.name) == true
+                try Database.all(view, namespace: secret.namespace).first {
+                    $0.view.passwordSecret == secret.name
+                        || $0.stored?.state.bucketSecrets.contains(secret.name) == true
                 }
             }
             guard let user else { return }
             throw Problem(
-                .conflict, "secret `\(body.secret)` is used by database `\(user.view.name)`",
+                .conflict, "secret `\(secret)` is used by database `\(user.view.name)`",
                 hint: "change it with `hivemind secret set`")
-        case .changeRecords(let body):
+        case .changeRecords(let items):
             // The operator deploys these resources with its own rights.
-            guard let caller = RequestContext.current?.caller, caller.isRestricted,
-                body.items.contains(where: {
+            guard let caller = try RequestContext.required()?.caller, caller.isRestricted,
+                items.contains(where: {
                     $0.kind == FeatureRecord.resourceKind && $0.name.hasPrefix("\(DatabaseResources.kind)/")
                 })
             else { return }
             throw Problem(
                 .forbidden, "\(caller) is restricted and may not change Database resources",
                 hint: "use `hivemind database` and `hivemind app`")
-        default: break
         }
     }
 
@@ -231,13 +227,13 @@ struct DatabaseAdmission: ServiceOperator {
                 ]
             }
             if !items.isEmpty {
-                try await backend.core.propose(.changeRecords(ChangeRecords(items)), deadline: .seconds(15))
+                try await backend.core.propose(
+                    .changeRecords(ChangeRecords(items)), as: .duty("databases"), deadline: .seconds(15))
             }
             guard let password, !hasPassword else { continue }
             let sealed: String = try await backend.seal.seal(
                 SecretBytes(Array(DatabaseSecrets.newPassword().utf8)).base64)
-            try await backend.core.propose(
-                .putSecret(PutSecret(secret: password, sealedData: sealed)), deadline: .seconds(15))
+            try await backend.writePrerequisite(.putSecret(PutSecret(secret: password, sealedData: sealed)))
         }
     }
 }

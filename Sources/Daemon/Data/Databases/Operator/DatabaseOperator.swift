@@ -27,7 +27,7 @@ package struct DatabaseOperator: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("databases").performUntilShutdown {
             // Heartbeats drive the keepers, so a slow pass here does not delay a failover.
             var memory: Memory = Memory()
             while (try? await Task.sleep(for: .seconds(1))) != nil {

@@ -130,7 +130,9 @@ actor Keepers {
             ])
             let act: Act? = Self.act(from: stored.state, to: state, database.view)
             do {
-                index = try await backend.core.propose(.changeRecords(change), act: act, deadline: .seconds(3)).index
+                index = try await backend.core.propose(
+                    .changeRecords(change), as: .duty("databases"), act: act, deadline: .seconds(3)
+                ).index
             } catch {
                 keepers[state.id]?.rename(newID())
                 // Another voter may still be able to write.

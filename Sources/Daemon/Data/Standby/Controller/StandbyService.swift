@@ -97,7 +97,7 @@ package final class StandbyService: Service {
 
     package func run() async throws {
         let keeper: CopyKeeper = CopyKeeper(host: host, backend: backend)
-        await cancelWhenGracefulShutdown { [self] in
+        await Authority.duty("standbys").performUntilShutdown { [self] in
             // Most clusters have no standby, and pay for one query a second.
             while !host.store.exists, (try? await host.state.read { try $0.volumesWithStandbys().isEmpty }) ?? true {
                 do { try await Task.sleep(for: .seconds(1)) } catch { return }
@@ -199,10 +199,9 @@ package final class StandbyService: Service {
 
     private func propose(_ change: ChangeRecords?) async throws {
         guard let change else { return }
-        do { try await backend.core.propose(.changeRecords(change), deadline: .seconds(3)) } catch let problem
-            as Problem
-            where problem.code == .preconditionFailed
-        {
+        do {
+            try await backend.core.propose(.changeRecords(change), as: .duty("standbys"), deadline: .seconds(3))
+        } catch let problem as Problem where problem.code == .preconditionFailed {
             // The next round decides again.
             return
         }

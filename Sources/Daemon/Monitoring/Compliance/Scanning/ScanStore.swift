@@ -50,7 +50,8 @@ struct ScanStore: Sendable {
             try await backend.readBarrier(.linearizable)
             let change: ChangeRecords = try await backend.state.read { try Self.change(attempt, findings, $0) }
             do {
-                _ = try await backend.core.propose(.changeRecords(change), deadline: .seconds(15))
+                _ = try await backend.core.propose(
+                    .changeRecords(change), as: .duty("image scans"), deadline: .seconds(15))
                 return
             } catch let problem as Problem where problem.code == .preconditionFailed {
                 continue

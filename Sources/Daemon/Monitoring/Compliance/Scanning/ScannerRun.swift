@@ -36,7 +36,7 @@ struct ScannerRun: Sendable {
     func run() async throws -> Output {
         // The job belongs to the cluster, so the rights of the caller do not limit it. A task of its own is not
         // cancelled with the request, and can therefore clean up.
-        try await RequestContext.$current.withValue(nil) {
+        try await Authority.duty("image scans").perform {
             let spec: JobSpec = job.spec(image: image)
             let key: ObjectKey = try await Task { try await backend.runScanner(spec, named: TrivyJob.name) }.value
             do { return try await withTimeout(key) } catch {

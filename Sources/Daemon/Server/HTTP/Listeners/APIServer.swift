@@ -5,6 +5,7 @@ package import Logging
 internal import Model
 package import NIOCore
 internal import NIOPosix
+internal import Replication
 internal import ServiceLifecycle
 internal import Synchronization
 
@@ -48,7 +49,10 @@ package struct APIServer: Service {
     }
 
     /// - Throws: `APIServerError` when the socket is another daemon's or cannot be made.
-    package func run() async throws {
+    /// Requests do not inherit the authority of the task that started the server.
+    package func run() async throws { try await Authority.withhold { try await serve() } }
+
+    private func serve() async throws {
         // Containers see the directory of theirs: one that held the lock would keep the daemon from starting again.
         let name: Substring = socketPath.split(separator: "/").last ?? ""
         let lockPath: String = "\(dataDirectory)/\(name == "hivemind.sock" ? "api" : name).lock"

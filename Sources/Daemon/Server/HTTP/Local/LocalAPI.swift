@@ -3,6 +3,7 @@ internal import HTTPTypes
 package import Logging
 internal import Model
 internal import NIOCore
+internal import Replication
 internal import Store
 
 /// Authorizes a request, runs its handler and audits it. The listeners and calls inside the process share these steps.
@@ -64,8 +65,10 @@ package final class LocalAPI: Sendable {
     }
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
-        guard let context = request.changeContext else { return try await handle(route, request) }
-        return try await RequestContext.$current.withValue(context) { try await handle(route, request) }
+        guard let context = request.changeContext else {
+            return try await Authority.withhold { try await handle(route, request) }
+        }
+        return try await context.perform { try await handle(route, request) }
     }
 
     private func handle(_ route: Route, _ request: APIRequest) async throws -> APIReply {

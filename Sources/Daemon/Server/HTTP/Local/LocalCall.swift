@@ -6,6 +6,7 @@ internal import HummingbirdCore
 internal import Model
 package import NIOCore
 internal import NIOPosix
+internal import Replication
 internal import Synchronization
 
 /// A request to the API from inside the process.
@@ -124,17 +125,14 @@ extension LocalAPI {
         let slot = try metrics.pools(limits).slot(for: source, caller)
         defer { slot?.release() }
         let writer = BodyStreamWriter(PieceWriter(take: take), nil, stall: nil, isWebSocket: false)
-        try await source.produce(to: writer, limits: limits)
+        try await Authority.withhold { try await source.produce(to: writer, limits: limits) }
     }
 
     private func performNested(_ route: Route, _ request: APIRequest) async throws -> APIReply {
         let deadline = NIODeadline.now() + TimeAmount(route.isImageWork ? limits.image : limits.ordinary)
         let eventLoop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        // The audit record of the calling request must not be attached to this one.
-        return try await RequestContext.$current.withValue(nil) {
-            try await Self.$depth.withValue(Self.depth + 1) {
-                try await perform(route, request, by: deadline, on: eventLoop).get()
-            }
+        return try await Self.$depth.withValue(Self.depth + 1) {
+            try await perform(route, request, by: deadline, on: eventLoop).get()
         }
     }
 

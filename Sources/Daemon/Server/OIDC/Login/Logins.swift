@@ -120,7 +120,7 @@ final class Logins: Sendable {
     private func write(_ change: ChangeRecords, by caller: Caller, as action: String) async throws {
         let act = Act(by: caller, what: action, kind: .token, namespace: "", name: caller.token ?? "")
         let context = RequestContext(caller: caller, act: act)
-        try await RequestContext.$current.withValue(context) { _ = try await backend.write(.changeRecords(change)) }
+        try await context.perform { _ = try await backend.write(.changeRecords(change)) }
         if let missing: Act = context.unrecorded { await backend.recordDurably(missing) }
     }
 }

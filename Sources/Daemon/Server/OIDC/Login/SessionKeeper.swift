@@ -36,7 +36,7 @@ package struct SessionKeeper: Service {
                 try SessionLedger($0, now: Clock.now()).pruning
             }
             guard let change else { return }
-            try await backend.core.propose(.changeRecords(change), deadline: .seconds(10))
+            try await backend.core.propose(.changeRecords(change), as: .duty("login sessions"), deadline: .seconds(10))
         }
     }
 }

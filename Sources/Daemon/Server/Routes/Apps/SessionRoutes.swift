@@ -41,7 +41,7 @@ package enum SessionRoutes {
                     session = SingleRunSession(session) {
                         let act = Act(by: caller, what: "delete", kind: .app, namespace: key.namespace, name: key.name)
                         // Nobody is there to be told. An app that cannot be deleted now is listed as ended.
-                        _ = try? await RequestContext.$current.withValue(RequestContext(caller: caller, act: act)) {
+                        _ = try? await RequestContext(caller: caller, act: act).perform {
                             try await backend.deleteApp(key, .none)
                         }
                     }

@@ -37,7 +37,7 @@ package struct LimitKeeper: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("resource limits").performUntilShutdown {
             var reached: Set<Goal> = []
             var failed: [Goal: Failure] = [:]
             var isUsed: Bool = true

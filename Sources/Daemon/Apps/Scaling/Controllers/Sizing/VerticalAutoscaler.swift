@@ -28,7 +28,7 @@ package struct VerticalAutoscaler: Service {
     package init(backend: NodeBackend) { self.backend = backend }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
+        await Authority.duty("vertical autoscaling").performUntilShutdown {
             var memory: [ObjectKey: AppMemory] = [:]
             while true {
                 do { try await Task.sleep(for: .seconds(memory.isEmpty ? 5 : 1)) } catch { return }

@@ -126,7 +126,7 @@ extension DockerRequest {
         let context: RequestContext = RequestContext(caller: caller, act: act)
         do {
             try Authorization.judge(caller, .write, kind, namespace: key.namespace)
-            let value: Value = try await RequestContext.$current.withValue(context) { try await change() }
+            let value: Value = try await context.perform { try await change() }
             if let unrecorded = context.unrecorded { await server.node.recordDurably(unrecorded) }
             return value
         } catch let problem as Problem where problem.code == .forbidden {

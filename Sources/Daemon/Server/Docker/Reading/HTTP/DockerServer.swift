@@ -6,6 +6,7 @@ internal import Model
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+internal import Replication
 internal import Store
 
 /// Serves Docker's dialect of HTTP. The socket that a client connects to decides its permissions.
@@ -43,7 +44,10 @@ package final class DockerServer: Sendable {
             }
             .withBoundSocket(socket).get()
         await withDiscardingTaskGroup { group in
-            for await wire in wires { group.addTask { await self.serve(wire, as: caller) } }
+            for await wire in wires {
+                // A handler gets its caller's authority from `DockerRequest.audited`, and has none without it.
+                group.addTask { await Authority.withhold { await self.serve(wire, as: caller) } }
+            }
             try? await listener.close().get()
         }
     }

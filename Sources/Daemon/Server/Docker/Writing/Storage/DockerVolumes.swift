@@ -55,15 +55,15 @@ package struct DockerVolumes: Sendable {
         try Authorization.judge(request.caller, .write, .volume, namespace: key.namespace)
         // The record comes first, so that no client sees the volume without its name and labels.
         let (kind, record): (String, String) = (DockerVolume.recordKind, DockerVolume.recordName(key))
-        try await write(try await orphans().filter { $0.name != record } + [.put(kind, record, value: pending)])
+        try await write(
+            try await orphans().filter { $0.name != record } + [.put(kind, record, value: pending)], request)
         let view: VolumeView
         do { view = try await request.call(VolumeAPI.put, key.name, query: ["namespace": key.namespace]) } catch {
-            try? await write([.delete(kind, record)])
+            try? await write([.delete(kind, record)], request)
             throw error
         }
-        try await write([
-            .put(kind, record, value: DockerVolume.record(name: name, labels: all, createdAt: view.createdAt))
-        ])
+        let complete = DockerVolume.record(name: name, labels: all, createdAt: view.createdAt)
+        try await write([.put(kind, record, value: complete)], request)
         return try await find(name, request)
     }
 
@@ -76,7 +76,7 @@ package struct DockerVolumes: Sendable {
             throw DockerError(409, "remove \(volume.name): volume is in use: \(problem.detail)")
         }
         if volume.isStandalone {
-            try await write([.delete(DockerVolume.recordKind, DockerVolume.recordName(volume.key))])
+            try await write([.delete(DockerVolume.recordKind, DockerVolume.recordName(volume.key))], request)
         }
     }
 
@@ -96,7 +96,11 @@ package struct DockerVolumes: Sendable {
         }
     }
 
-    private func write(_ items: [ChangeRecords.Item]) async throws {
-        try await catalog.backend.write(.changeRecords(ChangeRecords(items)))
+    /// Not audited: the endpoint that creates or deletes the volume records the request.
+    private func write(_ items: [ChangeRecords.Item], _ request: DockerRequest) async throws {
+        let act = Act(by: request.caller, what: "label", kind: .volume, namespace: request.namespace, name: "")
+        try await RequestContext(caller: request.caller, act: act, isAudited: false).perform {
+            _ = try await catalog.backend.write(.changeRecords(ChangeRecords(items)))
+        }
     }
 }
