@@ -68,7 +68,8 @@ let targets: [Target] = [
     module(
         "Replication", "Daemon/Core/Replication", [.optimized, .loose],
         uses: "DaemonSupport Orchestrator UnixSignals X509"),
-    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "HTTPClient NodeMetrics Replication"),
+    module("Control", "Daemon/Core/Control", [.loose], uses: "Replication"),
+    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control HTTPClient NodeMetrics"),
     module("Secrets", "Daemon/Core/Secrets", [.loose], uses: "Replication"),
     module("Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Alerts HTTPAPI Logs ModelWeights NodeAgent"),
 

@@ -5,6 +5,7 @@ internal import Automation
 internal import Backend
 internal import ClusterMembership
 internal import Compliance
+internal import Control
 internal import Controllers
 internal import CustomResources
 internal import DaemonSupport
@@ -88,6 +89,15 @@ struct Services {
         let network: NodeNetwork
         /// In start order.
         let services: [any Service]
+        let controllers: [any Controller]
+
+        /// The services, and after them the one that runs the controllers.
+        /// - Parameter omitted: types of services and controllers that must not run.
+        func runnable(without omitted: [Any.Type] = []) -> [any Service] {
+            let services = services.filter { service in !omitted.contains { $0 == type(of: service) } }
+            let controllers = controllers.filter { controller in !omitted.contains { $0 == type(of: controller) } }
+            return services + [backend.controllers.service(of: controllers)]
+        }
     }
 
     /// Runs the node as the only one in this process: it handles the signals and sets the proxy exceptions.
@@ -95,7 +105,7 @@ struct Services {
     func run() async throws -> Bool {
         try await assemble { node in
             ProxyExceptions.keep(node.network)
-            try await serve(node.services)
+            try await serve(node.runnable())
         }
         return restart.isRequested
     }
@@ -180,6 +190,8 @@ struct Services {
         WebCall.register(with: calls, networking: effects.networking, obstacles: webObstacles)
         MetricsCall.register(with: calls, store: history)
         ProfileRoutes.register(backend)
+        backend.controllers.register(with: calls)
+        metrics.include { [runner = backend.controllers] in runner.metricsText }
         let upgrades = UpgradeAgent(
             backend: backend, dataDirectory: configuration.dataDirectory, minHealthy: configuration.minHealthy,
             stopNode: { [restart] in restart.request() })
@@ -189,6 +201,11 @@ struct Services {
         let fleet = LinkService(backend: backend, routes: routes, metrics: metrics)
         fleet.register()
         let databases = DatabaseOperator(backend: backend, dataDirectory: configuration.dataDirectory)
+
+        // Only the leader runs these.
+        let controllers: [any Controller] = [
+            Autoscaler(backend: backend, log: log)
+        ]
 
         var services: [any Service] = peers.map { [$0.transport] } ?? []
         services += [
@@ -233,7 +250,7 @@ struct Services {
                 obstacles: webObstacles, log: log),
             RequestLogger(
                 state: state, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
-            CertificateKeeper(core: core, state: state, seal: seal, log: log), Autoscaler(backend: backend, log: log),
+            CertificateKeeper(core: core, state: state, seal: seal, log: log),
             WebWaker(backend: backend, log: log), CanaryWatcher(backend: backend, log: log),
             CoreService(
                 core: core, transport: peers?.transport, compareInterval: configuration.compareInterval,
@@ -278,7 +295,7 @@ struct Services {
             services += tlsServers(routes, backend, metrics, certificates)
         }
         services += peerServices(peers, calls)
-        try await body(Assembly(backend: backend, network: network, services: services))
+        try await body(Assembly(backend: backend, network: network, services: services, controllers: controllers))
     }
 
     /// Another program may have the overlay's port. Only the cluster can choose another one, and this node hears of that only if

@@ -40,6 +40,18 @@ import Testing
         #expect(result.status == 1 && result.out.contains("behind") && result.out.contains("timedatectl"), "\(result)")
     }
 
+    @Test func `a controller that keeps failing has a line, and a single error has none`() async {
+        let failures = [("web", 3), ("api", 1)].map { name, count in
+            ControllerFailure(
+                controller: "canary", kind: "app", namespace: "shop", name: name, reason: Reason(.waiting, "no logs"),
+                count: count, since: Timestamp(milliseconds: 0))
+        }
+        let failing = daemon().on("GET /v1/why/controllers", .ok(ItemList(items: failures, index: 7)))
+        let result = await hivemind("doctor", daemon: failing)
+        #expect(result.status == 1 && result.out.contains("shop/web") && !result.out.contains("shop/api"), "\(result)")
+        #expect(result.out.contains("`canary` failed 3 times in a row: no logs"), "\(result)")
+    }
+
     @Test func `a healthy cluster gets one line and 0`() async {
         let result = await hivemind("doctor", daemon: daemon())
         #expect(result.status == 0 && result.out == "no problems found\n", "\(result)")

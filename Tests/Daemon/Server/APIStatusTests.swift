@@ -19,7 +19,7 @@ import Testing
                 "web", [ServiceSpec(name: "web", image: "nginx"), ServiceSpec(name: "db", image: "redis")])
             try await server.expect([
                 ("GET", "/v1/services", "", 200), ("GET", "/v1/services/web", "", 200),
-                ("GET", "/v1/why/app/web", "", 200),
+                ("GET", "/v1/why/app/web", "", 200), ("GET", "/v1/why/controllers", "", 200),
                 ("GET", "/v1/declarations", "", 200),
                 ("GET", "/v1/apps/web/recommendation", "", 200), ("GET", "/v1/apps/web/autosize", "", 200),
                 ("PUT", "/v1/apps/web/autosize", "{}", 422), ("DELETE", "/v1/apps/none/autosize", "", 404),

@@ -27,14 +27,14 @@ struct SimulatedNode: Sendable {
         var name = "n1"
         /// A list of peers. The body then starts without waiting for a leader.
         var peersFile: String?
-        /// Services that must not run, so that the state they would change stays as it is.
-        var omitted: [any Service.Type] = []
+        /// Services and controllers that must not run, so that the state they would change stays as it is.
+        var omitted: [any Sendable.Type] = []
         var configure: @Sendable (inout DaemonConfiguration) -> Void = { _ in }
     }
 
     /// Tests start their own API servers. `CertificateReload` and `MemoryTrimmer` act on the whole process, and the alerts of
     /// `AlertWatcher` depend on how full the host's disk is.
-    fileprivate static let neverStarted: [any Service.Type] = [
+    fileprivate static let neverStarted: [any Sendable.Type] = [
         APIServer.self, TLSListener.self, CertificateReload.self, MemoryTrimmer.self, AlertWatcher.self,
     ]
 
@@ -88,8 +88,7 @@ private func runNode(_ options: SimulatedNode.Options, _ body: @Sendable (Simula
     let services = try await Services(
         configuration, peers, identity, state, core, effects, readers: SimulatedNode.readers, log: log)
     try await services.assemble { assembly in
-        let omitted = SimulatedNode.neverStarted + options.omitted
-        let started = assembly.services.filter { service in !omitted.contains { $0 == type(of: service) } }
+        let started = assembly.runnable(without: SimulatedNode.neverStarted + options.omitted)
         let node = SimulatedNode(backend: assembly.backend, runtime: runtime, directory: directory)
         try await withServices(started.map { .init(service: $0) }) { _ in
             if peers == nil { try await node.waitUntilReady() }

@@ -3,6 +3,7 @@ package import APIModel
 package import Alerts
 package import ClusterMembership
 internal import ContainerRuntime
+package import Control
 internal import DaemonSupport
 internal import FoundationEssentials
 package import HTTPAPI
@@ -27,6 +28,7 @@ package import WebRouting
 package final class NodeBackend: Sendable {
     package let state: StateMachine
     package let core: CoreOwner
+    package let controllers: ControllerRunner
     package let effects: Effects
     let publisher: Publisher
     let networkRepair: NetworkRepair
@@ -79,6 +81,7 @@ package final class NodeBackend: Sendable {
         self.state = state
         reader = StateReader(state)
         self.core = core
+        controllers = ControllerRunner(core: core, log: log)
         self.effects = effects
         self.publisher = publisher
         self.networkRepair = networkRepair

@@ -51,7 +51,8 @@ package struct Checkup: Sendable {
         async let alerts = part("alerts", alerts)
         async let apps = part("apps", apps)
         async let fleet = part("fleet", fleet)
-        let looked = await [nodes, network, disks, certificates, apps, fleet].flatMap(\.self)
+        async let controllers = part("controllers", controllers)
+        let looked = await [nodes, network, disks, certificates, apps, fleet, controllers].flatMap(\.self)
         // Where a line sends people to the same command already, an alert adds nothing.
         let open = await alerts.filter { alert in
             guard let remedy = alert.remedy else { return true }
@@ -186,6 +187,24 @@ package struct Checkup: Sendable {
         }
         guard link.state == .error, let name = link.name, let error = link.error else { return [] }
         return [Finding(about: "fleet `\(name)`", problem: error, remedy: "hivemind fleet status")]
+    }
+
+    private func controllers() async throws -> [Finding] {
+        let failures: [ControllerFailure]
+        do {
+            failures = try await client.call(SystemAPI.controllerFailures).value.items
+        } catch let error as CLIError where error.exit == .notFound {
+            // Nodes before 0.4.0 have no such route.
+            return []
+        }
+        // A single error is often a lost race, which the retry resolves.
+        return failures.filter { $0.count > 1 || $0.reason.code == .deadlineExceeded }.map { failure in
+            let isElsewhere = failure.kind != "namespace" && failure.namespace != ObjectKey.defaultNamespace
+            let path = [isElsewhere ? failure.namespace : nil, failure.name].compactMap(\.self).joined(separator: "/")
+            return Finding(
+                about: path.isEmpty ? failure.kind : "\(failure.kind) `\(path)`", problem: failure.explanation.message,
+                remedy: failure.explanation.hint)
+        }
     }
 
     private func alerts() async throws -> [Finding] {

@@ -1,34 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
 package import Logging
 internal import Model
 internal import NodeAgent
 internal import NodeMetrics
 internal import Orchestrator
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Replication
+package import Store
 internal import WebRouting
 
-/// Has the replicas of services follow what they use, while this member leads.
-package struct Autoscaler: Service {
+/// Scales services by their usage. The key is a namespace, because its services share the queries to all nodes.
+package struct Autoscaler: Controller {
+    package static let name: String = "autoscaler"
     static let interval = Duration.seconds(10)
     /// Five minutes.
     private static let looksPerNews = 30
 
-    private struct Key: Hashable {
+    fileprivate struct ServiceKey: Hashable {
         var app: ObjectKey
         var service: String
     }
 
     /// What the leader remembers from one look to the next; whoever leads next begins anew.
-    private struct Memory {
-        var plans: [Key: AutoscalePlan] = [:]
+    package struct Memory: Sendable {
+        fileprivate var plans: [ServiceKey: AutoscalePlan] = [:]
         /// Those that a quota kept from more replicas the last time.
-        var held: Set<Key> = []
+        fileprivate var held: Set<ServiceKey> = []
         /// How often in a row their command said nothing.
-        var faults: [Key: Int] = [:]
+        fileprivate var faults: [ServiceKey: Int] = [:]
     }
 
     private struct Subject: Sendable {
@@ -57,26 +58,33 @@ package struct Autoscaler: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await Authority.duty("autoscaling").performUntilShutdown {
-            var memory = Memory()
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                guard backend.core.consensus.status.isReady else {
-                    memory = Memory()
-                    continue
-                }
-                do { try await look(&memory) } catch {
-                    log.warning("cannot evaluate autoscaling rules", metadata: ["error": "\(failureText(error))"])
-                }
-            }
-        }
+    /// `AutoscalePlan` compares consecutive measurements, so a change must not bring the next one forward.
+    package var limits: WorkLimits {
+        WorkLimits(workers: 32, deadline: .seconds(120), pause: Self.interval, backoff: Self.interval...Self.interval)
     }
 
-    private func look(_ memory: inout Memory) async throws {
+    package func allKeys(in state: StateView) throws -> [String] { try state.autoscalers().map(\.app.namespace) }
+
+    package func keys(for touched: Touched, in state: StateView) -> [String] {
+        touched.changes.compactMap { if case .putAutoscaler(let put) = $0 { put.app.namespace } else { nil } }
+    }
+
+    package func subject(of namespace: String) -> ControllerSubject { .namespace(namespace) }
+    package func makeMemory() -> Memory { Memory() }
+
+    package func reconcile(_ namespace: String, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
         let now = Clock.now()
-        let subjects = try await backend.state.read { view in try Self.subjects(view, now: now) }
-        let present = Set(subjects.map { Key(app: $0.row.app, service: $0.row.service) })
+        let subjects: [Subject]? = try await backend.state.read { view in
+            let rows = try view.autoscalers().filter { $0.app.namespace == namespace }
+            return rows.isEmpty ? nil : try Self.subjects(rows, view, now: now)
+        }
+        guard let subjects else { return .done }
+        try await scale(subjects, in: namespace, &memory)
+        return .after(Self.interval)
+    }
+
+    private func scale(_ subjects: [Subject], in namespace: String, _ memory: inout Memory) async throws {
+        let present = Set(subjects.map { ServiceKey(app: $0.row.app, service: $0.row.service) })
         memory.plans = memory.plans.filter { present.contains($0.key) }
         memory.faults = memory.faults.filter { present.contains($0.key) }
         guard !subjects.isEmpty else { return }
@@ -86,12 +94,12 @@ package struct Autoscaler: Service {
             working.isEmpty ? [] : try await backend.stats(namespace: nil, app: nil, tasks: working.map(\.raw)).items
         let requests =
             subjects.contains { $0.row.rule.requestsPerSecond != nil || $0.row.rule.min == 0 }
-            ? await requests(now: Clock.now()) : nil
+            ? await requests(in: namespace, now: Clock.now()) : nil
         // Last of all, so that next to nothing comes between the count and the decision.
-        let counts: [Key: [NodeID: Int64]] = try await forwarded(to: subjects)
+        let counts: [ServiceKey: [NodeID: Int64]] = try await forwarded(to: subjects)
         var changes: [(subject: Subject, number: Int, isSleep: Bool)] = []
         for subject in subjects {
-            let (row, service) = (subject.row, subject.service), key = Key(app: row.app, service: row.service)
+            let (row, service) = (subject.row, subject.service), key = ServiceKey(app: row.app, service: row.service)
             let use = stats.filter { subject.working.contains($0.task) }.map {
                 AutoscalePlan.Use(cpuPercent: $0.cpuPercent, memoryBytes: $0.memoryBytes)
             }
@@ -143,8 +151,8 @@ package struct Autoscaler: Service {
 
     /// What the commands say, all at the same time: one that hangs holds up the others for its time alone. During a release only
     /// those that may wake a service are asked.
-    private func queues(_ subjects: [Subject]) async -> [Key: QueueAnswer.Reading] {
-        await withTaskGroup(of: (Key, QueueAnswer.Reading).self) { group in
+    private func queues(_ subjects: [Subject]) async -> [ServiceKey: QueueAnswer.Reading] {
+        await withTaskGroup(of: (ServiceKey, QueueAnswer.Reading).self) { group in
             let reader = QueueReader(backend: backend)
             for subject in subjects where subject.isSettled || subject.mayGrow || subject.service.replicas == 0 {
                 let row = subject.row
@@ -152,10 +160,10 @@ package struct Autoscaler: Service {
                 group.addTask {
                     let service = row.rule.commandService ?? row.service
                     let reading = await reader.read(command, in: subject.commandTask, of: service, row.app)
-                    return (Key(app: row.app, service: row.service), reading)
+                    return (ServiceKey(app: row.app, service: row.service), reading)
                 }
             }
-            var found: [Key: QueueAnswer.Reading] = [:]
+            var found: [ServiceKey: QueueAnswer.Reading] = [:]
             for await (key, reading) in group { found[key] = reading }
             return found
         }
@@ -177,17 +185,17 @@ package struct Autoscaler: Service {
 
     /// What the web proxies have passed on until now to services that may fall asleep. A node that does not tell is left out:
     /// the rates and `connected` keep services awake then.
-    private func forwarded(to subjects: [Subject]) async throws -> [Key: [NodeID: Int64]] {
+    private func forwarded(to subjects: [Subject]) async throws -> [ServiceKey: [NodeID: Int64]] {
         let awake: [Subject] = subjects.filter { $0.row.rule.min == 0 && $0.service.replicas > 0 }
         guard !awake.isEmpty else { return [:] }
-        let keys: Set<Key> = Set(awake.map { Key(app: $0.row.app, service: $0.row.service) })
-        let sources: [WebTraffic.Source: Key] = try await backend.state.read { view in
+        let keys: Set<ServiceKey> = Set(awake.map { ServiceKey(app: $0.row.app, service: $0.row.service) })
+        let sources: [WebTraffic.Source: ServiceKey] = try await backend.state.read { view in
             try Self.sources(of: keys, view)
         }
         guard !sources.isEmpty else { return [:] }
         let routes: Set<WebAddress> = Set(sources.keys.map { $0.address })
         let answers = try await backend.calls.askAll(WebCall.forwarded(routes), deadline: .seconds(2))
-        var found: [Key: [NodeID: Int64]] = [:]
+        var found: [ServiceKey: [NodeID: Int64]] = [:]
         for (node, answer) in answers {
             guard case .success(let told) = answer, let counts = told.forwarded else { continue }
             for count in counts {
@@ -199,13 +207,13 @@ package struct Autoscaler: Service {
     }
 
     /// The goals of routes that are these services.
-    private static func sources(of keys: Set<Key>, _ view: StateView) throws -> [WebTraffic.Source: Key] {
+    private static func sources(of keys: Set<ServiceKey>, _ view: StateView) throws -> [WebTraffic.Source: ServiceKey] {
         let apps: Set<ObjectKey> = Set(keys.map { $0.app })
-        var found: [WebTraffic.Source: Key] = [:]
+        var found: [WebTraffic.Source: ServiceKey] = [:]
         for route in try view.webRoutes() {
             let services = try WebPlan.goals(of: route) { apps.contains($0) ? try view.services(of: $0) : [] }
             for case (let place, let service?) in services.enumerated() {
-                let key = Key(app: service.app, service: service.name)
+                let key = ServiceKey(app: service.app, service: service.name)
                 if keys.contains(key) { found[WebTraffic.Source(route.address, goal: place)] = key }
             }
         }
@@ -246,7 +254,7 @@ package struct Autoscaler: Service {
 
     /// What came by domains to all nodes and went on to services, a second, over half a minute.
     /// - Returns: nil when a node that should know does not tell.
-    private func requests(now: Timestamp) async -> [Key: Double]? {
+    private func requests(in namespace: String, now: Timestamp) async -> [ServiceKey: Double]? {
         // What was measured last may not be written everywhere yet.
         let end = now.milliseconds / 10_000 * 10 - 10
         do {
@@ -254,19 +262,19 @@ package struct Autoscaler: Service {
             let query = MetricQuery(
                 expression: try MetricExpression(
                     "sum by (namespace, app, service) (\(Metric.routeForwarded.rawValue))"),
-                span: try MetricSpan(from: end - 30, to: end, step: 10, now: end), target: nil, namespace: nil,
+                span: try MetricSpan(from: end - 30, to: end, step: 10, now: end), target: nil, namespace: namespace,
                 showsNodes: false)
             let view = try await backend.metrics(query)
             let down = Set(
                 try await backend.state.read { try $0.nodes() }.filter { $0.liveness == .down }.map(\.name))
             guard (view.silent ?? []).allSatisfy({ down.contains($0.node) }) else { return nil }
-            var sums: [Key: Double] = [:]
+            var sums: [ServiceKey: Double] = [:]
             for series in view.series {
                 guard let namespace = series.labels["namespace"], let app = series.labels["app"],
                     let service = series.labels["service"]
                 else { continue }
                 let sum = series.points.reduce(0) { $0 + ($1.last ?? 0) }
-                sums[Key(app: ObjectKey(namespace: namespace, name: app), service: service), default: 0] +=
+                sums[ServiceKey(app: ObjectKey(namespace: namespace, name: app), service: service), default: 0] +=
                     sum / Double(query.span.count)
             }
             return sums
@@ -276,9 +284,9 @@ package struct Autoscaler: Service {
         }
     }
 
-    private static func subjects(_ view: StateView, now: Timestamp) throws -> [Subject] {
+    private static func subjects(_ rows: [AutoscalerRow], _ view: StateView, now: Timestamp) throws -> [Subject] {
         let quotas = Dictionary(try view.quotas().map { ($0.namespace, $0.limits) }, uniquingKeysWith: { $1 })
-        return try view.autoscalers().compactMap { row in
+        return try rows.compactMap { row in
             guard let picture = try AppPicture(view, row.app), !picture.isStopped, !picture.app.deleting,
                 let service = picture.services.first(where: { $0.name == row.service && !$0.removed }),
                 // Who scales to nothing wants nothing, but for what its queue wakes.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Control
 internal import DaemonSupport
 internal import Logs
 internal import Model
@@ -11,6 +12,7 @@ internal import Store
 extension NodeBackend {
     /// - Parameter kind: app, task or node.
     package func why(kind: String, name: String, namespace: String) async throws -> WhyView {
+        async let failures = controllerFailures(kind: kind, ObjectKey(namespace: namespace, name: name))
         var view = try await answer(kind: kind, name: name, namespace: namespace)
         var general: [WhyView.Item] = []
         if let alone = leaderlessMilliseconds, let item = WhyApp.leaderless(alone) { general.append(item) }
@@ -20,9 +22,19 @@ extension NodeBackend {
                 hint: "run `hivemind system df` to show disk usage, and `hivemind system prune` to free space")
             general.append(WhyView.Item(about: "disk of node \(identity.name)", reason: reason))
         }
-        view.causes = WhyView.Cause.grouped(general) + (view.causes ?? WhyView.Cause.grouped(view.items))
-        view.items = general + view.items
+        let failed = try await failures
+        view.causes =
+            WhyView.Cause.grouped(general) + (view.causes ?? WhyView.Cause.grouped(view.items))
+            + WhyView.Cause.grouped(failed)
+        view.items = general + view.items + failed
         return view
+    }
+
+    private func controllerFailures(kind: String, _ key: ObjectKey) async throws -> [WhyView.Item] {
+        guard kind == "app" || kind == "job" else { return [] }
+        return try await controllers.failures(in: key.namespace, asking: calls)
+            .filter { $0.kind == kind && $0.name == key.name || $0.kind == "namespace" && kind == "app" }
+            .map { WhyView.Item(about: "\($0.kind) \($0.name ?? "")", reason: $0.explanation) }
     }
 
     private func answer(kind: String, name: String, namespace: String) async throws -> WhyView {

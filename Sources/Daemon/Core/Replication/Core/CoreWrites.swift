@@ -54,11 +54,14 @@ extension CoreOwner {
         var isInDoubt = false
         while true {
             let status = consensus.status
-            if let term = requiredTerm, term != status.term { throw isInDoubt ? Self.inDoubt : Self.noLeader }
+            // Such a write is never forwarded. Raft compares the term again, because it may end before the append.
+            if let requiredTerm, requiredTerm != status.term || !status.isLeader {
+                throw isInDoubt ? Self.inDoubt : Self.noLeader
+            }
             let outcome: Proposals.Outcome
             if status.isLeader {
                 outcome = await proposals.propose(deadline: end) { [payload] token in
-                    consensus.take([.propose([Proposal(token: token, payload: payload)])])
+                    consensus.take([.propose([Proposal(token: token, payload: payload, term: requiredTerm)])])
                 }
             } else if let leader = status.leader, let link = peers.withLock({ $0 }) {
                 // With an id it may be sent again when an answer is lost: it is applied once.
@@ -264,7 +267,9 @@ extension CoreOwner {
         for await proposals in forwards {
             for proposal in proposals {
                 let status = consensus.status
-                guard let leader = status.leader, let link = peers.withLock({ $0 }), leader != member else {
+                guard proposal.term == nil, let leader = status.leader, let link = peers.withLock({ $0 }),
+                    leader != member
+                else {
                     if status.isLeader { consensus.put(.propose([proposal])) } else { refuse(proposal) }
                     continue
                 }

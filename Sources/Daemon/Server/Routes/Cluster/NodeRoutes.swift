@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import Control
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -29,6 +30,12 @@ package enum NodeRoutes {
             },
             Route(NodeAPI.rebalance, dryRun: .supported) { request in
                 try await rebalance(request, backend, begins: true)
+            },
+            Route(SystemAPI.controllerFailures, reads: .local) { request in
+                let index = await backend.appliedIndex()
+                let namespace = try request.caller.namespace ?? request.namespaceFilter()
+                let failures = try await backend.controllers.failures(in: namespace, asking: backend.calls)
+                return try .json(ItemList(items: failures, index: index), index: index)
             },
             Route(SystemAPI.why, reads: .local) { request in
                 let index = await backend.appliedIndex()
