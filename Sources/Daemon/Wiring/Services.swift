@@ -204,7 +204,8 @@ struct Services {
 
         // Only the leader runs these.
         let controllers: [any Controller] = [
-            Autoscaler(backend: backend, log: log)
+            LevelRaiser(core: core, state: state, log: log),
+            Autoscaler(backend: backend, log: log),
         ]
 
         var services: [any Service] = peers.map { [$0.transport] } ?? []
@@ -230,7 +231,7 @@ struct Services {
             ResourceCollector(backend: backend), databases,
             SessionKeeper(backend: backend),
             JobMessenger(core: core, state: state, notifier: notifier, log: log),
-            LevelRaiser(core: core, state: state, log: log), upgrades,
+            upgrades,
             VolumeMover(
                 node: identity.id, core: core, state: state,
                 stream: VolumeStream(local: volumes),

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Control
 package import Logging
 internal import Model
 internal import Orchestrator
 internal import Raft
 package import Replication
-internal import ServiceLifecycle
 package import Store
 
-/// Raises the cluster's feature level while this member leads, as soon as every node knows the next one.
-package struct LevelRaiser: Service {
+/// Raises the cluster's feature level as soon as every node knows the next one.
+package struct LevelRaiser: Controller {
+    package static let name: String = "feature_level"
     static let lookInterval = Duration.milliseconds(250)
     /// After so many ticks without a word a member counts as silent.
     package static let silentTicks = 20
@@ -23,31 +24,29 @@ package struct LevelRaiser: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown { [self] in
-            while await raise() != .newest, !Task.isCancelled { try? await Task.sleep(for: Self.lookInterval) }
-            // A service that returns ends the group.
-            try? await gracefulShutdown()
-        }
+    package var limits: WorkLimits { WorkLimits(pause: .zero, backoff: Self.lookInterval ... .seconds(1)) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.meta().level < .newest ? [WholeCluster()] : []
     }
 
-    /// - Returns: where the state stands.
-    private func raise() async -> FeatureLevel? {
-        do {
-            let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
-            let status = core.consensus.status
-            guard meta.level < .newest, status.isReady else { return meta.level }
-            let silent = status.progress.filter { $0.id != core.member && $0.silentTicks >= Self.silentTicks }
-            guard let next = LevelPlan.next(meta, nodes, silent: Set(silent.map(\.id))) else { return meta.level }
-            try await core.propose(
-                .raiseLevel(RaiseLevel(level: next)), as: .duty("feature level"), deadline: .seconds(5))
+    package func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
+        touched.nodes ? try allKeys(in: state) : []
+    }
+
+    package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
+        let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
+        guard meta.level < .newest else { return .done }
+        let silent = core.consensus.status.progress.filter {
+            $0.id != core.member && $0.silentTicks >= Self.silentTicks
+        }
+        if let next = LevelPlan.next(meta, nodes, silent: Set(silent.map(\.id))) {
+            try await core.propose(.raiseLevel(RaiseLevel(level: next)), as: leader, deadline: .seconds(5))
             log.notice(
                 "raised the cluster's feature level; versions that do not support it are now rejected",
                 metadata: ["level": "\(next.rawValue)", "first release": "\(next.release)"])
-            return next
-        } catch {
-            log.debug("cannot raise the feature level", metadata: ["error": "\(error)"])
-            return nil
         }
+        // No write shows that a silent member responds again.
+        return .after(Self.lookInterval)
     }
 }
