@@ -203,10 +203,13 @@ struct Services {
         let databases = DatabaseOperator(backend: backend, dataDirectory: configuration.dataDirectory)
 
         // Only the leader runs these.
-        let controllers: [any Controller] = [
+        var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
             Autoscaler(backend: backend, log: log),
         ]
+        if peers?.duties != nil {
+            controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]
+        }
 
         var services: [any Service] = peers.map { [$0.transport] } ?? []
         services += [

@@ -303,30 +303,6 @@ package final class LeaderDuties: Service {
         log.notice("started rotating the cluster's certificate authority", metadata: ["authority": "\(id)"])
     }
 
-    /// Goes on with an exchange of the authority, whoever began it.
-    private func exchangeAuthority() async {
-        guard core.consensus.status.isReady else { return }
-        do {
-            let exchange = try await state.read { view in
-                AuthorityExchange(
-                    nodes: try view.nodes().map(\.id), authorities: try view.authorities(),
-                    certificates: try view.certificates())
-            }
-            guard let change = exchange.next else { return }
-            try await core.propose(.changeAuthority(change), as: .duty("membership"), deadline: .seconds(2))
-            switch change {
-            case .issue(let id):
-                log.notice(
-                    "certificates are now issued by the new certificate authority", metadata: ["authority": "\(id)"])
-            case .drop(let id):
-                log.notice("the old certificate authority is no longer trusted", metadata: ["authority": "\(id)"])
-            case .add: break
-            }
-        } catch {
-            log.debug("cannot continue the certificate authority rotation", metadata: ["error": "\(error)"])
-        }
-    }
-
     /// A node that became a voter a moment ago may lead before it has got the key from the others.
     private func clusterKey() async throws -> ClusterKey {
         guard let key = try await calls.clusterKey() else {
@@ -440,7 +416,8 @@ package final class LeaderDuties: Service {
     }
 
     private func judge() async {
-        guard core.consensus.status.isReady else {
+        let status = core.consensus.status
+        guard status.isReady else {
             watch.withLock { $0 = nil }
             return
         }
@@ -461,7 +438,7 @@ package final class LeaderDuties: Service {
                     metadata: ["node": "\(nodes.first { $0.id == item.node }?.name ?? item.node.raw)"])
             }
             try await core.propose(
-                .setLiveness(SetLiveness(items: items)), as: .duty("membership"), deadline: .seconds(2))
+                .setLiveness(SetLiveness(items: items)), as: .leader(term: status.term), deadline: .seconds(2))
         } catch {
             log.debug("cannot record node liveness", metadata: ["error": "\(error)"])
         }
@@ -484,30 +461,10 @@ package final class LeaderDuties: Service {
                 group.addTask { [self] in
                     for await _ in changes {
                         await judge()
-                        await giveMembers()
                         await steer()
-                        await exchangeAuthority()
                     }
                 }
             }
-        }
-    }
-
-    /// After a recovery, gives new member ids to the members of the old cluster, so that they may come back as
-    /// observers.
-    private func giveMembers() async {
-        guard core.consensus.status.isReady else { return }
-        do {
-            let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
-            guard !meta.previousClusterID.isEmpty else { return }
-            for node in nodes
-            where node.member != core.member && meta.configuration.membership.removed.contains(node.member) {
-                try await core.propose(
-                    .giveMember(NodeChange(node: node.id)), as: .duty("membership"), deadline: .seconds(2))
-                log.notice("a node of the previous cluster can now rejoin", metadata: ["node": "\(node.name)"])
-            }
-        } catch {
-            log.debug("cannot assign member ids to the nodes of the previous cluster", metadata: ["error": "\(error)"])
         }
     }
 

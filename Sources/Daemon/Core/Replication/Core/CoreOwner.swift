@@ -352,9 +352,10 @@ package final class CoreOwner: Sendable {
         while !Task.isCancelled {
             do { try await Task.sleep(for: interval) } catch { return }
             let applied = proposals.appliedIndex
-            guard consensus.status.isReady, peers.withLock({ $0 != nil }), applied != compared else { continue }
+            let status = consensus.status
+            guard status.isReady, peers.withLock({ $0 != nil }), applied != compared else { continue }
             do {
-                compared = try await propose(.compareState, as: .duty("state comparison"), deadline: .seconds(5)).index
+                compared = try await propose(.compareState, as: .leader(term: status.term), deadline: .seconds(5)).index
             } catch {
                 log.debug("cannot start a comparison of the cluster state", metadata: ["error": "\(error)"])
             }
