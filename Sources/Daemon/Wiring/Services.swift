@@ -205,6 +205,7 @@ struct Services {
         // Only the leader runs these.
         var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
+            CanaryWatcher(backend: backend, log: log),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -255,7 +256,7 @@ struct Services {
             RequestLogger(
                 state: state, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
-            WebWaker(backend: backend, log: log), CanaryWatcher(backend: backend, log: log),
+            WebWaker(backend: backend, log: log),
             CoreService(
                 core: core, transport: peers?.transport, compareInterval: configuration.compareInterval,
                 snapshotInterval: configuration.snapshotInterval),

@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+package import Control
 internal import DaemonSupport
 package import Logging
 internal import Logs
-internal import Model
+package import Model
 package import Orchestrator
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Replication
+package import Store
 
-/// Has canaries judged by what they answer to web requests, while this member leads.
-package struct CanaryWatcher: Service {
+/// Judges canaries by their responses to web requests.
+package struct CanaryWatcher: Controller {
+    package static let name: String = "canary"
     static let interval = Duration.seconds(30)
     /// The latest ones, of both releases together.
     static let requestsMax = 5_000
@@ -29,22 +30,21 @@ package struct CanaryWatcher: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await Authority.duty("canary releases").performUntilShutdown {
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                guard backend.core.consensus.status.isReady else { continue }
-                do { try await look() } catch {
-                    log.warning(
-                        "cannot read canary metrics", metadata: ["error": "\(failureText(error))"])
-                }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(pause: Self.interval, backoff: Self.interval...Self.interval) }
+
+    package func allKeys(in state: StateView) throws -> [ObjectKey] { try state.appsWithCanary() }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
+        try touched.apps.filter { try state.rolloutGuide(of: $0)?.canary != nil }
     }
 
-    private func look() async throws {
+    package func subject(of app: ObjectKey) -> ControllerSubject { .app(app) }
+
+    package func reconcile(_ app: ObjectKey, _: inout Void, as leader: Authority) async throws -> NextRun {
         let now = Clock.now()
-        let subjects = try await backend.state.read { view in try Self.subjects(view, now: now) }
+        guard let subjects = try await backend.state.read({ try Self.subjects(of: app, $0, now: now) }) else {
+            return .done
+        }
         for subject in subjects {
             let answers = try await answers(of: subject.service, since: subject.canary.since)
             guard let change = subject.canary.change(after: answers, of: subject.service) else { continue }
@@ -53,21 +53,16 @@ package struct CanaryWatcher: Service {
                 "canary performs worse than the previous release",
                 metadata: ["app": "\(subject.service.app)", "service": "\(subject.service.name)"])
         }
+        return .after(Self.interval)
     }
 
-    private static func subjects(_ view: StateView, now: Timestamp) throws -> [Subject] {
-        var subjects: [Subject] = []
-        for key in try view.appsWithCanary() {
-            guard let picture = try AppPicture(view, key), let canary = CanaryAnswers(picture, now: now) else {
-                continue
-            }
-            for service in canary.services {
-                // Nobody writes down what comes to the others.
-                guard try WebPlan.hasRoute(to: service, view) else { continue }
-                subjects.append(Subject(canary: canary, service: service))
-            }
-        }
-        return subjects
+    /// - Returns: nil if the app has no canary.
+    private static func subjects(of app: ObjectKey, _ view: StateView, now: Timestamp) throws -> [Subject]? {
+        guard try view.rolloutGuide(of: app)?.canary != nil, let picture = try AppPicture(view, app) else { return nil }
+        guard let canary = CanaryAnswers(picture, now: now) else { return [] }
+        // Only requests that come through a route are logged.
+        return try canary.services.filter { try WebPlan.hasRoute(to: $0, view) }
+            .map { Subject(canary: canary, service: $0) }
     }
 
     private func answers(of service: ServiceRow, since: Timestamp) async throws -> [CanaryAnswers.Answer] {
