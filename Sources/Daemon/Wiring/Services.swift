@@ -206,6 +206,7 @@ struct Services {
         var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
             CanaryWatcher(backend: backend, log: log),
+            VerticalAutoscaler(backend: backend),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -268,7 +269,6 @@ struct Services {
                     names: effects.names, api: metrics, store: history))
         }
         services.append(DeclarationController(backend: backend))
-        services.append(VerticalAutoscaler(backend: backend))
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
 internal import BaseText
+package import Control
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Logging
-internal import Model
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Model
+package import Replication
+package import Store
 
-/// Resizes the services that have a rule, while this node leads. Each resize names the size that it starts from, so a former leader
-/// cannot apply one twice.
-package struct VerticalAutoscaler: Service {
+/// Resizes the services that have a rule.
+package struct VerticalAutoscaler: Controller {
+    package static let name: String = "vertical_autoscaler"
     private static let intervalMilliseconds: Int64 = 10_000
     /// An obstacle that comes and goes is reported at most this often.
     private static let obstacleMilliseconds: Int64 = 60_000
 
-    private struct AppMemory {
+    package struct AppMemory: Sendable {
         var rules: [String?] = []
         var evaluatedAt: Int64 = 0
         var past: UsageReader.Past?
@@ -27,36 +27,32 @@ package struct VerticalAutoscaler: Service {
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await Authority.duty("vertical autoscaling").performUntilShutdown {
-            var memory: [ObjectKey: AppMemory] = [:]
-            while true {
-                do { try await Task.sleep(for: .seconds(memory.isEmpty ? 5 : 1)) } catch { return }
-                guard backend.core.consensus.status.isReady,
-                    let rows = try? await backend.state.read({ try $0.serviceSizes() })
-                else {
-                    memory = [:]
-                    continue
-                }
-                let apps: [ObjectKey: [ServiceSizeRow]] = Dictionary(
-                    grouping: rows.filter { $0.rule != nil }, by: \.app)
-                memory = memory.filter { apps[$0.key] != nil }
-                for (key, rows) in apps.sorted(by: { $0.key < $1.key }) where !Task.isCancelled {
-                    var app: AppMemory = memory[key] ?? AppMemory()
-                    let rules: [String?] = rows.map(\.rule)
-                    guard app.rules != rules || Clock.monotonic() - app.evaluatedAt >= Self.intervalMilliseconds else {
-                        continue
-                    }
-                    if app.rules != rules { app.obstacleAt = [:] }
-                    (app.rules, app.evaluatedAt) = (rules, Clock.monotonic())
-                    do { try await evaluate(key, &app) } catch is CancellationError { return } catch {
-                        backend.log.warning(
-                            "cannot resize an app", metadata: ["app": "\(key)", "error": "\(failureText(error))"])
-                    }
-                    memory[key] = app
-                }
-            }
+    package var limits: WorkLimits {
+        WorkLimits(deadline: .seconds(300), pause: .seconds(1), backoff: .seconds(10) ... .seconds(60))
+    }
+
+    package func allKeys(in state: StateView) throws -> [ObjectKey] {
+        try state.serviceSizes().filter { $0.rule != nil }.map(\.app)
+    }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
+        let resized = touched.changes.compactMap { if case .changeServiceSize(let size) = $0 { size.app } else { nil } }
+        return try touched.apps.union(resized).filter { try state.serviceSizes(of: $0).contains { $0.rule != nil } }
+    }
+
+    package func subject(of app: ObjectKey) -> ControllerSubject { .app(app) }
+    package func makeMemory() -> AppMemory { AppMemory() }
+
+    package func reconcile(_ app: ObjectKey, _ memory: inout AppMemory, as leader: Authority) async throws -> NextRun {
+        let rules: [String?] = try await backend.state.read { try $0.serviceSizes(of: app).compactMap(\.rule) }
+        guard !rules.isEmpty else { return .done }
+        // Only a new rule is evaluated before its time.
+        if memory.rules != rules || Clock.monotonic() - memory.evaluatedAt >= Self.intervalMilliseconds {
+            if memory.rules != rules { memory.obstacleAt = [:] }
+            (memory.rules, memory.evaluatedAt) = (rules, Clock.monotonic())
+            try await evaluate(app, &memory)
         }
+        return .after(.milliseconds(memory.evaluatedAt + Self.intervalMilliseconds - Clock.monotonic()))
     }
 
     private func evaluate(_ key: ObjectKey, _ memory: inout AppMemory) async throws {
