@@ -80,7 +80,7 @@ let targets: [Target] = [
     module("Sessions", "Daemon/Node/Sessions", [.optimized, .loose], uses: "Replication"),
     module("Images", "Daemon/Node/Images", [.loose], uses: "ContainerRuntime Secrets"),
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
-    module("WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime NodeMetrics Secrets"),
+    module("WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
     module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "Backend Discovery FeatureAPI"),
     module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "Backend FeatureAPI"),
 

@@ -207,6 +207,7 @@ struct Services {
             LevelRaiser(core: core, state: state, log: log),
             CanaryWatcher(backend: backend, log: log),
             VerticalAutoscaler(backend: backend),
+            CertificateKeeper(core: core, state: state, seal: seal, log: log),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -256,7 +257,6 @@ struct Services {
                 obstacles: webObstacles, log: log),
             RequestLogger(
                 state: state, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
-            CertificateKeeper(core: core, state: state, seal: seal, log: log),
             WebWaker(backend: backend, log: log),
             CoreService(
                 core: core, transport: peers?.transport, compareInterval: configuration.compareInterval,

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Control
 internal import Crypto
 internal import DaemonSupport
 internal import FoundationEssentials
@@ -8,12 +9,15 @@ package import Model
 internal import Orchestrator
 package import Replication
 package import Secrets
-internal import ServiceLifecycle
 package import Store
 
-/// Has a certificate ready for every domain with a web route, while this member leads: its own at once, one that browsers
+/// Has a certificate ready for every domain with a web route: its own at once, one that browsers
 /// believe as soon as a public authority gives it.
-package struct CertificateKeeper: Service {
+package struct CertificateKeeper: Controller {
+    /// A public authority takes minutes, and new domains must get the cluster's own certificate meanwhile.
+    package enum Issuer: CaseIterable, Sendable { case cluster, acme }
+
+    package static let name: String = "web_certificates"
     package static let interval = Duration.seconds(1)
     private static let stepsMax = 100
     /// So often a name server is asked to forget a proof, with longer and longer pauses.
@@ -34,27 +38,25 @@ package struct CertificateKeeper: Service {
         self.log = log
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            // A public authority takes minutes, and domains that come meanwhile have the cluster's certificate at once.
-            await withDiscardingTaskGroup { group in
-                for isPublic in [false, true] { group.addTask { await keep(isPublic: isPublic) } }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(deadline: .seconds(3600), backoff: Self.interval ... .seconds(10)) }
+
+    package func allKeys(in state: StateView) throws -> [Issuer] {
+        try state.webCertificates().isEmpty && state.webRoutes().isEmpty ? [] : Issuer.allCases
     }
 
-    private func keep(isPublic: Bool) async {
-        while true {
-            do { try await Task.sleep(for: Self.interval) } catch { return }
-            guard core.consensus.status.isReady else { continue }
-            do {
-                // Many domains that come at once have theirs at once.
-                for _ in 0..<Self.stepsMax where try await !look(isPublic: isPublic) { break }
-            } catch {
-                log.warning(
-                    "cannot update the certificates of web routes", metadata: ["error": "\(failureText(error))"])
-            }
+    package func keys(for touched: Touched, in state: StateView) -> [Issuer] {
+        touched.changes.contains { if case .putWebRoute = $0 { true } else { false } } ? Issuer.allCases : []
+    }
+
+    package func subject(of issuer: Issuer) -> ControllerSubject { .cluster }
+
+    package func reconcile(_ issuer: Issuer, _: inout Void, as leader: Authority) async throws -> NextRun {
+        guard try await !state.read({ try allKeys(in: $0) }).isEmpty else { return .done }
+        // Each order gets the whole deadline.
+        for _ in 0..<(issuer == .acme ? 1 : Self.stepsMax) {
+            guard try await look(isPublic: issuer == .acme) else { return .after(Self.interval) }
         }
+        return .after(.zero)
     }
 
     /// - Parameter isPublic: has done what a public authority is needed for, and nothing else; or the other way round.
@@ -90,7 +92,7 @@ package struct CertificateKeeper: Service {
         case .examine(let given): try await examine(given, known, now: now)
         case .forget(var row):
             row.open = nil
-            try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+            try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
         case .withdraw(let row, let settings): try await withdraw(row, settings)
         case .ask(let domain, let settings): try await ask(domain, settings, known, now: now)
         case .checkRenewal(let domain, let settings): try await checkRenewal(domain, settings)
@@ -111,7 +113,7 @@ package struct CertificateKeeper: Service {
             row.fault = Self.why(error)
             row.faults = (known.first { $0.name == row.name && $0.open == row.open }?.faults ?? 0) + 1
         }
-        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 
     package static func why(_ error: any Error) -> String {
@@ -138,7 +140,7 @@ package struct CertificateKeeper: Service {
             // It harms nobody, and a certificate must not wait for it.
             if row.faults >= Self.withdrawalsMax { row.open = nil }
         }
-        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 
     private func ask(
@@ -168,7 +170,7 @@ package struct CertificateKeeper: Service {
             try await settle(account, fault: isOfAccount ? error : nil)
             guard !isOfAccount, let current = try await row(of: domain) else { return }
             let refused = Self.refused(current, error, now: Clock.now())
-            try await core.propose(.putWebCertificate(refused), as: .duty("web certificates"), deadline: .seconds(10))
+            try await core.propose(.putWebCertificate(refused), as: .required(), deadline: .seconds(10))
             return
         }
         try await keep(new, of: domain, now: now)
@@ -214,7 +216,7 @@ package struct CertificateKeeper: Service {
     private func update(_ old: WebCertificateRow, _ change: (inout WebCertificateRow) -> Void) async throws {
         var row = try await row(of: old.name) ?? old
         change(&row)
-        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 
     /// Authorities give few: what one gave is not asked for again because it cannot be written down at once.
@@ -228,7 +230,7 @@ package struct CertificateKeeper: Service {
                 made.renewalCheckAt = CertificatePlan.firstRenewalCheck(replacing: current, now: Clock.now())
                 return try await put(made, new.text)
             } catch {
-                guard !Task.isCancelled, core.consensus.status.isReady else { throw error }
+                guard !Task.isCancelled else { throw error }
                 log.warning(
                     "cannot store certificate yet",
                     metadata: ["domain": "\(domain)", "error": "\(Self.why(error))"])
@@ -248,7 +250,7 @@ package struct CertificateKeeper: Service {
         } else {
             (row.fault, row.faults, row.retryAt) = (nil, 0, nil)
         }
-        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 
     /// Whatever went wrong, there is a pause before the next try.
@@ -321,6 +323,6 @@ package struct CertificateKeeper: Service {
     private func put(_ row: WebCertificateRow, _ text: String) async throws {
         var row = row
         row.sealed = try await seal.seal(Secret(text))
-        try await core.propose(.putWebCertificate(row), as: .duty("web certificates"), deadline: .seconds(10))
+        try await core.propose(.putWebCertificate(row), as: .required(), deadline: .seconds(10))
     }
 }
