@@ -208,6 +208,19 @@ struct Services {
             CanaryWatcher(backend: backend, log: log),
             VerticalAutoscaler(backend: backend),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
+            AlertWatcher(
+                node: identity.id, core: core, state: state, duties: peers?.duties, notifier: notifier,
+                calls: calls,
+                sources: [
+                    { _, _ in try await databases.alerts() },
+                    { try await fleet.alerts(known: $0, now: $1) },
+                    { _, _ in try await standbys.alerts() },
+                    { [state] _, now in try await DeclarationController.alerts(state, now: now) },
+                    { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
+                    { [state] _, now in try await SourceReports.alerts(state, now: now) },
+                    { _, now in try await ScanSchedule.alerts(backend, now: now) },
+                ]),
+            JobMessenger(core: core, state: state, notifier: notifier),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -220,23 +233,11 @@ struct Services {
             socketServer(routes, backend, metrics), CertificateReload(transport: peers?.transport, log: log),
             MemoryTrimmer(log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
-            AlertWatcher(
-                node: identity.id, core: core, state: state, disk: disk, duties: peers?.duties, notifier: notifier,
-                calls: calls,
-                sources: [
-                    { _, _ in try await databases.alerts() },
-                    { try await fleet.alerts(known: $0, now: $1) },
-                    { _, _ in try await standbys.alerts() },
-                    { [state] _, now in try await DeclarationController.alerts(state, now: now) },
-                    { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
-                    { [state] _, now in try await SourceReports.alerts(state, now: now) },
-                    { _, now in try await ScanSchedule.alerts(backend, now: now) },
-                ], log: log),
+            DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
             SecretRefresher(backend: backend),
             ScanSchedule(backend: backend),
             ResourceCollector(backend: backend), databases,
             SessionKeeper(backend: backend),
-            JobMessenger(core: core, state: state, notifier: notifier, log: log),
             upgrades,
             VolumeMover(
                 node: identity.id, core: core, state: state,

@@ -33,9 +33,10 @@ struct SimulatedNode: Sendable {
     }
 
     /// Tests start their own API servers. `CertificateReload` and `MemoryTrimmer` act on the whole process, and the alerts of
-    /// `AlertWatcher` depend on how full the host's disk is.
+    /// `AlertWatcher` and `DiskWatcher` depend on the host and on how long a test takes.
     fileprivate static let neverStarted: [any Sendable.Type] = [
         APIServer.self, TLSListener.self, CertificateReload.self, MemoryTrimmer.self, AlertWatcher.self,
+        DiskWatcher.self,
     ]
 
     /// The daemon gets its readers from its caller. These repeat their input, so a test sees what a route passed to them.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Control
 internal import DaemonSupport
-package import Logging
 internal import Model
 package import Replication
-internal import ServiceLifecycle
 package import Store
 
 /// Tells whoever asked for it how jobs ended, each once. The leader does, and notes in the state how far everybody is: whoever leads
 /// next goes on there.
-package struct JobMessenger: Service {
+package struct JobMessenger: Controller {
+    package static let name: String = "job_notifications"
     package static let interval = Duration.seconds(1)
     /// For each target at a time.
     static let endsMax = 20
@@ -16,13 +16,11 @@ package struct JobMessenger: Service {
     package let core: CoreOwner
     package let state: StateMachine
     package let notifier: Notifier
-    package let log: Logger
 
-    package init(core: CoreOwner, state: StateMachine, notifier: Notifier, log: Logger) {
+    package init(core: CoreOwner, state: StateMachine, notifier: Notifier) {
         self.core = core
         self.state = state
         self.notifier = notifier
-        self.log = log
     }
 
     /// What the state does not say yet.
@@ -49,22 +47,26 @@ package struct JobMessenger: Service {
         }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var memory = Memory()
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                do { try await look(&memory) } catch {
-                    log.debug("cannot send job notifications", metadata: ["error": "\(error)"])
-                }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(deadline: .seconds(600), backoff: Self.interval ... .seconds(5)) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.jobListeners().isEmpty ? [] : [WholeCluster()]
     }
 
-    private func look(_ memory: inout Memory) async throws {
-        // Also when another node leads by now: it must not say the same again.
+    package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
+        touched.changes.contains { if case .putNotifyTarget = $0 { true } else { false } } ? [WholeCluster()] : []
+    }
+
+    package func makeMemory() -> Memory { Memory() }
+
+    package func reconcile(_: WholeCluster, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        guard try await !state.read({ try $0.jobListeners() }).isEmpty else { return .done }
+        try await look(&memory, as: leader)
+        return .after(Self.interval)
+    }
+
+    private func look(_ memory: inout Memory, as leader: Authority) async throws {
         try await note(&memory)
-        guard core.consensus.status.isReady else { return }
         let known = memory
         let (seen, applied) = try await state.read { view in
             (try Self.news(in: view, beyond: known), try view.meta().appliedIndex)
@@ -76,7 +78,7 @@ package struct JobMessenger: Service {
         guard seen.contains(where: { !notifier.isLeftAlone($0.target, now: Clock.now()) }) else { return }
         // One that was cut off leads no more, and may not know it yet.
         try await core.readBarrier()
-        guard core.consensus.status.isReady else { return }
+        guard core.consensus.status.term == leader.term else { return }
         let news = try await state.read { try Self.news(in: $0, beyond: known) }
         let told = await withTaskGroup(of: (String, JobEndPlace?).self) { group in
             for one in news {
@@ -93,8 +95,7 @@ package struct JobMessenger: Service {
     private func note(_ memory: inout Memory) async throws {
         guard !memory.told.isEmpty else { return }
         let told = memory.told.sorted { $0.key < $1.key }.map { ToldJobs(target: $0.key, place: $0.value) }
-        try await core.propose(
-            .changeAlerts(ChangeAlerts(jobs: told)), as: .duty("job notifications"), deadline: .seconds(5))
+        try await core.noteDeliveries(ChangeAlerts(jobs: told))
         memory.told = [:]
     }
 

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+package import Images
+package import Logging
+package import Model
+package import Replication
+internal import ServiceLifecycle
+internal import Store
+
+/// Raises and ends the alert for this node's own disk. It runs on every node.
+package struct DiskWatcher: Service {
+    private let node: NodeID
+    private let core: CoreOwner
+    private let disk: NodeDisk
+    private let log: Logger
+
+    package init(node: NodeID, core: CoreOwner, disk: NodeDisk, log: Logger) {
+        self.node = node
+        self.core = core
+        self.disk = disk
+        self.log = log
+    }
+
+    package func run() async throws {
+        await cancelWhenGracefulShutdown {
+            var filling = DiskFilling()
+            while true {
+                do { try await Task.sleep(for: AlertWatcher.interval) } catch { return }
+                do { try await look(&filling) } catch {
+                    log.debug("cannot evaluate the disk's alert rule", metadata: ["error": "\(error)"])
+                }
+            }
+        }
+    }
+
+    private func look(_ filling: inout DiskFilling) async throws {
+        let (level, name, known, off) = try await core.state.read { view in
+            (try view.meta().level, try view.node(node)?.name, try view.alerts(), try view.alertRulesOff())
+        }
+        guard level >= .level5, let name, let room = disk.room, !off.contains(DiskFilling.rule) else { return }
+        let lasting = known.first { $0.alert.rule == DiskFilling.rule && $0.alert.name == name && $0.endedAt == nil }
+        guard let change = filling.next(room, node: name, known: lasting?.alert, now: Clock.now()) else { return }
+        try await core.propose(.changeAlerts(change), as: .duty("disk alert"), deadline: .seconds(5))
+    }
+}
