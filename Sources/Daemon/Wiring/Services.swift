@@ -221,6 +221,7 @@ struct Services {
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
+            DeployTracer(desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -281,7 +282,7 @@ struct Services {
             services.append(
                 LogShipping(
                     desk: logTargetDesk, runtime: runtime, dataDirectory: configuration.dataDirectory,
-                    isLeading: { [core] in core.consensus.status.isReady }, log: log))
+                    log: log))
         }
         if let runtime = effects.runtime as? any LogTailing {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))

@@ -16,20 +16,17 @@ package final class LogShipping: Service {
     private let desk: LogTargetDesk
     private let runtime: any LogPaging
     private let directory: String
-    /// Whether this node leads: it tells of deploys.
-    private let isLeading: @Sendable () -> Bool
     private let log: Logger
     /// Targets that something is sent to, or was until a moment ago.
     private let running = Mutex<Set<String>>([])
 
     package init(
-        desk: LogTargetDesk, runtime: any LogPaging, dataDirectory: String, isLeading: @escaping @Sendable () -> Bool,
+        desk: LogTargetDesk, runtime: any LogPaging, dataDirectory: String,
         log: Logger
     ) {
         self.desk = desk
         self.runtime = runtime
         directory = "\(dataDirectory)/log-targets"
-        self.isLeading = isLeading
         self.log = log
     }
 
@@ -41,11 +38,9 @@ package final class LogShipping: Service {
         }
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in
-                var deploysUntil = Clock.now()
                 while !Task.isCancelled {
                     let targets = await targets()
                     desk.traces.want(targets.contains(where: \.isForTraces))
-                    if targets.contains(where: \.isForTraces) { await traceDeploys(&deploysUntil) }
                     for name in targets.map(\.name) where running.withLock({ $0.insert(name).inserted }) {
                         group.addTask { [self] in
                             var shipment = LogShipment(name: name, means: means(of: name))
@@ -64,21 +59,6 @@ package final class LogShipping: Service {
             log.debug("cannot read log targets", metadata: ["error": "\(error)"])
             return []
         }
-    }
-
-    /// - Parameter time: up to which they are known.
-    private func traceDeploys(_ time: inout Timestamp) async {
-        let known = time
-        do {
-            let ended = try await desk.state.read { view in
-                let nodes = Dictionary(uniqueKeysWithValues: try view.nodes().map { ($0.id, $0.name) })
-                return try view.rollouts(endedAfter: known).map { rollout in
-                    (rollout.endedAt, DeployTrace.spans(of: rollout, try view.tasks(app: rollout.app), nodes: nodes))
-                }
-            }
-            time = ended.compactMap(\.0).max() ?? known
-            if isLeading() { desk.traces.add(ended.flatMap(\.1)) }
-        } catch { log.debug("cannot create deploy traces", metadata: ["error": "\(error)"]) }
     }
 
     private func means(of name: String) -> LogShipment.Means {
