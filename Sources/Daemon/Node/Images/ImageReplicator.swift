@@ -81,8 +81,19 @@ package struct ImageReplicator: Service {
                 try view.nodes().filter { $0.id != disk.own && $0.liveness != .down && $0.availability != .drained }
                     .map(\.id))
             guard !new.nodes.isEmpty else { return new }
-            new.releases = Dictionary(try view.apps().map { ($0.key, $0.release) }) { $1 }
-            for (app, release) in new.releases where old.releases[app] != release {
+            let changed: Set<ObjectKey>
+            if !old.nodes.isEmpty, case .events(let events, new.index) = try view.events(after: old.index, limit: 5000)
+            {
+                // The name of a service's event starts with that of its app.
+                changed = Set(
+                    events.filter { $0.kind == .app || $0.kind == .service }
+                        .map { ObjectKey(namespace: $0.namespace, name: String($0.name.prefix { $0 != "/" })) })
+            } else {
+                changed = Set(try view.apps().map(\.key)).union(old.releases.keys)
+            }
+            for app in changed {
+                new.releases[app] = try view.app(app)?.release
+                guard new.releases[app] != old.releases[app] else { continue }
                 new.digests.formUnion(try view.services(of: app).flatMap(\.spec.containers).compactMap(\.imageDigest))
             }
             return new
