@@ -2,6 +2,7 @@
 import APIModel
 import Foundation
 import Model
+import Replication
 import TestSupport
 import Testing
 
@@ -65,7 +66,8 @@ import Testing
         try await withSimulatedNode { node in
             let wait: @Sendable () async throws -> Void = {
                 try await eventually("the early read") { reads.value == 1 }
-                try await meanwhile(node)
+                // This runs inside the GET request, which may not write.
+                try await Authority.duty("test").perform { try await meanwhile(node) }
             }
             try await node.withServer(handler: counting, beforeBarrier: wait) { server async throws in
                 try check(try await server.request("GET", "/v1/configs/a"), reads.value)

@@ -123,7 +123,7 @@ import Testing
                 type: "deploy", payload: ["name": "db", "image": "other:1", "replace": .bool(true)],
                 backend: node.backend, api: api,
                 as: Self.caller)
-            #expect(!hub.success && hub.error?.contains("may not") == true, "\(hub)")
+            #expect(!hub.success && hub.error?.contains("cannot change `db`") == true, "\(hub)")
 
             let (audited, bare) = try await dockerReplies(node, api)
             #expect(audited.status == 403 && audited.text.contains(Self.denial), "\(audited.text)")
@@ -140,7 +140,9 @@ import Testing
             try connection.say(1, message)
             while true {
                 let text = String(decoding: try connection.message().payload, as: UTF8.self)
-                if JSONValue(parsing: text)?["type"] != nil, text.contains("\"status\":") { return text }
+                if let type = JSONValue(parsing: text)?["type"]?.text, ["error", "command"].contains(type) {
+                    return text
+                }
             }
         }
     }
