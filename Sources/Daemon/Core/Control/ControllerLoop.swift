@@ -179,13 +179,16 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
             do {
                 next = try run.result.get()
                 failed.withLock { $0[run.key] = nil }
-            } catch { fail(run.key, Reason(failure: error)) }
+            } catch {
+                // Writes fail like this in every leader change, shortly before the run is cancelled.
+                fail(run.key, Reason(failure: error), isExpected: (error as? Problem)?.code == .noLeader)
+            }
         }
         if next != .done { work.memories[run.key] = run.memory }
         work.queue.finish(run.key, next: next, now: Clock.monotonic())
     }
 
-    private func fail(_ key: C.Key?, _ reason: Reason) {
+    private func fail(_ key: C.Key?, _ reason: Reason, isExpected: Bool = false) {
         let subject = key.map(controller.subject(of:)) ?? .cluster
         counts.withLock { $0.errors += 1 }
         let previous: ControllerFailure? = failed.withLock { failed in
@@ -198,7 +201,7 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
         }
         let object = [subject.namespace, subject.name].compactMap(\.self).joined(separator: "/")
         log.log(
-            level: previous?.reason == reason ? .debug : .warning, "a controller failed and will retry",
+            level: isExpected || previous?.reason == reason ? .debug : .warning, "a controller failed and will retry",
             metadata: ["controller": "\(name)", "object": "\(object)", "error": "\(reason.message)"])
     }
 

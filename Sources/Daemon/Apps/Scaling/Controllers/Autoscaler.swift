@@ -30,6 +30,7 @@ package struct Autoscaler: Controller {
         fileprivate var held: Set<ServiceKey> = []
         /// How often in a row their command said nothing.
         fileprivate var faults: [ServiceKey: Int] = [:]
+        fileprivate var hasWaited: Bool = false
     }
 
     private struct Subject: Sendable {
@@ -79,7 +80,9 @@ package struct Autoscaler: Controller {
             return rows.isEmpty ? nil : try Self.subjects(rows, view, now: now)
         }
         guard let subjects else { return .done }
-        try await scale(subjects, in: namespace, &memory)
+        // A new rule usually comes with a deploy, whose replicas have no measurements yet.
+        if memory.hasWaited { try await scale(subjects, in: namespace, &memory) }
+        memory.hasWaited = true
         return .after(Self.interval)
     }
 
