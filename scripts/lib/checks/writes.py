@@ -22,6 +22,7 @@ DUTIES_IN_REQUESTS = (
     "AdmissionCheck.swift",
     "HubRefresh.swift",
     "NodeBackend.swift",
+    "RecordUpdates.swift",
     "SessionKeeper.swift",
     "VolumeBackups.swift",
     "VolumeClones.swift",
