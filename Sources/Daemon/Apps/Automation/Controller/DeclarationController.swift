@@ -4,7 +4,6 @@ internal import AutomationPlan
 package import Backend
 internal import DaemonSupport
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Logging
 package import Model
 internal import Replication
@@ -79,7 +78,7 @@ package final class DeclarationController: Service {
             guard let step = item.step, step == .remove || !removing.contains(id.key.namespace),
                 busy.count(where: isPeer) < Self.concurrentStepsMax, busy.insert(id).inserted
             else { continue }
-            let record: String = try DeclarationStatus.recordName(of: item)
+            let record: ObjectPart = try DeclarationStatus.recordKey(of: item)
             running.withLock { _ = $0.insert(id) }
             group.addTask {
                 await Authority.leader(term: term).perform { await self.perform(step, on: id, record: record) }
@@ -91,14 +90,14 @@ package final class DeclarationController: Service {
         try await backend.waitForIndex(beyond: index, limit: .seconds(15))
     }
 
-    static func forget(_ records: [String], _ backend: NodeBackend) async throws {
+    static func forget(_ records: [ObjectPart], _ backend: NodeBackend) async throws {
         guard !records.isEmpty else { return }
-        let items: [ChangeRecords.Item] = records.map { .delete(DeclarationStatus.failureKind, $0) }
+        let items: [ChangeRecords.Item] = records.map { DeclarationStatus.failures.delete($0) }
         try await backend.core.propose(
             .changeRecords(ChangeRecords(items)), as: .duty("declarations"), deadline: .seconds(10))
     }
 
-    private func perform(_ step: AutomationPlan.Step, on id: DeclarationID, record: String) async {
+    private func perform(_ step: AutomationPlan.Step, on id: DeclarationID, record: ObjectPart) async {
         defer { running.withLock { _ = $0.remove(id) } }
         do { try await DeclaredObjects.perform(step, on: id, backend) } catch {
             let problem: Problem? = error as? Problem
@@ -111,11 +110,10 @@ package final class DeclarationController: Service {
         }
     }
 
-    private func report(_ reason: Reason, as record: String) async {
+    private func report(_ reason: Reason, as record: ObjectPart) async {
         backend.log.warning("a declaration failed", metadata: ["reason": "\(reason.message)"])
         do {
-            let value: String = String(decoding: try JSON.encode(reason), as: UTF8.self)
-            let change: ChangeRecords = ChangeRecords([.put(DeclarationStatus.failureKind, record, value: value)])
+            let change: ChangeRecords = ChangeRecords([try DeclarationStatus.failures.put(record, reason)])
             try await backend.core.propose(.changeRecords(change), as: .duty("declarations"), deadline: .seconds(10))
         } catch {
             // Without the record, nothing else delays the retry.

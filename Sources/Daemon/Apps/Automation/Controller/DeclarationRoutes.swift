@@ -18,13 +18,13 @@ package enum DeclarationRoutes {
         return protecting(routes + [list], backend)
             .wrapping(AppAPI.put.description) { request, next in
                 // Deploying again retries the app's failed declarations immediately.
-                let prefix: String = DeclarationStatus.recordPrefix(of: try request.key("app"))
+                let prefix: String = ObjectPart.prefix(try request.key("app"))
                 let reply: APIReply = try await next()
-                let failures: [FeatureRecord] = try await backend.state.read {
-                    try $0.records(DeclarationStatus.failureKind, prefix: prefix)
+                let failures: [ObjectPart] = try await backend.state.read {
+                    try $0.keys(DeclarationStatus.failures, prefix: prefix)
                 }
                 // The release is written. If this fails, the retry only comes a minute later.
-                try? await DeclarationController.forget(failures.map(\.name), backend)
+                try? await DeclarationController.forget(failures, backend)
                 return reply
             }
             .wrapping(SystemAPI.why.description) { request, next in

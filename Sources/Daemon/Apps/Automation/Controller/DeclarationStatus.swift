@@ -7,37 +7,34 @@ internal import Store
 
 /// The plan together with the steps that failed. Failures are feature records, so that every node can report them.
 struct DeclarationStatus: Sendable {
-    static let failureKind: String = "declaration_failure"
+    /// By app and the hash of the step.
+    static let failures: RecordType<ObjectPart, Reason> = RecordType(
+        "declaration_failure", coding: .snakeCase, level: .level6)
     private static let retryMilliseconds: Int64 = 60_000
 
     /// An item has no step while it waits for its retry.
     private(set) var items: [AutomationPlan.Item] = []
-    /// The names of failure records whose step is no longer needed.
-    private(set) var resolved: [String] = []
+    /// The keys of failure records whose step is no longer needed.
+    private(set) var resolved: [ObjectPart] = []
 
     init(_ view: StateView, namespace: String?, now: Timestamp) throws {
         guard try view.meta().level >= .level6 else { return }
-        var failures: [String: FeatureRecord] = [:]
-        for record in try view.records(Self.failureKind, prefix: namespace.map { "\($0)/" } ?? "") {
-            failures[record.name] = record
-        }
+        var failures = try view.list(Self.failures, in: namespace).byKey
         for var item in try AutomationPlan.read(view, namespace: namespace).items(now: now) {
-            if item.step != nil, let record = failures.removeValue(forKey: try Self.recordName(of: item)) {
+            if item.step != nil, let record = failures.removeValue(forKey: try Self.recordKey(of: item)) {
                 item.view.state = .failed
-                item.view.reason = try JSON.decode(Reason.self, from: Data(record.value.utf8))
+                item.view.reason = record.value
                 if abs(now - record.updatedAt) < Self.retryMilliseconds { item.step = nil }
             }
             items.append(item)
         }
-        resolved = failures.keys.sorted()
+        resolved = failures.keys.sorted { $0.recordName < $1.recordName }
     }
 
-    static func recordPrefix(of app: ObjectKey) -> String { "\(app.namespace)/\(app.name)/" }
-
-    /// A step with other settings has another name, so a corrected declaration is tried immediately.
-    static func recordName(of item: AutomationPlan.Item) throws -> String {
+    /// A step with other settings has another key, so a corrected declaration is tried immediately.
+    static func recordKey(of item: AutomationPlan.Item) throws -> ObjectPart {
         let content: [UInt8] = Array(item.view.id.description.utf8) + (try JSON.encodeExact(item.step))
-        return recordPrefix(of: ObjectKey(namespace: item.view.namespace, name: item.view.app ?? ""))
-            + String(StableHash.of(content), radix: 16)
+        let app = ObjectKey(namespace: item.view.namespace, name: item.view.app ?? "")
+        return ObjectPart(app, String(StableHash.of(content), radix: 16))
     }
 }
