@@ -46,7 +46,7 @@ struct CommandRunner: Sendable {
 
     private func attempt(_ offer: Offer, givingUpWith problem: Problem?) async throws -> CommandResult {
         let stored: CommandRecords.Stored? = try await records.read(offer.id)
-        switch CommandRecord.step(for: offer, from: hub.link.url, record: stored?.record, hubNow: hub.hubNow) {
+        switch CommandRecord.step(for: offer, from: hub.link.url, record: stored?.value, hubNow: hub.hubNow) {
         case .answer(let result): return result
         case .read:
             try await requireSameLink()
@@ -54,7 +54,7 @@ struct CommandRunner: Sendable {
         case .start:
             let record = CommandRecord(offer, hub: hub.link.url, key: Self.newKey())
             let version: UInt64 = try await records.write(
-                record, id: offer.id, offer: offer, over: stored?.row.version
+                record, id: offer.id, offer: offer, over: stored?.version
             ).index
             return try await store(await change(offer, record), of: offer, in: record, over: version)
         case .resume:
@@ -67,33 +67,33 @@ struct CommandRunner: Sendable {
         -> CommandResult
     {
         // A `request` can have effects outside the Raft log, which no key guards.
-        guard offer.type != CommandType.request.rawValue, Clock.now() - stored.row.updatedAt < Self.keyMilliseconds,
-            backend.appliedIndex < stored.row.version + Self.keyEntries
+        guard offer.type != CommandType.request.rawValue, Clock.now() - stored.updatedAt < Self.keyMilliseconds,
+            backend.appliedIndex < stored.version + Self.keyEntries
         else {
             let result: CommandResult = .failure(
                 "the command was interrupted, so its outcome is unknown; it was not run again")
-            return try await store(result, of: offer, in: stored.record, over: stored.row.version)
+            return try await store(result, of: offer, in: stored.value, over: stored.version)
         }
-        var record: CommandRecord = stored.record
+        var record: CommandRecord = stored.value
         record.key = Self.newKey()
         let outcome: Result<Applied.Effect, Problem>
         do {
             let written = try await records.write(
-                record, id: offer.id, offer: offer, over: stored.row.version, request: stored.record.key)
+                record, id: offer.id, offer: offer, over: stored.version, request: stored.value.key)
             outcome = .success(written.effect)
         } catch let refusal as Problem where !refusal.isTransient { outcome = .failure(refusal) }
         guard let current = try await records.read(offer.id),
-            current.record.key == record.key || current.row.version == stored.row.version
+            current.value.key == record.key || current.version == stored.version
         else { throw Problem(.busy, "another node has taken over the command") }
         let result: CommandResult
-        if current.record.key != record.key {
+        if current.value.key != record.key {
             result = try await work.follow(offer, outcome, until: deadline(offer))
         } else if let problem {
             result = .failure(problem)
         } else {
             result = record.expiresAt > hub.hubNow ? try await change(offer, record) : .expired(at: record.expiresAt)
         }
-        return try await store(result, of: offer, in: current.record, over: current.row.version)
+        return try await store(result, of: offer, in: current.value, over: current.version)
     }
 
     private func change(_ offer: Offer, _ record: CommandRecord) async throws -> CommandResult {
@@ -117,7 +117,7 @@ struct CommandRunner: Sendable {
 
     /// No command may start with the rights of a link that an admin has just replaced or deleted.
     private func requireSameLink() async throws {
-        guard try await backend.storedLink()?.link.key == hub.link.key else { throw CancellationError() }
+        guard try await backend.storedLink()?.value.key == hub.link.key else { throw CancellationError() }
     }
 
     private func deadline(_ offer: Offer) -> Int64 {

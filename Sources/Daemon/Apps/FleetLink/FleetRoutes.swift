@@ -29,7 +29,7 @@ package struct FleetRoutes: Sendable {
             Route(FleetAPI.delete) { request in
                 request.audit(action: "disconnect")
                 try await backend.readBarrier(.linearizable)
-                guard let link = try await backend.storedLink()?.link else { return APIReply(.noContent) }
+                guard let link = try await backend.storedLink()?.value else { return APIReply(.noContent) }
                 request.audit(name: link.name)
                 return APIReply(.noContent, index: try await fleet.disconnect(link))
             },
@@ -37,7 +37,7 @@ package struct FleetRoutes: Sendable {
     }
 
     private func view() async throws -> FleetView {
-        guard let link = try await backend.storedLink()?.link else { return FleetView(.disconnected) }
+        guard let link = try await backend.storedLink()?.value else { return FleetView(.disconnected) }
         var view = FleetView(.connecting)
         do { view = try await state(of: link) ?? view } catch {
             view.error = "cannot get the link's state from the leader: \(failureText(error))"
@@ -53,7 +53,7 @@ package struct FleetRoutes: Sendable {
         var link: StoredLink = try StoredLink(request, agentId: backend.identity.clusterID)
         try await backend.core.require(.level6)
         try await backend.readBarrier(.linearizable)
-        if let old = try await backend.storedLink()?.link, old.url == link.url { link.agentId = old.agentId }
+        if let old = try await backend.storedLink()?.value, old.url == link.url { link.agentId = old.agentId }
         let sealed: String = try await backend.seal.seal(request.token)
         let answer: FleetCall.Answer
         do {
@@ -63,14 +63,14 @@ package struct FleetRoutes: Sendable {
             throw Problem(.noLeader, "cannot reach the leader: \(error.message)", hint: "try again in a moment")
         }
         link.agentId = answer.agentId ?? link.agentId
-        let item: ChangeRecords.Item = try link.item(sealedToken: sealed)
+        let item: ChangeRecords.Item = try StoredLink.record.put(NoKey(), link, sealed: sealed)
         let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords([item]))).index
         try await waitBriefly(for: link) { $0?.state ?? .connecting != .connecting }
         return index
     }
 
     private func disconnect(_ link: StoredLink) async throws -> UInt64 {
-        let item: ChangeRecords.Item = .delete(StoredLink.kind, StoredLink.recordName)
+        let item: ChangeRecords.Item = StoredLink.record.delete(NoKey())
         let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords([item]))).index
         try await waitBriefly(for: link) { $0 == nil }
         return index

@@ -77,7 +77,7 @@ package final class LinkService: Service {
 
     /// The alert `fleet_silent`. A new leader keeps it until the link works.
     package func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
-        guard let link = try await backend.storedLink()?.link else { return [] }
+        guard let link = try await backend.storedLink()?.value else { return [] }
         let state: Running? = running.withLock { $0?.key == link.key ? $0 : nil }
         if state?.isHealthy == true { return [] }
         let alert = Alert(
@@ -99,7 +99,8 @@ package final class LinkService: Service {
         }
         // A new leader may not have applied all entries of the previous one yet.
         try await backend.readBarrier(.leader)
-        guard let (link, record) = try await backend.storedLink() else { return true }
+        guard let record = try await backend.storedLink() else { return true }
+        let link = record.value
         running.withLock { if $0?.key != link.key { $0 = Running(key: link.key) } }
         guard let clusterKey = try await backend.calls.clusterKey(), let sealed = record.sealed else {
             throw Problem(.conflict, "this node does not have the cluster key")
@@ -115,7 +116,7 @@ package final class LinkService: Service {
             note(plan.failure?.problem, isHealthy: plan.isHealthy, hub: hub)
         }
         try Task.checkCancellation()
-        if try await backend.storedLink()?.link.url != link.url { await signOff(hub) }
+        if try await backend.storedLink()?.value.url != link.url { await signOff(hub) }
         return true
     }
 

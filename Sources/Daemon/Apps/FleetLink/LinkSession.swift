@@ -86,7 +86,7 @@ final class LinkSession: Sendable {
         while backend.core.consensus.status.isReady, backend.core.consensus.status.term == term {
             let index: UInt64 = backend.core.proposals.appliedIndex
             if index != seen {
-                guard try await backend.storedLink()?.link.key == hub.link.key else { return }
+                guard try await backend.storedLink()?.value.key == hub.link.key else { return }
                 seen = index
                 changed()
                 try await Task.sleep(for: .milliseconds(100))
@@ -133,12 +133,12 @@ final class LinkSession: Sendable {
 
     /// A hub that has lost its data may assign a new id. The next leader needs it.
     private func storeAgentId() async throws {
-        guard var stored = try await backend.storedLink(), stored.link.key == hub.link.key,
-            stored.link.agentId != hub.agentId
+        guard let stored = try await backend.storedLink(), stored.value.key == hub.link.key,
+            stored.value.agentId != hub.agentId
         else { return }
-        stored.link.agentId = hub.agentId
-        let item: ChangeRecords.Item = try stored.link.item(
-            sealedToken: stored.record.sealed, if: .version(stored.record.version))
+        var link = stored.value
+        link.agentId = hub.agentId
+        let item: ChangeRecords.Item = try stored.replaced(by: link)
         try await backend.core.propose(
             .changeRecords(ChangeRecords([item])), as: .duty("hub link"), deadline: .seconds(5))
     }
@@ -176,7 +176,7 @@ final class LinkSession: Sendable {
     /// The result of a read may have left the memory. The command then runs again when the hub offers it.
     private func sendResult(_ id: String) async throws {
         var result: CommandResult? = state.withLock { $0.results[id] }
-        if result == nil, let record = try await records.read(id)?.record, record.hub == hub.link.url {
+        if result == nil, let record = try await records.read(id)?.value, record.hub == hub.link.url {
             result = record.result
         }
         if let result { try await hub.report(result, of: id) }

@@ -10,8 +10,8 @@ internal import Store
 
 /// The settings of `fleet connect`. Their record has the token in its sealed part.
 struct StoredLink: Codable, Sendable {
-    static let kind: String = "fleet"
-    static let recordName: String = "link"
+    static let record: RecordType<NoKey, StoredLink> = RecordType(
+        "fleet", namePrefix: "link", coding: .exact, level: .level6)
 
     var url: String
     var name: String
@@ -45,18 +45,12 @@ struct StoredLink: Codable, Sendable {
             + "; to replace a lost token, run `hivemind-fleet token revoke` and `hivemind-fleet token create`"
     }
 
-    func item(sealedToken: String?, if condition: Precondition = .none) throws -> ChangeRecords.Item {
-        .put(Self.kind, Self.recordName, value: try jsonText(self), sealed: sealedToken, if: condition)
-    }
 }
 
 func jsonText(_ value: some Encodable) throws -> String { String(decoding: try JSON.encodeExact(value), as: UTF8.self) }
 
 extension NodeBackend {
-    func storedLink() async throws -> (link: StoredLink, record: FeatureRecord)? {
-        guard let record = try await state.read({ try $0.record(StoredLink.kind, StoredLink.recordName) }) else {
-            return nil
-        }
-        return (try JSON.decodeExact(StoredLink.self, from: Data(record.value.utf8)), record)
+    func storedLink() async throws -> StoredRecord<NoKey, StoredLink>? {
+        try await state.read { try $0.get(StoredLink.record) }
     }
 }
