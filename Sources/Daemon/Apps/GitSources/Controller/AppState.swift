@@ -7,7 +7,7 @@ internal import Store
 
 extension StateView {
     func sources(namespace: String? = nil) throws -> [Source] {
-        try records(SourceStore.kind, prefix: namespace.map { "\($0)/" } ?? "").map(Source.init)
+        try list(SourceStore.records, in: namespace).map(\.value)
     }
 
     func view(of source: Source) throws -> SourceView {

@@ -92,7 +92,7 @@ struct CommitRun: Sendable {
     private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
         var job = CommitJob(app: app, directory: directory, cacheDirectory: workspace.cache(of: app))
         (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
-        job.env = try await store.env(isPreview ? SourceStore.previewEnvKind : SourceStore.envKind, of: source.key)
+        job.env = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
         job.isFirst = deployment.success == nil
         // A build uses the node's network, which a restricted owner may not give to a container either.
         if !source.owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }

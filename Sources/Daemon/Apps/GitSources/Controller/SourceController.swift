@@ -25,8 +25,8 @@ package final class SourceController: Service {
     private let clock: MedianClock = MedianClock()
     private let schedule = Mutex(SourceSchedule())
     private let tasks = Mutex<[SourceSchedule.Slot: Task<Void, Never>]>([:])
-    /// Decoded records by name, because most ticks find no change.
-    private let decoded = Mutex<[String: (version: UInt64, source: Source)]>([:])
+    /// Decoded records by key, because most ticks find no change.
+    private let decoded = Mutex<[ObjectKey: (version: UInt64, source: Source)]>([:])
 
     private var backend: NodeBackend { store.backend }
 
@@ -86,12 +86,13 @@ package final class SourceController: Service {
 
     private func read() async throws -> ([Source], Set<ObjectKey>) {
         try await backend.state.read { [self] view in
-            let known: [String: (version: UInt64, source: Source)] = decoded.withLock { $0 }
-            var current: [String: (version: UInt64, source: Source)] = [:]
-            for (name, version) in try view.recordVersions(SourceStore.kind) {
-                current[name] =
-                    known[name]?.version == version
-                    ? known[name] : try view.record(SourceStore.kind, name).map { (version, try Source($0)) }
+            let known: [ObjectKey: (version: UInt64, source: Source)] = decoded.withLock { $0 }
+            var current: [ObjectKey: (version: UInt64, source: Source)] = [:]
+            for (key, version) in try view.versions(SourceStore.records) {
+                // An unreadable source does not stop the others. Its own routes report the error.
+                current[key] =
+                    known[key]?.version == version
+                    ? known[key] : (try? view.get(SourceStore.records, key)).map { (version, $0.value) }
             }
             decoded.withLock { [current] in $0 = current }
             let sources: [Source] = current.values.map(\.source)

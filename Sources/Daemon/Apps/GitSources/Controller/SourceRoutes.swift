@@ -12,7 +12,6 @@ internal import SourcePlan
 internal import Store
 
 package enum SourceRoutes {
-    private static let sourcesMaxPerNamespace: Int = 200
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let store = SourceStore(backend: backend)
@@ -58,7 +57,6 @@ package enum SourceRoutes {
     private static func change(_ request: APIRequest, _ store: SourceStore, _ body: (inout Source) -> Void) async throws
     {
         let key: ObjectKey = try request.key("app")
-        try await store.backend.readBarrier(.linearizable)
         try await store.update(key) { (stored: inout Source?) in
             guard var source: Source = stored else { throw SourceStore.missing(key) }
             try permit(request.caller, toChange: source)
@@ -83,17 +81,17 @@ package enum SourceRoutes {
         (owner.namespace, owner.without, owner.login) = (caller.namespace, caller.without, caller.session?.source)
         if caller.kind == .token { owner.token = caller.token }
         var files: [ChangeRecords.Item] = []
-        for case (let kind, let text?) in [
-            (SourceStore.envKind, body.env), (SourceStore.previewEnvKind, body.previewEnv),
+        for case (let type, let text?) in [
+            (SourceStore.env, body.env), (SourceStore.previewEnv, body.previewEnv),
         ] {
             // Sealing may create the cluster key, which a dry run must not do.
             let sealed: String? = DryRun.current == nil && !text.text.isEmpty ? try await backend.seal.seal(text) : nil
-            files.append(.put(kind, SourceStore.name(key), value: "{}", sealed: sealed))
+            files.append(try type.put(key, NoValue(), sealed: sealed))
         }
         let (secrets, count): ([String], Int) = try await backend.state.read {
             (
                 try $0.secrets(namespace: key.namespace).map(\.name),
-                try $0.recordVersions(SourceStore.kind, prefix: "\(key.namespace)/").count
+                try $0.keys(SourceStore.records, prefix: "\(key.namespace)/").count
             )
         }
         let written: Source? = try await store.update(key, with: files) { (source: inout Source?) in
@@ -104,7 +102,7 @@ package enum SourceRoutes {
                 throw Problem(
                     .notFound, "secret `\(name)` does not exist", hint: "create it: hivemind secret set \(name)")
             }
-            guard source != nil || count < sourcesMaxPerNamespace else {
+            guard source != nil || count < SourceStore.records.limits.perNamespace else {
                 throw Problem(
                     .conflict, "namespace `\(key.namespace)` already has \(count) sources",
                     hint: "delete one with `hivemind app source rm`")

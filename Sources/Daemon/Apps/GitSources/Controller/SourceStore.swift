@@ -12,14 +12,15 @@ internal import Store
 
 /// Reads and writes the records of sources.
 struct SourceStore: Sendable {
-    static let kind: String = "app_source"
-    /// The encrypted variables of production and of previews, under the name of their source.
-    static let envKind: String = "app_source_env"
-    static let previewEnvKind: String = "app_source_preview_env"
+    static let records: RecordType<ObjectKey, Source> = RecordType(
+        "app_source", coding: .exact, level: .level6, limits: RecordLimits(perNamespace: 200))
+    /// The variables of production and of previews are the sealed parts, under the key of their source.
+    static let env: RecordType<ObjectKey, NoValue> = RecordType(
+        "app_source_env", coding: .exact, level: .level6, owner: { .record(records.id($0)) })
+    static let previewEnv: RecordType<ObjectKey, NoValue> = RecordType(
+        "app_source_preview_env", coding: .exact, level: .level6, owner: { .record(records.id($0)) })
 
     let backend: NodeBackend
-
-    static func name(_ key: ObjectKey) -> String { "\(key.namespace)/\(key.name)" }
 
     static func missing(_ key: ObjectKey) -> Problem {
         Problem(
@@ -27,7 +28,7 @@ struct SourceStore: Sendable {
     }
 
     func source(_ key: ObjectKey) async throws -> Source? {
-        try await backend.state.read { try $0.record(Self.kind, Self.name(key)).map(Source.init) }
+        try await backend.state.read { try $0.get(Self.records, key)?.value }
     }
 
     func view(_ key: ObjectKey) async throws -> SourceView? {
@@ -41,32 +42,16 @@ struct SourceStore: Sendable {
     func update(_ key: ObjectKey, with others: [ChangeRecords.Item] = [], _ change: (inout Source?) throws -> Void)
         async throws -> Source?
     {
-        let name: String = Self.name(key)
-        for _ in 0..<20 {
-            let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.kind, name) }
-            let before: Source? = try record.map(Source.init)
-            var after: Source? = before
+        try await backend.updateRecords(of: "the source of app `\(key)`") { () -> (ChangeRecords?, Source?) in
+            let stored = try await backend.state.read { try $0.get(Self.records, key) }
+            var after: Source? = stored?.value
             try change(&after)
             if let source = after, source.isDeleting, !source.hasPreviews { after = nil }
-            guard after != before else { return after }
-            let condition: Precondition = record.map { .version($0.version) } ?? .absent
-            var items: [ChangeRecords.Item] = others
-            if let after {
-                items.append(.put(Self.kind, name, value: try exactJSON(after), if: condition))
-            } else {
-                items = [
-                    .delete(Self.kind, name, if: condition), .delete(Self.envKind, name),
-                    .delete(Self.previewEnvKind, name),
-                ]
-            }
-            do {
-                try await backend.write(.changeRecords(ChangeRecords(items)))
-                return after
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                try await backend.readBarrier(.linearizable)
-            }
-        }
-        throw Problem(.busy, "other requests are changing the source of app `\(key)`", hint: "try again")
+            guard after != stored?.value else { return (nil, after) }
+            if let after { return (ChangeRecords(others + [try Self.records.put(key, after, over: stored)]), after) }
+            let deletion = Self.records.delete(key, if: .unchanged(stored?.version))
+            return (ChangeRecords([deletion, Self.env.delete(key), Self.previewEnv.delete(key)]), nil)
+        }.result
     }
 
     /// Changes the status of a source, unless it was deleted or replaced since it was read.
@@ -97,8 +82,8 @@ struct SourceStore: Sendable {
         return Secret(text)
     }
 
-    func env(_ kind: String, of key: ObjectKey) async throws -> Secret? {
-        guard let sealed: String = try await backend.state.read({ try $0.record(kind, Self.name(key))?.sealed }) else {
+    func env(_ type: RecordType<ObjectKey, NoValue>, of key: ObjectKey) async throws -> Secret? {
+        guard let sealed: String = try await backend.state.read({ try $0.get(type, key)?.sealed }) else {
             return nil
         }
         guard let clusterKey: ClusterKey = try await backend.calls.clusterKey() else {
@@ -112,7 +97,7 @@ struct SourceStore: Sendable {
     func checkOwner(of source: Source) async throws {
         let owner: Source.Owner = source.owner
         let isValid: Bool = try await backend.state.read { view in
-            if let login = owner.login { return try view.record(TokenSession.sourceKind, login) != nil }
+            if let login = owner.login { return try view.version(TokenSession.sources, login) != nil }
             guard let token = owner.token else { return true }
             return try view.apiToken(token).map { $0.expiresAt > Clock.now() } ?? false
         }
@@ -126,10 +111,6 @@ struct SourceStore: Sendable {
 
 func exactJSON(_ value: some Encodable) throws -> String {
     String(decoding: try JSON.encodeExact(value), as: UTF8.self)
-}
-
-extension Source {
-    init(_ record: FeatureRecord) throws { self = try JSON.decodeExact(Source.self, from: Data(record.value.utf8)) }
 }
 
 extension SourceFailure {
