@@ -14,10 +14,6 @@ package struct ResourceStore: Sendable {
         package var index: UInt64?
     }
 
-    private static let patience: Duration = .seconds(10)
-    /// A slow cluster needs more time for the same number of concurrent writers.
-    private static let attemptsMin: Int = 16
-
     private let backend: NodeBackend
     private let request: APIRequest?
 
@@ -42,32 +38,23 @@ package struct ResourceStore: Sendable {
     package func write<Value: Sendable>(
         isDeletion: Bool = false, _ decide: @escaping @Sendable (ResourcePlanner) throws -> Decision<Value>
     ) async throws -> Outcome<Value> {
-        let end: ContinuousClock.Instant = .now + Self.patience
-        var pauseMax: Int = 2, attempts: Int = 0
-        while true {
-            try await backend.readBarrier(.linearizable)
-            let decision: Decision<Value> = try await read { planner, _ in try decide(planner) }
-            let key: ResourceKey = decision.key
-            let item: DryRunView.Item = DryRunView.Item(
-                kind: key.name.isEmpty ? "definition" : "resource", namespace: key.namespace,
-                name: key.name.isEmpty ? key.definition : key.title,
-                change: isDeletion ? "deleted" : decision.effect.rawValue)
-            request?.audit(name: item.name, namespace: key.namespace ?? "")
-            guard let change = decision.change else { return Outcome(decision: decision, index: nil) }
-            for app in decision.apps { try await checkDeletion(of: app) }
-            do {
-                return Outcome(decision: decision, index: try await backend.write(.changeRecords(change)).index)
-            } catch is DryRun.Ended {
-                throw DryRun.Ended(changes: [item])
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                attempts += 1
-                guard ContinuousClock.now < end || attempts < Self.attemptsMin else {
-                    throw Problem(
-                        .busy, "other writes keep changing `\(item.name)` or what it depends on", hint: "try again")
-                }
-                try await Task.sleep(for: .milliseconds(Int.random(in: 0...pauseMax)))
-                pauseMax = min(2 * pauseMax, 200)
+        var item = DryRunView.Item(kind: "resource", namespace: nil, name: "", change: "")
+        do {
+            let (decision, index) = try await backend.updateRecords(of: "`\(item.name)` or what it depends on") {
+                () -> (ChangeRecords?, Decision<Value>) in
+                let decision: Decision<Value> = try await read { planner, _ in try decide(planner) }
+                let key: ResourceKey = decision.key
+                item = DryRunView.Item(
+                    kind: key.name.isEmpty ? "definition" : "resource", namespace: key.namespace,
+                    name: key.name.isEmpty ? key.definition : key.title,
+                    change: isDeletion ? "deleted" : decision.effect.rawValue)
+                request?.audit(name: item.name, namespace: key.namespace ?? "")
+                for app in decision.apps where decision.change != nil { try await checkDeletion(of: app) }
+                return (decision.change, decision)
             }
+            return Outcome(decision: decision, index: index)
+        } catch is DryRun.Ended {
+            throw DryRun.Ended(changes: [item])
         }
     }
 

@@ -6,7 +6,7 @@ package import Store
 
 /// Changes of definitions. Every stored resource has a definition and matches its schema, before and after each of them.
 extension ResourcePlanner {
-    private static let definitionsMax: Int = 500
+    private static let definitionsMax: Int = ResourceRecords.definitions.limits.perNamespace
 
     package func define(_ draft: DefinitionDraft, if condition: Precondition = .none) throws -> Decision<
         ResourceDefinition
@@ -14,7 +14,7 @@ extension ResourcePlanner {
         var next: ResourceDefinition = draft.definition
         let key: ResourceKey = ResourceKey(definition: next.name, namespace: nil, name: "")
         let all: [ResourceDefinition] = try view.resourceDefinitions()
-        let old: ResourceDefinition? = all.first { $0.name == next.name }
+        let old: ResourceDefinition? = try view.get(ResourceRecords.definitions, next.name).map(StateView.definition)
         try check(condition, old?.version, of: "definition `\(next.name)`")
         try checkNames(of: next, among: all.filter { $0.name != next.name })
         let schemas: String = draft.schemas.jsonText
@@ -25,21 +25,20 @@ extension ResourcePlanner {
                     hint: "run `hivemind resource ls \(old.name) -o wide` to see the finalizers that delay it")
             }
             next.version = old.version
-            if next == old, try view.record(RecordKind.schema, next.name)?.value == schemas {
+            if next == old, try view.get(ResourceRecords.schemas, next.name)?.text == schemas {
                 return Decision(old, .unchanged, key: key)
             }
             try checkResources(of: old, against: draft)
             next.version = 0
         }
         let items: [ChangeRecords.Item] = [
-            try .putJSON(
-                RecordKind.definition, next.name, next, if: old.map { Precondition.version($0.version) } ?? .absent),
-            .put(RecordKind.schema, next.name, value: schemas),
+            try ResourceRecords.definitions.put(next.name, next, if: .unchanged(old?.version)),
+            try ResourceRecords.schemas.put(next.name, draft.schemas),
         ]
         var decision: Decision<ResourceDefinition> = Decision(
             next, old == nil ? .created : .updated, key: key, items: items)
         decision.require(try noResourceWrites(next))
-        decision.require(.noWrites(kind: RecordKind.definition, prefix: "", after: try view.meta().appliedIndex))
+        decision.require(ResourceRecords.definitions.noWrites(after: try view.meta().appliedIndex))
         return decision
     }
 
@@ -50,12 +49,12 @@ extension ResourcePlanner {
         var definition: ResourceDefinition = try view.resourceDefinition(name)
         try check(condition, definition.version, of: "definition `\(definition.name)`")
         let key: ResourceKey = ResourceKey(definition: definition.name, namespace: nil, name: "")
-        let count: Int = try view.recordVersions(RecordKind.resource, prefix: ResourceKey.prefix(definition.name, nil))
+        let count: Int = try view.keys(ResourceRecords.resources, prefix: ResourceKey.prefix(definition.name, nil))
             .count
         guard count > 0 else {
             let items: [ChangeRecords.Item] = [
-                .delete(RecordKind.definition, definition.name, if: .version(definition.version)),
-                .delete(RecordKind.schema, definition.name),
+                ResourceRecords.definitions.delete(definition.name, if: .version(definition.version)),
+                ResourceRecords.schemas.delete(definition.name),
             ]
             var decision: Decision<ResourceDefinition> = Decision(definition, .deleted, key: key, items: items)
             decision.require(try noResourceWrites(definition))
@@ -68,14 +67,14 @@ extension ResourcePlanner {
                 hint: "delete them first, or add --cascade to delete them with their dependents")
         }
         definition.deleting = true
-        let item: ChangeRecords.Item = try .putJSON(
-            RecordKind.definition, definition.name, definition, if: .version(definition.version))
+        let item: ChangeRecords.Item = try ResourceRecords.definitions.put(
+            definition.name, definition, if: .version(definition.version))
         return Decision(definition, .updated, key: key, items: [item])
     }
 
     private func noResourceWrites(_ definition: ResourceDefinition) throws -> ChangeRecords.Requirement {
-        .noWrites(
-            kind: RecordKind.resource, prefix: ResourceKey.prefix(definition.name, nil),
+        ResourceRecords.resources.noWrites(
+            prefix: ResourceKey.prefix(definition.name, nil),
             after: try view.meta().appliedIndex)
     }
 
@@ -96,7 +95,9 @@ extension ResourcePlanner {
 
     private func checkResources(of old: ResourceDefinition, against draft: DefinitionDraft) throws {
         let next: ResourceDefinition = draft.definition
-        let stored: [StoredResource] = try view.resources(of: old.name, namespace: nil)
+        let stored: [StoredResource] = try view.list(
+            ResourceRecords.resources, prefix: ResourceKey.prefix(old.name, nil)
+        ).complete().map(StoredResource.init)
         guard stored.isEmpty || (next.scope == old.scope && next.kind == old.kind) else {
             throw Problem(
                 .conflict,

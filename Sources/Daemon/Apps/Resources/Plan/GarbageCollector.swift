@@ -48,7 +48,7 @@ package struct GarbageCollector: Sendable {
             if losesOwners { next.resource.owners.removeAll { states[$0.uid] != .alive } }
             if isReleased { next.resource.finalizers.removeAll { $0 == node.cascade?.finalizer } }
             let decision: Decision<Resource> =
-                isDue
+                try isDue
                 ? planner.markDeleted(stored, cascade: owners.contains(.waiting) ? .foreground : .background)
                 : planner.store(next, replacing: stored.resource)
             guard let change = decision.change else { continue }
@@ -63,7 +63,7 @@ package struct GarbageCollector: Sendable {
                 steps.append(
                     Step(
                         change: .changeRecords(
-                            ChangeRecords([.delete(RecordKind.app, app.record, if: .version(version))]))))
+                            ChangeRecords([ResourceRecords.apps.delete(app.key, if: .version(version))]))))
                 continue
             }
             guard owner != .alive, !row.deleting else { continue }

@@ -15,7 +15,7 @@ extension ResourcePlanner {
         let stored: StoredResource = try existing(target)
         try check(condition, stored.resource.version, of: stored.resource.title)
         guard stored.resource.deletedAt == nil else { return Decision(stored.resource, .unchanged, key: stored.key) }
-        var decision: Decision<Resource> = markDeleted(stored, cascade: cascade)
+        var decision: Decision<Resource> = try markDeleted(stored, cascade: cascade)
         if cascade != .orphan { try guardDeletion(&decision) }
         return decision
     }
@@ -24,7 +24,7 @@ extension ResourcePlanner {
         guard rights.isRestricted else { return }
         decision.apps += try apps(below: decision.value)
         decision.require(
-            .record(kind: RecordKind.ownership, name: RecordKind.ownershipName, condition: try ownershipCondition()))
+            ResourceRecords.ownership.requirement(NoKey(), try ownershipCondition()))
     }
 
     /// Makes an existing app a dependent of a resource.
@@ -47,9 +47,8 @@ extension ResourcePlanner {
                 hint: "end that ownership first: hivemind resource own KIND NAME --app \(name) --remove")
         }
         let items: [ChangeRecords.Item] = [
-            try .putJSON(
-                RecordKind.app, owned.record, owned, if: known.map { Precondition.version($0.version) } ?? .absent),
-            .put(RecordKind.ownership, RecordKind.ownershipName, value: "{}"),
+            try ResourceRecords.apps.put(key, owned, if: .unchanged(known?.version)),
+            try ResourceRecords.ownership.put(NoKey(), NoValue()),
         ]
         var decision: Decision<OwnedApp> = Decision(owned, .updated, key: owner.key, items: items)
         decision.require(Self.unchanged(owner))
@@ -67,15 +66,15 @@ extension ResourcePlanner {
         }
         return Decision(
             known.app, .updated, key: owner.key,
-            items: [.delete(RecordKind.app, known.app.record, if: .version(known.version))])
+            items: [ResourceRecords.apps.delete(known.app.key, if: .version(known.version))])
     }
 
-    func markDeleted(_ stored: StoredResource, cascade: Cascade) -> Decision<Resource> {
+    func markDeleted(_ stored: StoredResource, cascade: Cascade) throws -> Decision<Resource> {
         var next: StoredResource = stored
         next.resource.deletedAt = now
         next.resource.generation += 1
         if let finalizer = cascade.finalizer { next.resource.finalizers.append(finalizer) }
-        return store(next, replacing: stored.resource)
+        return try store(next, replacing: stored.resource)
     }
 
     /// Fills in the UIDs. A new owner must exist in the same namespace, or have cluster scope.
@@ -115,7 +114,7 @@ extension ResourcePlanner {
         }
         if rights.isRestricted { decision.apps = try apps(below: old) }
         let condition: Precondition = try ownershipCondition()
-        decision.change?.items.append(.put(RecordKind.ownership, RecordKind.ownershipName, value: "{}", if: condition))
+        decision.change?.items.append(try ResourceRecords.ownership.put(NoKey(), NoValue(), if: condition))
     }
 
     private func owner(_ reference: OwnerReference, of resource: Resource) throws -> StoredResource {
@@ -153,12 +152,11 @@ extension ResourcePlanner {
     }
 
     private func ownershipCondition() throws -> Precondition {
-        try view.record(RecordKind.ownership, RecordKind.ownershipName).map { Precondition.version($0.version) }
-            ?? .absent
+        .unchanged(try view.version(ResourceRecords.ownership, NoKey()))
     }
 
     private static func unchanged(_ owner: StoredResource) -> ChangeRecords.Requirement {
-        .record(kind: RecordKind.resource, name: owner.key.record, condition: .version(owner.resource.version))
+        ResourceRecords.resources.requirement(owner.key, .version(owner.resource.version))
     }
 
     private static func checkAlive(_ owner: Resource) throws(Problem) {
@@ -186,8 +184,7 @@ struct OwnerGraph: Sendable {
     /// - Parameter namespace: nil for all resources.
     mutating func update(_ view: StateView, namespace: String? = nil) throws {
         let known: [UInt64: Node] = Dictionary(nodes.map { ($0.version, $0) }, uniquingKeysWith: { $1 })
-        nodes = try view.recordVersions(RecordKind.resource).compactMap { (name, version) -> Node? in
-            let key: ResourceKey = ResourceKey(record: name)
+        nodes = try view.versions(ResourceRecords.resources).compactMap { (key, version) -> Node? in
             if let node = known[version], node.key == key { return node }
             guard namespace == nil || key.namespace == namespace, let resource = try view.resource(key)?.resource else {
                 return nil

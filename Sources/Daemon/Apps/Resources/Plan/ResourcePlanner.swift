@@ -89,26 +89,23 @@ package struct ResourcePlanner {
     }
 
     /// Stores a resource, or removes it if its deletion has no finalizers left, and adds the change to the history.
-    func store(_ next: StoredResource, replacing old: Resource?) -> Decision<Resource> {
+    func store(_ next: StoredResource, replacing old: Resource?) throws -> Decision<Resource> {
         let isGone: Bool = next.resource.deletedAt != nil && next.resource.finalizers.isEmpty
         var resource: Resource = next.resource
         resource.version = 0
-        var value: [String: JSONValue] = ["object": resource.json]
-        var entry: [String: JSONValue] = value
-        value["applied"] = next.applied
+        var entry: [String: JSONValue] = ["object": resource.json]
         let type: WatchEvent.Kind = isGone ? .deleted : old == nil ? .added : .modified
         entry["type"] = .text(type.rawValue)
         entry["previousLabels"] = old.map { JSONValue.object($0.labels.mapValues { JSONValue.text($0) }) }
-        let condition: Precondition = old.map { Precondition.version($0.version) } ?? .absent
+        let condition: Precondition = .unchanged(old?.version)
         let item: ChangeRecords.Item =
-            isGone
-            ? .delete(RecordKind.resource, next.key.record, if: condition)
-            : .put(RecordKind.resource, next.key.record, value: JSONValue.object(value).jsonText, if: condition)
-        var change: ChangeRecords = ResourceWatch.appending(.object(entry), name: "\(next.key.record)/\(id)")
-        change.items.insert(item, at: 0)
+            try isGone
+            ? ResourceRecords.resources.delete(next.key, if: condition)
+            : ResourceRecords.resources.put(next.key, (resource, next.applied), if: condition)
+        let history = try ResourceWatch.appending(.object(entry), as: ResourceChangeKey(resource: next.key, id: id))
         var decision: Decision<Resource> = Decision(
             resource, isGone ? .deleted : old == nil ? .created : .updated, key: next.key)
-        decision.change = change
+        decision.change = ChangeRecords([item] + history)
         return decision
     }
 }

@@ -1,25 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
-internal import FoundationEssentials
 internal import Model
 package import ResourceAPI
 package import Store
 
-/// The kinds of feature records that hold custom resources.
-enum RecordKind {
-    static let definition: String = "resource_definition"
-    static let schema: String = "resource_schema"
-    static let resource: String = FeatureRecord.resourceKind
-    static let change: String = "resource_change"
-    /// The content of a large change. Its `change` record, which has the same name, is empty.
-    static let largeChange: String = "resource_large_change"
-    static let app: String = "resource_app"
-    /// One record, which is rewritten whenever an existing resource or app gets an owner.
-    static let ownership: String = "resource_ownership"
-    static let ownershipName: String = "latest"
+/// The feature records that hold custom resources.
+package enum ResourceRecords {
+    /// By `PLURAL.GROUP`.
+    static let definitions: RecordType<String, ResourceDefinition> = RecordType(
+        "resource_definition", coding: .snakeCase, level: .level6, limits: RecordLimits(perNamespace: 500))
+    static let schemas: RecordType<String, JSONValue> = RecordType(
+        "resource_schema", coding: .document, level: .level6, owner: { .record(definitions.id($0)) })
+    static let resources: RecordType<ResourceKey, (resource: Resource, applied: JSONValue?)> = RecordType(
+        FeatureRecord.resourceKind,
+        coding: .document(
+            encode: { value in
+                var members: [String: JSONValue] = ["object": value.resource.json]
+                members["applied"] = value.applied
+                return .object(members)
+            }, decode: { (try Resource($0["object"] ?? .null), $0["applied"]) }),
+        level: .level6)
+    static let changesKept: Int = 1000
+    /// The history that watches follow, of all kinds together.
+    static let changes: RecordType<ResourceChangeKey, JSONValue> = RecordType(
+        "resource_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: changesKept))
+    /// The content of a large change, whose record in `changes` is empty. Few are kept, so the history stays below 32 MiB.
+    static let largeChanges: RecordType<ResourceChangeKey, JSONValue> = RecordType(
+        "resource_large_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 64))
+    static let apps: RecordType<ObjectKey, OwnedApp> = RecordType("resource_app", coding: .snakeCase, level: .level6)
+    /// Rewritten whenever an existing resource or app gets an owner.
+    static let ownership: RecordType<NoKey, NoValue> = RecordType(
+        "resource_ownership", namePrefix: "latest", coding: .exact, level: .level6)
+
+    /// Nil if the record is not a resource.
+    package static func resource(_ id: RecordID) -> ResourceKey? { resources.key(of: id) }
 }
 
-package struct ResourceKey: Hashable, Sendable {
+/// One write of a resource.
+struct ResourceChangeKey: RecordKey {
+    var resource: ResourceKey
+    var id: String
+
+    var recordName: String { "\(resource.recordName)/\(id)" }
+    var recordNamespace: String? { resource.namespace }
+}
+
+extension ResourceChangeKey {
+    init?(recordName: String) {
+        let parts = recordName.split(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
+        guard parts.count == 4, let resource = ResourceKey(recordName: parts.prefix(3).joined(separator: "/")) else {
+            return nil
+        }
+        self.init(resource: resource, id: String(parts[3]))
+    }
+}
+
+package struct ResourceKey: RecordKey {
     /// The name of its definition.
     package var definition: String
     /// Nil for a kind with cluster scope.
@@ -32,15 +68,16 @@ package struct ResourceKey: Hashable, Sendable {
         self.name = name
     }
 
-    init(record: String) {
-        let parts: [String] =
-            record.split(separator: "/", omittingEmptySubsequences: false).map { String($0) } + ["", ""]
+    package init?(recordName: String) {
+        let parts = recordName.split(separator: "/", maxSplits: 2, omittingEmptySubsequences: false).map(String.init)
+        guard parts.count == 3 else { return nil }
         self.init(definition: parts[0], namespace: parts[1].isEmpty ? nil : parts[1], name: parts[2])
     }
 
     /// Such as `widgets.example.com/blue`.
     package var title: String { "\(definition)/\(name)" }
-    var record: String { "\(definition)/\(namespace ?? "")/\(name)" }
+    package var recordName: String { "\(definition)/\(namespace ?? "")/\(name)" }
+    package var recordNamespace: String? { namespace }
 
     /// Of the records of one namespace, or with nil of all.
     static func prefix(_ definition: String, _ namespace: String?) -> String {
@@ -56,52 +93,32 @@ package struct StoredResource: Sendable {
 }
 
 extension StoredResource {
-    init(_ record: FeatureRecord) throws {
-        let value: JSONValue = try record.json()
-        self.init(
-            key: ResourceKey(record: record.name), resource: try Resource(value["object"] ?? .null),
-            applied: value["applied"])
+    init(_ record: StoredRecord<ResourceKey, (resource: Resource, applied: JSONValue?)>) {
+        self.init(key: record.key, resource: record.value.resource, applied: record.value.applied)
         resource.version = record.version
-    }
-}
-
-extension FeatureRecord {
-    func json() throws(Problem) -> JSONValue {
-        guard let json = JSONValue(parsing: value) else {
-            throw Problem(.internal, "the \(kind) record `\(name)` is not JSON")
-        }
-        return json
-    }
-}
-
-extension ChangeRecords.Item {
-    static func putJSON(_ kind: String, _ name: String, _ value: some Encodable, if condition: Precondition) throws
-        -> Self
-    {
-        .put(kind, name, value: String(decoding: try JSON.encode(value), as: UTF8.self), if: condition)
     }
 }
 
 extension StateView {
     package func resourceDefinitions() throws -> [ResourceDefinition] {
-        try records(RecordKind.definition).map(Self.definition)
+        try list(ResourceRecords.definitions).map(Self.definition)
     }
 
     /// - Parameter name: any of its names.
     package func resourceDefinition(_ name: String) throws -> ResourceDefinition {
-        if let record = try record(RecordKind.definition, name) { return try Self.definition(record) }
+        if let record = try get(ResourceRecords.definitions, name) { return Self.definition(record) }
         return try ResourceDefinition.find(name, in: try resourceDefinitions())
     }
 
     /// Owned apps can outlast the last definition.
     package func usesResources() throws -> Bool {
-        try recordSpan(RecordKind.definition).count > 0 || recordSpan(RecordKind.app).count > 0
+        try span(ResourceRecords.definitions).count > 0 || span(ResourceRecords.apps).count > 0
     }
 
     package func resourceSchema(
         of definition: ResourceDefinition, version: String
     ) throws -> (document: JSONValue, isCRD: Bool) {
-        guard let stored = try record(RecordKind.schema, definition.name)?.json(),
+        guard let stored = try get(ResourceRecords.schemas, definition.name)?.value,
             let document = stored["versions"]?[version]
         else {
             throw Problem(
@@ -112,21 +129,17 @@ extension StateView {
     }
 
     package func resource(_ key: ResourceKey) throws -> StoredResource? {
-        try record(RecordKind.resource, key.record).map { try StoredResource($0) }
+        try get(ResourceRecords.resources, key).map(StoredResource.init)
     }
 
     /// - Parameter namespace: nil for all.
     package func resources(of definition: String, namespace: String?) throws -> [StoredResource] {
-        try records(RecordKind.resource, prefix: ResourceKey.prefix(definition, namespace)).map {
-            try StoredResource($0)
-        }
+        try list(ResourceRecords.resources, prefix: ResourceKey.prefix(definition, namespace)).map(StoredResource.init)
     }
 
     /// With the versions of their records. An app that has just been removed may still be listed.
     package func ownedApps(namespace: String?) throws -> [(app: OwnedApp, version: UInt64)] {
-        try records(RecordKind.app, prefix: namespace.map { "\($0)/" } ?? "").map { record in
-            (app: try JSON.decode(OwnedApp.self, from: Data(record.value.utf8)), version: record.version)
-        }
+        try list(ResourceRecords.apps, in: namespace).map { (app: $0.value, version: $0.version) }
     }
 
     /// Nil if the app is gone, even if another one has its name.
@@ -134,13 +147,9 @@ extension StateView {
         try app(owned.key).flatMap { $0.createdAt == owned.createdAt ? $0 : nil }
     }
 
-    static func definition(_ record: FeatureRecord) throws -> ResourceDefinition {
-        var definition: ResourceDefinition = try JSON.decode(ResourceDefinition.self, from: Data(record.value.utf8))
+    static func definition(_ record: StoredRecord<String, ResourceDefinition>) -> ResourceDefinition {
+        var definition: ResourceDefinition = record.value
         definition.version = record.version
         return definition
     }
-}
-
-extension OwnedApp {
-    var record: String { "\(namespace)/\(name)" }
 }

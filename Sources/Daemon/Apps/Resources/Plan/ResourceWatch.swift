@@ -16,10 +16,6 @@ package struct ResourceWatch: Sendable {
         package var hasMore: Bool
     }
 
-    /// Of all kinds together.
-    private static let changesKept: Int = 1000
-    /// Fewer large changes are kept, so that the history stays below 32 MiB.
-    private static let largeChangesKept: Int = 64
     private static let smallBytesMax: Int = 12 << 10
     private static let pageMax: Int = 32
 
@@ -39,15 +35,10 @@ package struct ResourceWatch: Sendable {
     }
 
     /// Adds an entry to the history, and drops the oldest.
-    static func appending(_ entry: JSONValue, name: String) -> ChangeRecords {
-        let text: String = entry.jsonText
-        guard text.utf8.count > smallBytesMax else {
-            return ChangeRecords(
-                [.put(RecordKind.change, name, value: text)], keepNewest: [RecordKind.change: changesKept])
-        }
-        return ChangeRecords(
-            [.put(RecordKind.change, name, value: "{}"), .put(RecordKind.largeChange, name, value: text)],
-            keepNewest: [RecordKind.change: changesKept, RecordKind.largeChange: largeChangesKept])
+    static func appending(_ entry: JSONValue, as key: ResourceChangeKey) throws -> [ChangeRecords.Item] {
+        let item = try ResourceRecords.changes.put(key, entry)
+        guard item.value?.utf8.count ?? 0 > smallBytesMax else { return [item] }
+        return [try ResourceRecords.changes.put(key, [:]), try ResourceRecords.largeChanges.put(key, entry)]
     }
 
     /// The current resources, as events without an index.
@@ -63,26 +54,28 @@ package struct ResourceWatch: Sendable {
     ///   its changes have been reported.
     package func page(after index: UInt64, _ view: StateView) throws -> Page {
         let applied: UInt64 = try view.meta().appliedIndex
-        let span: (count: Int, oldest: UInt64, newest: UInt64) = try view.recordSpan(RecordKind.change)
+        let span: (count: Int, oldest: UInt64, newest: UInt64) = try view.span(ResourceRecords.changes)
         var compacted: Problem = Problem(
             .compacted, "the changes after index \(index) are not available",
             hint: "list the resources again, and watch from the index of that list")
         compacted.currentIndex = applied
         // An index beyond the state comes from another cluster, or from before a restore.
-        guard index <= applied, span.count < Self.changesKept || index + 1 >= span.oldest else { throw compacted }
-        var changes: [(name: String, version: UInt64)] = []
-        if span.newest > index {
-            changes = try view.recordVersions(
-                RecordKind.change, prefix: ResourceKey.prefix(definition, namespace), after: index)
+        guard index <= applied, span.count < ResourceRecords.changesKept || index + 1 >= span.oldest else {
+            throw compacted
         }
-        if changes.isEmpty, try view.record(RecordKind.definition, definition) == nil {
+        var changes: [(key: ResourceChangeKey, version: UInt64)] = []
+        if span.newest > index {
+            changes = try view.versions(
+                ResourceRecords.changes, prefix: ResourceKey.prefix(definition, namespace), after: index)
+        }
+        if changes.isEmpty, try view.version(ResourceRecords.definitions, definition) == nil {
             throw Problem(
                 .notFound, "the resource kind `\(definition)` was deleted", hint: "define it again before you watch it")
         }
         var events: [WatchEvent] = []
-        for change in changes.prefix(Self.pageMax) where name == nil || ResourceKey(record: change.name).name == name {
-            var record: FeatureRecord? = try view.record(RecordKind.change, change.name)
-            if record?.value == "{}" { record = try view.record(RecordKind.largeChange, change.name) }
+        for change in changes.prefix(Self.pageMax) where name == nil || change.key.resource.name == name {
+            var record = try view.get(ResourceRecords.changes, change.key)
+            if record?.value == .object([:]) { record = try view.get(ResourceRecords.largeChanges, change.key) }
             guard let entry = record else { throw compacted }
             if let event = try event(entry) { events.append(event) }
         }
@@ -91,8 +84,8 @@ package struct ResourceWatch: Sendable {
     }
 
     /// A resource that starts or stops matching the selector is reported as added or deleted.
-    private func event(_ record: FeatureRecord) throws -> WatchEvent? {
-        let entry: JSONValue = try record.json()
+    private func event(_ record: StoredRecord<ResourceChangeKey, JSONValue>) throws -> WatchEvent? {
+        let entry: JSONValue = record.value
         var resource: Resource = try Resource(entry["object"] ?? .null)
         resource.version = record.version
         var matchedBefore: Bool = false

@@ -61,11 +61,11 @@ extension ResourcePlanner {
         // A document can name fields that are not stored, such as nulls.
         guard mode != .apply || applied?.storedBytes ?? 0 <= Resource.bytesMax else { throw Self.tooLarge(title) }
         if next == old, applied == stored?.applied { return Decision(next, .unchanged, key: key) }
-        var decision: Decision<Resource> = store(
+        var decision: Decision<Resource> = try store(
             StoredResource(key: key, resource: next, applied: applied), replacing: old)
         decision.change?.quotaNamespace = key.namespace
         decision.require(
-            .record(kind: RecordKind.definition, name: definition.name, condition: .version(definition.version)))
+            ResourceRecords.definitions.requirement(definition.name, .version(definition.version)))
         try guardOwnership(&decision, newOwners: newOwners, of: old)
         // Its apps may have changed since the deletion was checked, and this write decides when they go.
         if decision.effect == .deleted { try guardDeletion(&decision) }

@@ -23,15 +23,17 @@ struct HelmOwnership {
     /// Nil after an interrupted operation, which may have created objects after its last write.
     private let index: UInt64?
 
-    init(after record: FeatureRecord, wasInterrupted: Bool = false, _ state: StateView) {
+    init<Value>(after record: StoredRecord<ObjectKey, Value>, wasInterrupted: Bool = false, _ state: StateView) {
         self.state = state
         time = record.updatedAt + (wasInterrupted ? HelmRelease.lockMilliseconds : 0)
         index = wasInterrupted ? nil : record.version
     }
 
     /// The release without the objects that others have replaced. Those in doubt get `keep`, so that it does not delete them.
-    static func release(_ record: FeatureRecord, at now: Timestamp, _ state: StateView) throws -> HelmRelease {
-        var release = try record.decoded(HelmRelease.self)
+    static func release(_ record: StoredRecord<ObjectKey, HelmRelease>, at now: Timestamp, _ state: StateView) throws
+        -> HelmRelease
+    {
+        var release = record.value
         if let operation = release.operation, operation.expiresAt >= now { return release }
         let ownership = HelmOwnership(after: record, wasInterrupted: release.operation != nil, state)
         var own: [HelmObject] = [], replaced: [HelmObject] = []

@@ -23,11 +23,15 @@ enum HelmCall: NodeCall {
 
 /// Stores each release in one record, and the encrypted content of each revision in another.
 struct HelmRecords: Sendable {
-    static let releaseKind: String = "helm_release"
-    static let revisionKind: String = "helm_revision"
+    static let releases: RecordType<ObjectKey, HelmRelease> = RecordType(
+        "helm_release", coding: .snakeCase, level: .level6)
+    /// By release and number. The content is the sealed part.
+    static let revisions: RecordType<ObjectPart, NoValue> = RecordType(
+        "helm_revision", coding: .exact, level: .level6, limits: RecordLimits(perNamespace: namespaceRevisionsMax),
+        owner: { .record(releases.id($0.object)) })
     /// The IDs of the objects that a release has left behind. The record outlives the release.
-    static let keptKind: String = "helm_kept"
-    static let keptRecordsMax: Int = 2000
+    static let keptObjects: RecordType<ObjectKey, [String]> = RecordType(
+        "helm_kept", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: 2000))
     static let keptObjectsMax: Int = 200
     /// Encrypted and in Base64, this still fits into a record.
     static let contentBytesMax: Int = 1400 << 10
@@ -40,7 +44,7 @@ struct HelmRecords: Sendable {
     func all(in namespace: String?) async throws -> [HelmRelease] {
         let now = Clock.now()
         return try await backend.state.read { view in
-            try view.records(Self.releaseKind, prefix: namespace.map { "\($0)/" } ?? "").map {
+            try view.list(Self.releases, in: namespace).map {
                 try HelmOwnership.release($0, at: now, view)
             }
         }
@@ -49,7 +53,7 @@ struct HelmRecords: Sendable {
     func find(_ key: ObjectKey) async throws -> (release: HelmRelease, version: UInt64)? {
         let now = Clock.now()
         return try await backend.state.read { view in
-            try view.record(Self.releaseKind, Self.name(key)).map {
+            try view.get(Self.releases, key).map {
                 (try HelmOwnership.release($0, at: now, view), $0.version)
             }
         }
@@ -60,45 +64,36 @@ struct HelmRecords: Sendable {
         _ key: ObjectKey, sealed: String? = nil, _ edit: (inout HelmRelease) throws -> Void
     ) async throws -> HelmRelease {
         try await backend.core.require(.level6)
-        for _ in 0..<5 {
-            try await backend.readBarrier(.linearizable)
+        return try await backend.updateRecords(of: "release `\(key.name)`") { () -> (ChangeRecords?, HelmRelease) in
             let found: (release: HelmRelease, version: UInt64)? = try await find(key)
             let before: HelmRelease = found?.release ?? HelmRelease(key)
             var release: HelmRelease = before
             release.replaced = nil
             try edit(&release)
-            let condition: Precondition = found.map { .version($0.version) } ?? .absent
+            let condition: Precondition = .unchanged(found?.version)
             let head: ChangeRecords.Item =
                 release.history.isEmpty
-                ? .delete(Self.releaseKind, Self.name(key), if: condition)
-                : try .put(Self.releaseKind, Self.name(key), encoding: release, if: condition)
+                ? Self.releases.delete(key, if: condition)
+                : try Self.releases.put(key, release, if: condition)
             guard (head.value?.utf8.count ?? 0) <= Self.releaseBytesMax else {
                 throw Problem(.badRequest, "release `\(key.name)` has too many objects", hint: "split the chart")
             }
             var items: [ChangeRecords.Item] = [head]
             for old in before.history where !release.history.contains(where: { $0.revision == old.revision }) {
-                items.append(.delete(Self.revisionKind, Self.name(key, old.revision)))
+                items.append(Self.revisions.delete(ObjectPart(key, "\(old.revision)")))
             }
             if let sealed, release.revision != before.revision {
                 try await checkSpace(for: release, key)
-                items.append(.put(Self.revisionKind, Self.name(key, release.revision), value: "{}", sealed: sealed))
+                items.append(try Self.revisions.put(ObjectPart(key, "\(release.revision)"), NoValue(), sealed: sealed))
             }
-            var limits: [String: Int] = [:]
             let left: [String] = before.objects.without(release.objects).filter(\.keep).map(\.id)
             if !left.isEmpty {
                 let ids: [String] = try await kept(by: key).filter { !left.contains($0) } + left
                 let newest: [String] = ids.filter { $0.utf8.count <= 512 }.suffix(Self.keptObjectsMax)
-                items.append(try .put(Self.keptKind, Self.name(key), encoding: newest, if: .none))
-                limits[Self.keptKind] = Self.keptRecordsMax
+                items.append(try Self.keptObjects.put(key, newest))
             }
-            do {
-                _ = try await backend.write(.changeRecords(ChangeRecords(items, keepNewest: limits)))
-                return release
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                continue
-            }
-        }
-        throw Problem(.busy, "other requests are changing release `\(key.name)`", hint: "try again")
+            return (ChangeRecords(items), release)
+        }.result
     }
 
     /// An object with the policy `keep` may outlive its release, but the policy gives no right to the objects of others.
@@ -127,16 +122,16 @@ struct HelmRecords: Sendable {
 
     private func kept(by key: ObjectKey) async throws -> [String] {
         try await backend.state.read { view -> [String] in
-            guard let record = try view.record(Self.keptKind, Self.name(key)) else { return [] }
+            guard let record = try view.get(Self.keptObjects, key) else { return [] }
             let ownership = HelmOwnership(after: record, view)
-            return try record.decoded([String].self).filter { id in
+            return try record.value.filter { id in
                 try HelmObject(id: id).map { try ownership.verdict(on: $0) } != .replaced
             }
         }
     }
 
     func content(_ key: ObjectKey, revision: Int) async throws -> HelmContent {
-        let name: String = Self.name(key, revision)
+        let name: String = ObjectPart(key, "\(revision)").recordName
         let sealed: String = try await sealedContent(name)
         do {
             let text: Secret = try await backend.seal.open(HelmCall.openHelmRevision(name), result: { $0.text }) {
@@ -162,7 +157,9 @@ struct HelmRecords: Sendable {
     }
 
     private func sealedContent(_ name: String) async throws -> String {
-        let record: FeatureRecord? = try await backend.state.read { try $0.record(Self.revisionKind, name) }
+        let record = try await backend.state.read { view in
+            try ObjectPart(recordName: name).flatMap { try view.get(Self.revisions, $0) }
+        }
         guard let sealed: String = record?.sealed else {
             throw Problem(.notFound, "revision `\(name)` not found", hint: "see `hivemind helm history RELEASE`")
         }
@@ -176,15 +173,13 @@ struct HelmRecords: Sendable {
         return Secret(try key.open(sealed))
     }
 
-    private func records(in namespace: String) async throws -> [FeatureRecord] {
-        try await backend.state.read { try $0.records(Self.releaseKind, prefix: "\(namespace)/") }
-    }
-
     private func checkSpace(for release: HelmRelease, _ key: ObjectKey) async throws {
-        let others: [FeatureRecord] = try await records(in: key.namespace).filter { $0.name != Self.name(key) }
+        let others = try await backend.state.read { try $0.list(Self.releases, in: key.namespace) }.filter {
+            $0.key != key
+        }
         let revisions: [HelmRelease.Revision] =
-            try others.flatMap { try $0.decoded(HelmRelease.self).history } + release.history
-        let bytes: Int = revisions.reduce(0) { $0 + $1.sizeBytes } + others.reduce(0) { $0 + $1.value.utf8.count }
+            others.flatMap(\.value.history) + release.history
+        let bytes: Int = revisions.reduce(0) { $0 + $1.sizeBytes } + others.reduce(0) { $0 + $1.text.utf8.count }
         guard revisions.count > Self.namespaceRevisionsMax || bytes > Self.namespaceBytesMax else { return }
         throw Problem(
             .conflict,
@@ -193,7 +188,4 @@ struct HelmRecords: Sendable {
             hint: "uninstall a release, or upgrade with a lower --history-max")
     }
 
-    private static func name(_ key: ObjectKey, _ revision: Int? = nil) -> String {
-        "\(key.namespace)/\(key.name)" + (revision.map { "/\($0)" } ?? "")
-    }
 }
