@@ -13,27 +13,25 @@ struct DataRemoval: Sendable {
 
     func request(_ key: ObjectKey) async throws -> DatabaseData {
         // The keeper writes the state too, until the last replica has stopped.
-        for _ in 0..<8 {
-            try await backend.readBarrier(.linearizable)
-            let (stored, volumes): (StoredState, [VolumeRow]) = try await backend.state.read { view in
-                let stored: StoredState = try Self.deleted(key, view)
-                return (stored, try stored.volumes(view))
-            }
-            var state: DatabaseState = stored.state
-            state.discarded = volumes.map(\.createdAt)
-            do {
-                try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
-                return DatabaseData(app: state.app, volumes: volumes.map(\.key.name))
-            } catch is DryRun.Ended {
-                throw DryRun.Ended(
-                    changes: volumes.map {
-                        DryRunView.Item(kind: "volume", namespace: key.namespace, name: $0.key.name, change: "deleted")
-                    })
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                continue
-            }
+        var volumes: [VolumeRow] = []
+        do {
+            return try await backend.updateRecords(of: "database `\(key)`") { () -> (ChangeRecords?, DatabaseData) in
+                let (stored, found): (StoredState, [VolumeRow]) = try await backend.state.read { view in
+                    let stored: StoredState = try Self.deleted(key, view)
+                    return (stored, try stored.volumes(view))
+                }
+                volumes = found
+                var state: DatabaseState = stored.state
+                state.discarded = found.map(\.createdAt)
+                let data = DatabaseData(app: state.app, volumes: found.map(\.key.name))
+                return (ChangeRecords([try stored.replaced(by: state)]), data)
+            }.result
+        } catch is DryRun.Ended {
+            throw DryRun.Ended(
+                changes: volumes.map {
+                    DryRunView.Item(kind: "volume", namespace: key.namespace, name: $0.key.name, change: "deleted")
+                })
         }
-        throw Problem(.busy, "the state of the database keeps changing", hint: "try again in a moment")
     }
 
     /// Deletes the requested volumes that are no longer in use.

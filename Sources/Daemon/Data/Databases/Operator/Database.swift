@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DatabasePlan
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Model
 internal import Store
 
@@ -83,7 +82,9 @@ struct Database: Sendable {
 
     /// Starts from the records, because a cluster may have thousands of other services.
     static func all(_ state: StateView, namespace: String? = nil) throws -> [Database] {
-        try StoredState.all(state, namespace: namespace).compactMap { try $0.database(state) }.filter { !$0.isDeleted }
+        try StoredState.readable(state, namespace: namespace).compactMap { try $0.database(state) }.filter {
+            !$0.isDeleted
+        }
     }
 
     /// - Parameter key: its name, or else the name of its service or its app.
@@ -111,30 +112,27 @@ extension DatabaseView {
 
 /// The feature record of a `DatabaseState`. Its sealed part is the password with which replicas connect to each other.
 struct StoredState: Sendable {
-    static let kind: String = "database"
+    /// By volume.
+    static let records: RecordType<ObjectKey, DatabaseState> = RecordType(
+        "database", coding: .snakeCase, level: .level6)
 
-    let volume: ObjectKey
-    let record: FeatureRecord
-    let state: DatabaseState
+    let record: StoredRecord<ObjectKey, DatabaseState>
 
-    private init(_ record: FeatureRecord) throws {
-        let namespace: String = String(record.name.prefix { $0 != "/" })
-        volume = ObjectKey(namespace: namespace, name: String(record.name.dropFirst(namespace.count + 1)))
-        self.record = record
-        state = try JSON.decode(DatabaseState.self, from: Data(record.value.utf8))
-    }
-
-    static func name(_ volume: ObjectKey) -> String { "\(volume.namespace)/\(volume.name)" }
-    static func text(_ value: some Encodable) throws -> String {
-        String(decoding: try JSON.encode(value), as: UTF8.self)
-    }
+    var volume: ObjectKey { record.key }
+    var state: DatabaseState { record.value }
 
     static func find(_ volume: ObjectKey, _ view: StateView) throws -> StoredState? {
-        try view.record(kind, name(volume)).map(StoredState.init)
+        try view.get(records, volume).map(StoredState.init)
     }
 
-    static func all(_ view: StateView, namespace: String? = nil) throws -> [StoredState] {
-        try view.records(kind, prefix: namespace.map { "\($0)/" } ?? "").map(StoredState.init)
+    /// For the checks that protect data.
+    /// - Throws: for an unreadable record in the namespace.
+    static func all(_ view: StateView, namespace: String) throws -> [StoredState] {
+        try view.list(records, in: namespace).complete().map(StoredState.init)
+    }
+
+    static func readable(_ view: StateView, namespace: String? = nil) throws -> [StoredState] {
+        try view.list(records, in: namespace).map(StoredState.init)
     }
 
     var databaseName: String { DatabaseService.name(app: state.app, service: state.service) }
@@ -160,6 +158,6 @@ struct StoredState: Sendable {
     }
 
     func replaced(by next: DatabaseState) throws -> ChangeRecords.Item {
-        .put(Self.kind, record.name, value: try Self.text(next), sealed: record.sealed, if: .version(record.version))
+        try record.replaced(by: next)
     }
 }

@@ -6,6 +6,7 @@ internal import FeatureAPI
 internal import HTTPAPI
 internal import Model
 internal import Replication
+internal import ResourcePlan
 internal import Secrets
 internal import Store
 
@@ -53,7 +54,9 @@ struct DatabaseAdmission: ServiceOperator {
             if owner != nil { try await admit(overwriting: volume, backend) }
         case .deleteSecret(let secret):
             let user: Database? = try await backend.state.read { view in
-                try Database.all(view, namespace: secret.namespace).first {
+                try StoredState.all(view, namespace: secret.namespace).compactMap { try $0.database(view) }.filter {
+                    !$0.isDeleted
+                }.first {
                     $0.view.passwordSecret == secret.name
                         || $0.stored?.state.bucketSecrets.contains(secret.name) == true
                 }
@@ -66,7 +69,7 @@ struct DatabaseAdmission: ServiceOperator {
             // The operator deploys these resources with its own rights.
             guard let caller = try RequestContext.required()?.caller, caller.isRestricted,
                 items.contains(where: {
-                    $0.kind == FeatureRecord.resourceKind && $0.name.hasPrefix("\(DatabaseResources.kind)/")
+                    ResourceRecords.resource($0.id)?.definition == DatabaseResources.kind
                 })
             else { return }
             throw Problem(
@@ -219,12 +222,7 @@ struct DatabaseAdmission: ServiceOperator {
                 if state != stored.state { items = [try stored.replaced(by: state)] }
             } else {
                 let sealed: String = try await backend.seal.seal(Secret(DatabaseSecrets.newPassword()))
-                let condition: Precondition = stored.map { .version($0.record.version) } ?? .absent
-                items = [
-                    .put(
-                        StoredState.kind, StoredState.name(volume), value: try StoredState.text(state), sealed: sealed,
-                        if: condition)
-                ]
+                items = [try StoredState.records.put(volume, state, sealed: sealed, over: stored?.record)]
             }
             if !items.isEmpty {
                 try await backend.core.propose(

@@ -64,7 +64,7 @@ package struct DatabaseOperator: Service {
         let (databases, abandoned, resources): ([Database], [StoredState], [Resource]) = try await backend.state.read {
             view in
             (
-                try Database.all(view), try StoredState.all(view).filter { try $0.isAbandoned(view) },
+                try Database.all(view), try StoredState.readable(view).filter { try $0.isAbandoned(view) },
                 try view.resources(of: DatabaseResources.kind, namespace: nil).map(\.resource)
             )
         }
@@ -85,7 +85,8 @@ package struct DatabaseOperator: Service {
                 try await DatabaseResources(backend: backend).reconcile(unmatched: resource)
             }
         }
-        for stored in try await backend.state.read({ try StoredState.all($0) }) where stored.state.discarded != nil {
+        for stored in try await backend.state.read({ try StoredState.readable($0) }) where stored.state.discarded != nil
+        {
             await attempt(stored.databaseName) { try await DataRemoval(backend: backend).proceed(stored) }
         }
         memory.removeAt = memory.removeAt.filter { entry in abandoned.contains { $0.state.id == entry.key } }
@@ -144,15 +145,14 @@ package struct DatabaseOperator: Service {
                 try names.flatMap { try view.secrets(namespace: namespace, name: $0) }
             )
         }
-        var items: [ChangeRecords.Item] = [
-            .delete(StoredState.kind, stored.record.name, if: .version(stored.record.version))
-        ]
+        var items: [ChangeRecords.Item] = [stored.record.deletion]
         if !isNameUsed {
             guard secrets.allSatisfy(\.usedBy.isEmpty) else { return }
             for secret in secrets {
                 _ = try await backend.deleteSecret(ObjectKey(namespace: namespace, name: secret.name))
             }
-            items.append(.delete(ServiceRoles.kind, "\(namespace)/\(stored.state.app)/\(stored.state.service)"))
+            let app = ObjectKey(namespace: namespace, name: stored.state.app)
+            items.append(ServiceRoles.records.delete(ObjectPart(app, stored.state.service)))
         }
         try await backend.write(.changeRecords(ChangeRecords(items)))
     }

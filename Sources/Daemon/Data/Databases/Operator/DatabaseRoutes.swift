@@ -69,8 +69,8 @@ package enum DatabaseRoutes {
         _ request: APIRequest, _ backend: NodeBackend, usesData: Bool = true,
         _ body: (inout DatabaseState, DatabaseView) throws -> Void
     ) async throws -> DatabaseView {
-        for _ in 0..<8 {
-            try await backend.readBarrier(.linearizable)
+        var changed: [DryRunView.Item] = []
+        func decide() async throws -> (change: ChangeRecords?, result: DatabaseView) {
             let database: Database = try await database(request, backend)
             if usesData { try await backend.permit(request.caller, toUseContentOf: database.volume(of: 1)) }
             var view: DatabaseView = await view(of: database, backend)
@@ -81,20 +81,14 @@ package enum DatabaseRoutes {
                 _ = try await backend.secret(database.key(name))
             }
             view.take(state)
-            do {
-                if state != stored.state {
-                    try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
-                }
-                return view
-            } catch is DryRun.Ended {
-                throw DryRun.Ended(changes: [
-                    DryRunView.Item(kind: "database", namespace: view.namespace, name: view.name, change: "updated")
-                ])
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                continue
-            }
+            changed = [DryRunView.Item(kind: "database", namespace: view.namespace, name: view.name, change: "updated")]
+            return (state == stored.state ? nil : ChangeRecords([try stored.replaced(by: state)]), view)
         }
-        throw Problem(.busy, "the state of the database keeps changing", hint: "try again in a moment")
+        do { return try await backend.updateRecords(of: "the state of the database", decide).result } catch is DryRun
+            .Ended
+        {
+            throw DryRun.Ended(changes: changed)
+        }
     }
 
     private static func key(_ request: APIRequest) throws -> ObjectKey {

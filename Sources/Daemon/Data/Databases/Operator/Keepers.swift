@@ -124,9 +124,7 @@ actor Keepers {
         if state != stored.state || roles != database.roles {
             let change: ChangeRecords = ChangeRecords([
                 try stored.replaced(by: state),
-                .put(
-                    ServiceRoles.kind, ServiceRoles.recordName(of: database.service), value: try StoredState.text(roles)
-                ),
+                try ServiceRoles.records.put(ObjectPart(app, service), roles),
             ])
             let act: Act? = Self.act(from: stored.state, to: state, database.view)
             do {

@@ -53,10 +53,10 @@ package enum ReplicaSocket {
         guard let task = try await backend.state.read({ try $0.task(id) }),
             let volume = DatabaseService.volume(of: task.spec)
         else { return }
-        let name: String = StoredState.name(ObjectKey(namespace: task.app.namespace, name: volume))
+        let key = ObjectKey(namespace: task.app.namespace, name: volume)
         while ContinuousClock.now < end {
             let (version, index): (UInt64?, UInt64) = try await backend.state.read {
-                (try $0.record(StoredState.kind, name)?.version, try $0.meta().appliedIndex)
+                (try $0.version(StoredState.records, key), try $0.meta().appliedIndex)
             }
             if version ?? 0 > known { return }
             // Any write of the cluster ends the wait. The pause bounds the reads on a busy cluster.
