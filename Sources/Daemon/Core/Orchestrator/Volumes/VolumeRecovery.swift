@@ -19,7 +19,7 @@ public enum VolumeRecovery {
             ? "volume `\(key)` is lost: node `\(lost.nodeName)` was restored from a cluster backup without its data"
             : "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
         var wait = lost.isNodeRemoved ? "" : "start that node, or "
-        if try state.record(FeatureRecord.standbyKind, FeatureRecord.standbyName(of: key)) != nil {
+        if try state.hasStandby(key) {
             wait += "use its standby: \(command("failover", key, "")); or "
         }
         let backups = try state.knownBackups(of: key)

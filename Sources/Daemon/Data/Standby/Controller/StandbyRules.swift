@@ -50,14 +50,6 @@ extension NodeBackend {
 
     /// The user, the leader and both nodes write the same records, so a write may need another attempt.
     private func writeStandbys(_ make: @escaping @Sendable (StateView) throws -> ChangeRecords?) async throws {
-        for _ in 1...8 {
-            try await core.readBarrier()
-            guard let change = try await state.read(make) else { return }
-            do { try await write(.changeRecords(change)) } catch let problem as Problem
-                where problem.code == .preconditionFailed
-            { continue }
-            return
-        }
-        throw Problem(.busy, "the state of the standby keeps changing", hint: "try again in a moment")
+        try await updateRecords(of: "the state of the standby") { (try await state.read(make), ()) }
     }
 }

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package import FeatureAPI
-internal import FoundationEssentials
 package import Model
 package import Store
 
 /// The replicated state of one volume's standby.
 package struct StandbyRecord: Hashable, Codable, Sendable {
+    /// By volume. The state machine renames it with its volume.
+    static let records: RecordType<ObjectKey, StandbyRecord> = RecordType(
+        FeatureRecord.standbyKind, coding: .snakeCase, level: .level6, owner: { .volume($0) })
+
     package struct Copy: Hashable, Codable, Sendable {
         package var node: NodeID
         /// By the clocks of `node`.
@@ -77,12 +80,10 @@ package struct StoredStandby: Sendable {
     private let condition: Precondition
 
     package init?(_ key: ObjectKey, _ view: StateView) throws {
-        guard let row = try view.record(FeatureRecord.standbyKind, FeatureRecord.standbyName(of: key)) else {
-            return nil
-        }
+        guard let row = try view.get(StandbyRecord.records, key) else { return nil }
         volume = key
         home = try view.volume(key)?.node
-        record = try JSON.decode(StandbyRecord.self, from: Data(row.value.utf8))
+        record = row.value
         original = record
         condition = .version(row.version)
     }
@@ -103,15 +104,11 @@ package struct StoredStandby: Sendable {
     package static func change(_ members: [StoredStandby]) throws -> ChangeRecords? {
         guard members.contains(where: { $0.record != $0.original }) else { return nil }
         return ChangeRecords(
-            try members.map { (member: StoredStandby) -> ChangeRecords.Item in
-                .put(
-                    FeatureRecord.standbyKind, FeatureRecord.standbyName(of: member.volume),
-                    value: String(decoding: try JSON.encode(member.record), as: UTF8.self), if: member.condition)
-            })
+            try members.map { try StandbyRecord.records.put($0.volume, $0.record, if: $0.condition) })
     }
 
     var deletion: ChangeRecords.Item? {
-        original == nil ? nil : .delete(FeatureRecord.standbyKind, FeatureRecord.standbyName(of: volume), if: condition)
+        original == nil ? nil : StandbyRecord.records.delete(volume, if: condition)
     }
 
     /// Whether this state allows `node` to write the volume for one more lease.
