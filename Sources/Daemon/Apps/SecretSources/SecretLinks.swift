@@ -21,6 +21,8 @@ enum SecretSourceCall: NodeCall {
 
 /// Links secrets to external stores and writes their values.
 struct SecretLinks: Sendable {
+    private typealias Record = StoredRecord<ObjectKey, SecretSourceView>
+
     let backend: NodeBackend
 
     /// Reads the value first, so that a source that does not work changes nothing.
@@ -29,9 +31,10 @@ struct SecretLinks: Sendable {
         try await backend.core.require(.level6)
         try await backend.permit(toChangeSecret: key)
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
-        let sealed: String = try await backend.seal.seal(Secret(try Self.text(source)))
+        let sealed: String = try await backend.seal.seal(
+            Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
         let record = ChangeRecords([
-            .put(PutSecret.sourceKind, PutSecret.sourceName(key), value: try Self.text(source.view), sealed: sealed)
+            try SecretSourceView.records.put(key, source.view, sealed: sealed)
         ])
         try await backend.readBarrier(.linearizable)
         guard try await backend.secret(key, has: value) else {
@@ -74,14 +77,13 @@ struct SecretLinks: Sendable {
     /// - Returns: whether the secret has a new version.
     func refresh(_ key: ObjectKey) async throws -> Bool {
         for _ in 0..<3 {
-            let (found, exists): (FeatureRecord?, Bool) = try await backend.state.read {
-                (try $0.record(PutSecret.sourceKind, PutSecret.sourceName(key)), try $0.newestSecret(key) != nil)
+            let (found, exists): (Record?, Bool) = try await backend.state.read {
+                (try $0.get(SecretSourceView.records, key), try $0.newestSecret(key) != nil)
             }
-            guard let record: FeatureRecord = found else { throw Self.notLinked(key) }
+            guard let record: Record = found else { throw Self.notLinked(key) }
             guard exists else {
                 // The secret was deleted while it was being linked.
-                let item: ChangeRecords.Item = .delete(record.kind, record.name, if: .version(record.version))
-                try await writeUnaudited(ChangeRecords([item]))
+                try await writeUnaudited(ChangeRecords([record.deletion]))
                 throw Self.notLinked(key)
             }
             do { return try await refresh(key, record) } catch let problem as Problem
@@ -94,15 +96,15 @@ struct SecretLinks: Sendable {
         throw Problem(.busy, "other requests are changing secret `\(key)`", hint: "try again")
     }
 
-    private func refresh(_ key: ObjectKey, _ record: FeatureRecord) async throws -> Bool {
-        let before: SecretSourceView = try SecretSourceView(record)
+    private func refresh(_ key: ObjectKey, _ record: Record) async throws -> Bool {
+        let before: SecretSourceView = record.value
         var after: SecretSourceView = before
         (after.error, after.failingSince) = (nil, nil)
         do {
             let source: SecretSource = try await open(record, of: key)
             let value: SecretBytes = try await StoreClient(source: source, key: key).read()
             if try await !backend.secret(key, has: value) {
-                let update: ChangeRecords = try Self.update(record, after)
+                let update: ChangeRecords = ChangeRecords([try record.replaced(by: after)])
                 let act = Act(
                     at: Clock.now(), actor: "secret store", what: "refresh", kind: "secret", namespace: key.namespace,
                     name: key.name)
@@ -114,17 +116,17 @@ struct SecretLinks: Sendable {
         } catch let problem as Problem where ![.preconditionFailed, .noLeader, .timeout].contains(problem.code) {
             (after.error, after.failingSince) = (problem.detail, before.failingSince ?? Clock.now())
             if after != before {
-                try await writeUnaudited(try Self.update(record, after))
+                try await writeUnaudited(ChangeRecords([try record.replaced(by: after)]))
                 backend.log.warning(
                     "cannot refresh a secret", metadata: ["secret": "\(key)", "error": "\(problem.detail)"])
             }
             throw Problem(problem.code, "secret `\(key)` keeps its value: \(problem.detail)", hint: problem.hint)
         }
-        if after != before { try await writeUnaudited(try Self.update(record, after)) }
+        if after != before { try await writeUnaudited(ChangeRecords([try record.replaced(by: after)])) }
         return false
     }
 
-    private func open(_ record: FeatureRecord, of key: ObjectKey) async throws -> SecretSource {
+    private func open(_ record: Record, of key: ObjectKey) async throws -> SecretSource {
         guard let clusterKey: ClusterKey = try await backend.calls.clusterKey(),
             let text: String = try? clusterKey.open(record.sealed ?? "")
         else {
@@ -138,17 +140,6 @@ struct SecretLinks: Sendable {
     /// The status of a source is not a change by the user who asked for a refresh.
     private func writeUnaudited(_ change: ChangeRecords) async throws {
         try await backend.core.propose(.changeRecords(change), as: .duty("secret links"), deadline: .seconds(10))
-    }
-
-    private static func update(_ record: FeatureRecord, _ view: SecretSourceView) throws -> ChangeRecords {
-        let value: String = try text(view)
-        return ChangeRecords([
-            .put(record.kind, record.name, value: value, sealed: record.sealed, if: .version(record.version))
-        ])
-    }
-
-    private static func text(_ value: some Encodable) throws -> String {
-        String(decoding: try JSON.encode(value), as: UTF8.self)
     }
 
     private static func notLinked(_ key: ObjectKey) -> Problem {

@@ -62,11 +62,8 @@ package final class SecretRefresher: Service {
     }
 
     private static func links(_ state: StateMachine) async throws -> [RefreshPlan.Link] {
-        let records: [FeatureRecord] = try await state.read { try $0.records(PutSecret.sourceKind) }
-        return try records.map { record -> RefreshPlan.Link in
-            let namespace = String(record.name.prefix { $0 != "/" })
-            let key = ObjectKey(namespace: namespace, name: String(record.name.dropFirst(namespace.count + 1)))
-            return RefreshPlan.Link(key: key, source: try SecretSourceView(record), writtenAt: record.updatedAt)
+        try await state.read { try $0.list(SecretSourceView.records) }.map {
+            RefreshPlan.Link(key: $0.key, source: $0.value, writtenAt: $0.updatedAt)
         }
     }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-internal import FoundationEssentials
 internal import HTTPAPI
 package import Model
 internal import Secrets
@@ -72,7 +71,7 @@ extension NodeBackend {
         try await catchUp()
         guard try await secret(key).source != nil else { return }
         try await permit(toChangeSecret: key)
-        try await write(.changeRecords(ChangeRecords([.delete(PutSecret.sourceKind, PutSecret.sourceName(key))])))
+        try await write(.changeRecords(ChangeRecords([SecretSourceView.records.delete(key)])))
     }
 
     func isContent(_ data: SecretBytes, of row: SecretVersionRow) async throws -> Bool {
@@ -98,17 +97,13 @@ extension NodeBackend {
 
 extension StateView {
     fileprivate func secretsWithSources(namespace: String?, name: String? = nil) throws -> [SecretView] {
-        try secrets(namespace: namespace, name: name).map { plain -> SecretView in
+        let prefix = namespace.map { "\($0)/\(name ?? "")" } ?? ""
+        let sources = try list(SecretSourceView.records, prefix: prefix).byKey
+        return try secrets(namespace: namespace, name: name).map { plain -> SecretView in
             var secret: SecretView = plain
             let key = ObjectKey(namespace: secret.namespace, name: secret.name)
-            secret.source = try record(PutSecret.sourceKind, PutSecret.sourceName(key)).map { try SecretSourceView($0) }
+            secret.source = sources[key]?.value
             return secret
         }
-    }
-}
-
-extension SecretSourceView {
-    package init(_ record: FeatureRecord) throws {
-        self = try JSON.decode(SecretSourceView.self, from: Data(record.value.utf8))
     }
 }
