@@ -130,7 +130,6 @@ package struct SeverityCounts: Hashable, Codable, Sendable {
 
 /// What the state stores about the scans of one digest. The findings are in a record of their own.
 package struct ScanRecord: Hashable, Codable, Sendable {
-    package static let kind: String = "image_scan"
 
     package var image: String
     package var digest: String

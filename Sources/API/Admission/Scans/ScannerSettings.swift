@@ -3,8 +3,6 @@ package import Model
 
 /// How the cluster scans images. A nil field has its default.
 package struct ScannerSettings: Hashable, Codable, Sendable {
-    package static let recordKind: String = "image_scanner"
-    package static let recordName: String = "settings"
     /// The namespace of the scanner's jobs and volumes.
     package static let namespace: String = "hivemind-scan"
     package static let defaultImage: String = "ghcr.io/aquasecurity/trivy:0.70.0"

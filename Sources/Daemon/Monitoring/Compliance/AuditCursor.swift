@@ -7,7 +7,9 @@ internal import Store
 
 /// How far a log target has the audit log. It is a feature record, so the next leader continues from it.
 struct AuditCursor: Hashable, Codable, Sendable {
-    static let kind: String = "audit_target"
+    /// By the target's name.
+    static let records: RecordType<String, AuditCursor> = RecordType(
+        "audit_target", coding: .exact, level: .level6, owner: { .logTarget($0) })
     static let pageSize: Int = 500
     /// An entry from a node whose clock is this far ahead does not hold up the others.
     private static let skewMilliseconds: Int64 = 60_000

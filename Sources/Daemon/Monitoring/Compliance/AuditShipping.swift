@@ -3,7 +3,6 @@ internal import APIModel
 package import Backend
 internal import DaemonSupport
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Logging
 package import Logs
 internal import Model
@@ -44,11 +43,11 @@ package final class AuditShipping: Service {
     private func targets() async -> [String] {
         guard isLeading else { return [] }
         do {
-            let (names, cursors): ([String], [FeatureRecord]) = try await backend.state.read {
-                (try $0.logTargets().filter(\.isForAudit).map(\.name), try $0.records(AuditCursor.kind))
+            let (names, cursors): ([String], [(key: String, version: UInt64)]) = try await backend.state.read {
+                (try $0.logTargets().filter(\.isForAudit).map(\.name), try $0.versions(AuditCursor.records))
             }
-            let stale: [ChangeRecords.Item] = cursors.filter { !names.contains($0.name) }
-                .map { ChangeRecords.Item.delete($0.kind, $0.name, if: .version($0.version)) }
+            let stale: [ChangeRecords.Item] = cursors.filter { !names.contains($0.key) }
+                .map { AuditCursor.records.delete($0.key, if: .version($0.version)) }
             if !stale.isEmpty { _ = try await backend.write(.changeRecords(ChangeRecords(stale))) }
             return names
         } catch {
@@ -115,8 +114,7 @@ private struct AuditShipment {
                 return Duration.seconds(1 << (failures - 1))
             }
             failures = 0
-            let value: String = String(decoding: try JSON.encodeExact(next), as: UTF8.self)
-            let item: ChangeRecords.Item = .put(AuditCursor.kind, name, value: value, if: condition)
+            let item: ChangeRecords.Item = try AuditCursor.records.put(name, next, if: condition)
             condition = .version(try await backend.write(.changeRecords(ChangeRecords([item]))).index)
         }
         cursor = next
@@ -127,13 +125,10 @@ private struct AuditShipment {
 
     private mutating func loadCursor(of target: LogTargetRow) async throws -> AuditCursor {
         if let cursor, cursor.createdAt == target.createdAt { return cursor }
-        let record: FeatureRecord? = try await backend.state.read { try $0.record(AuditCursor.kind, target.name) }
-        condition = record.map { Precondition.version($0.version) } ?? Precondition.absent
+        let record = try await backend.state.read { try $0.get(AuditCursor.records, target.name) }
+        condition = .unchanged(record?.version)
         var found: AuditCursor = AuditCursor(createdAt: target.createdAt)
-        if let record {
-            let stored: AuditCursor = try JSON.decodeExact(AuditCursor.self, from: Data(record.value.utf8))
-            if stored.createdAt == target.createdAt { found = stored }
-        }
+        if let stored = record?.value, stored.createdAt == target.createdAt { found = stored }
         found.progress.node = backend.identity.name
         return found
     }

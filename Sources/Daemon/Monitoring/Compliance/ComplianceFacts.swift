@@ -90,7 +90,7 @@ extension ComplianceFacts {
             namespace: "", since: now + -7 * day, actsOnly: true, limit: 100_000)
         facts.hasRecentBackup = try view.timeline(recent).contains { $0.kind == "cluster" && $0.what == "backup" }
         facts.retention = try view.auditRetention()
-        facts.hasScanner = try view.record(ScannerSettings.recordKind, ScannerSettings.recordName) != nil
+        facts.hasScanner = try view.version(ScannerSettings.record, NoKey()) != nil
         return facts
     }
 

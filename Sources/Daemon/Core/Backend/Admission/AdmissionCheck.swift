@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Admission
-internal import FoundationEssentials
 internal import HTTPAPI
 internal import Model
 internal import Replication
@@ -43,12 +42,11 @@ extension NodeBackend {
             return try view.meta().level < .level6 || check.license(of: source) == license
         }
         guard !isRecorded, DryRun.current == nil else { return }
-        let item: ChangeRecords.Item = .put(
-            AdmissionCheck.licenseKind, AdmissionCheck.name(of: source),
-            value: try AdmissionCheck.text(AdmissionCheck.License(license: license)))
+        let item: ChangeRecords.Item = try AdmissionCheck.License.records.put(
+            AdmissionCheck.name(of: source), AdmissionCheck.License(license: license))
         try await core.propose(
             .changeRecords(
-                ChangeRecords([item], keepNewest: [AdmissionCheck.licenseKind: FeatureRecord.countMaxPerKind])),
+                ChangeRecords([item])),
             as: .duty("model metadata"),
             deadline: Self.writeDeadline)
     }
@@ -58,19 +56,13 @@ extension NodeBackend {
 struct AdmissionCheck {
     struct License: Codable { var license: String? }
 
-    static let policyKind: String = "admission_policy"
-    static let licenseKind: String = "model_license"
-
     private let view: StateView
 
     init(_ view: StateView) { self.view = view }
 
+    /// - Throws: for an unreadable policy, which might forbid the request.
     static func policies(_ view: StateView) throws -> [AdmissionPolicy] {
-        try view.records(policyKind).map { try JSON.decode(AdmissionPolicy.self, from: Data($0.value.utf8)) }
-    }
-
-    static func text(_ value: some Encodable) throws -> String {
-        String(decoding: try JSON.encode(value), as: UTF8.self)
+        try view.list(AdmissionPolicy.records).complete().map(\.value)
     }
 
     static func name(of source: WeightsSource) -> String { "\(source.endpoint)/\(source.model)@\(source.commit)" }
@@ -161,8 +153,7 @@ struct AdmissionCheck {
     }
 
     func license(of source: WeightsSource) throws -> String? {
-        guard let record = try view.record(Self.licenseKind, Self.name(of: source)) else { return nil }
-        return try JSON.decode(License.self, from: Data(record.value.utf8)).license
+        try view.get(License.records, Self.name(of: source))?.value.license
     }
 
     private func services(of app: ObjectKey) throws -> [ServiceSpec] {

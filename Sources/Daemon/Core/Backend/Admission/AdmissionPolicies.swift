@@ -11,7 +11,7 @@ extension NodeBackend {
     /// - Parameter namespace: selects the policies that apply to it, and hides their other namespaces.
     package func admissionPolicies(namespace: String?) async throws -> ItemList<AdmissionPolicy> {
         try await list { view in
-            let all: [AdmissionPolicy] = try AdmissionCheck.policies(view)
+            let all: [AdmissionPolicy] = try view.list(AdmissionPolicy.records).map(\.value)
             guard let namespace else { return all }
             return all.filter { $0.applies(to: namespace) }.map { policy in
                 var shown: AdmissionPolicy = policy
@@ -23,17 +23,19 @@ extension NodeBackend {
 
     package func admissionPolicy(_ name: String, namespace: String?) async throws -> AdmissionPolicy {
         let all: [AdmissionPolicy] = try await admissionPolicies(namespace: namespace).items
-        guard let policy = all.first(where: { $0.name == name }) else {
-            throw Problem(.notFound, "no policy `\(name)`", hint: "run `hivemind policy ls` to list the policies")
-        }
+        guard let policy = all.first(where: { $0.name == name }) else { throw Self.unknownPolicy(name) }
         return policy
+    }
+
+    private static func unknownPolicy(_ name: String) -> Problem {
+        Problem(.notFound, "no policy `\(name)`", hint: "run `hivemind policy ls` to list the policies")
     }
 
     package func planAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> AdmissionChange {
         try await core.require(.level6)
         try await catchUp()
         return try await state.read { view in
-            let all: [AdmissionPolicy] = try AdmissionCheck.policies(view)
+            let all: [AdmissionPolicy] = try view.list(AdmissionPolicy.records).map(\.value)
             let present: AdmissionPolicy? = all.first { $0.name == policy.name }
             guard present != nil || all.count < AdmissionPolicy.countMax else {
                 throw Problem(
@@ -49,20 +51,22 @@ extension NodeBackend {
 
     package func putAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> Written<AdmissionChange> {
         let plan: AdmissionChange = try await planAdmissionPolicy(policy)
-        let value: String = try AdmissionCheck.text(policy)
         let index: UInt64 = try await write(
-            .changeRecords(ChangeRecords([.put(AdmissionCheck.policyKind, plan.name, value: value)]))
+            .changeRecords(ChangeRecords([try AdmissionPolicy.records.put(plan.name, policy)]))
         ).index
         return Written(value: plan, created: plan.change == "created", index: index)
     }
 
     package func deleteAdmissionPolicy(_ name: String) async throws -> UInt64 {
         try await catchUp()
-        _ = try await admissionPolicy(name, namespace: nil)
+        // An unreadable policy blocks deploys, so it must be possible to delete it.
+        guard try await state.read({ try $0.version(AdmissionPolicy.records, name) }) != nil else {
+            throw Self.unknownPolicy(name)
+        }
         if DryRun.current != nil {
             throw DryRun.Ended(changes: [DryRunView.Item(kind: "policy", namespace: nil, name: name, change: "deleted")]
             )
         }
-        return try await write(.changeRecords(ChangeRecords([.delete(AdmissionCheck.policyKind, name)]))).index
+        return try await write(.changeRecords(ChangeRecords([AdmissionPolicy.records.delete(name)]))).index
     }
 }

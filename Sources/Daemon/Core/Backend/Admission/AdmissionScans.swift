@@ -3,7 +3,6 @@ internal import Admission
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
-internal import ModelWeights
 internal import Replication
 internal import Store
 
@@ -64,14 +63,12 @@ extension NodeBackend {
         var results: [ScanResult] = []
         for owner in [nil, namespace] as [String?] {
             guard let digest,
-                let record = try view.record(ScanRecord.kind, ScanRecord.name(digest: digest, owner: owner)),
-                let result = try record.decoded(ScanRecord.self).result
+                let result = try view.get(ScanRecord.records, ScopedName(owner: owner, name: digest))?.value.result
             else { continue }
             results.append(result)
         }
         let newest: ScanResult? = results.max { $0.scannedAt < $1.scannedAt }
-        let settings: ScannerSettings? = try view.record(ScannerSettings.recordKind, ScannerSettings.recordName)?
-            .decoded(ScannerSettings.self)
+        let settings: ScannerSettings? = try view.get(ScannerSettings.record)?.value
         return ScannedImage(
             image: fullName(image), result: newest, isOutdated: newest?.isOutdated(settings, now: Clock.now()) == true)
     }

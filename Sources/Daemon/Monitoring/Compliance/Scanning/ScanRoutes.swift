@@ -6,7 +6,6 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
-internal import ModelWeights
 internal import Replication
 internal import Store
 
@@ -60,8 +59,7 @@ package enum ScanRoutes {
                 let settings: ScannerSettings = try sent.validated()
                 try NodeBackend.check(scannerImage: settings.image ?? "")
                 try await backend.core.require(.level6)
-                let item: ChangeRecords.Item = try .put(
-                    ScannerSettings.recordKind, ScannerSettings.recordName, encoding: settings)
+                let item: ChangeRecords.Item = try ScannerSettings.record.put(NoKey(), settings)
                 return try .json(settings, index: try await backend.write(.changeRecords(ChangeRecords([item]))).index)
             },
             Route(ScanAPI.deleteScanner) { request in

@@ -2,24 +2,20 @@
 internal import Admission
 internal import Backend
 internal import Model
-internal import ModelWeights
 internal import Replication
 internal import Store
 
 /// Keeps the scanner's settings and results in feature records.
 struct ScanStore: Sendable {
-    static let findingsKind: String = "image_findings"
+    static let findings: RecordType<ScopedName, [ScanFinding]> = RecordType(
+        "image_findings", coding: .snakeCase, level: .level6, owner: { .record(ScanRecord.records.id($0)) })
     static let notSetUp: Problem = Problem(
         .notFound, "image scanning is not set up", hint: "an admin sets it up with: hivemind image scanner set")
 
     let backend: NodeBackend
 
-    func settings() async throws -> (value: ScannerSettings, version: UInt64)? {
-        let record: FeatureRecord? = try await backend.state.read {
-            try $0.record(ScannerSettings.recordKind, ScannerSettings.recordName)
-        }
-        guard let record else { return nil }
-        return (try record.decoded(ScannerSettings.self), record.version)
+    func settings() async throws -> StoredRecord<NoKey, ScannerSettings>? {
+        try await backend.state.read { try $0.get(ScannerSettings.record) }
     }
 
     func plan() async throws -> ScanPlan { try await backend.state.read { try Self.plan($0) } }
@@ -38,36 +34,26 @@ struct ScanStore: Sendable {
                     .notFound, "no scan of \(Validation.shown(digest))", hint: "run `hivemind image scans` to list them"
                 )
             }
-            scan.findings = try view.record(Self.findingsKind, ScanRecord.name(digest: digest, owner: scan.owner))?
-                .decoded([ScanFinding].self)
+            scan.findings = try view.get(Self.findings, ScopedName(owner: scan.owner, name: digest))?.value
             return scan
         }
     }
 
     /// Stores an attempt. A failed one keeps the earlier result and its findings.
     func save(_ attempt: ScanRecord, findings: [ScanFinding]?) async throws {
-        for _ in 0..<5 {
-            try await backend.readBarrier(.linearizable)
-            let change: ChangeRecords = try await backend.state.read { try Self.change(attempt, findings, $0) }
-            do {
-                _ = try await backend.core.propose(
-                    .changeRecords(change), as: .duty("image scans"), deadline: .seconds(15))
-                return
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                continue
-            }
+        try await backend.updateRecords(of: "the scan of `\(attempt.image)`", as: .duty("image scans")) {
+            (try await backend.state.read { try Self.change(attempt, findings, $0) }, ())
         }
-        throw Problem(.busy, "other scans of `\(attempt.image)` are storing their results", hint: "try again")
     }
 
     func deleteAll() async throws -> UInt64 {
-        let item: ChangeRecords.Item = .delete(ScannerSettings.recordKind, ScannerSettings.recordName)
-        let names: [String] = try await backend.state.read { try $0.records(ScanRecord.kind).map(\.name) }
+        let item: ChangeRecords.Item = ScannerSettings.record.delete(NoKey())
+        let names: [ScopedName] = try await backend.state.read { try $0.keys(ScanRecord.records) }
         return try await backend.write(.changeRecords(ChangeRecords([item] + Self.deleting(names)))).index
     }
 
-    private static func deleting(_ names: [String]) -> [ChangeRecords.Item] {
-        names.flatMap { name -> [ChangeRecords.Item] in [.delete(ScanRecord.kind, name), .delete(findingsKind, name)] }
+    private static func deleting(_ names: [ScopedName]) -> [ChangeRecords.Item] {
+        names.flatMap { [ScanRecord.records.delete($0), findings.delete($0)] }
     }
 
     private static func change(_ attempt: ScanRecord, _ findings: [ScanFinding]?, _ view: StateView) throws
@@ -75,18 +61,18 @@ struct ScanStore: Sendable {
     {
         let plan: ScanPlan = try plan(view)
         guard plan.settings != nil else { throw notSetUp }
-        let stored: FeatureRecord? = try view.record(ScanRecord.kind, attempt.name)
-        let before: ScanRecord? = try stored?.decoded(ScanRecord.self)
+        let key = ScopedName(owner: attempt.owner, name: attempt.digest)
+        let stored = try view.get(ScanRecord.records, key)
+        let before: ScanRecord? = stored?.value
         var record: ScanRecord = attempt
         record.result = attempt.result ?? before?.result
         // Users look a result up by its tag.
         if attempt.image.contains("@"), let before { record.image = before.image }
         let earlier: [String] = (before?.namespaces ?? []).filter { !attempt.namespaces.contains($0) }
         record.namespaces = Array((earlier + attempt.namespaces).suffix(100))
-        let condition: Precondition = stored.map { .version($0.version) } ?? .absent
-        var items: [ChangeRecords.Item] = [try .put(ScanRecord.kind, record.name, encoding: record, if: condition)]
-        if let findings { items.append(try .put(findingsKind, record.name, encoding: findings)) }
-        return ChangeRecords(items + deleting(plan.evictions(for: record)))
+        var items: [ChangeRecords.Item] = [try ScanRecord.records.put(key, record, over: stored)]
+        if let findings { items.append(try Self.findings.put(key, findings)) }
+        return ChangeRecords(items + deleting(plan.evictions(for: record).map { ScopedName($0) }))
     }
 
     private static func plan(_ view: StateView) throws -> ScanPlan {
@@ -113,8 +99,7 @@ struct ScanStore: Sendable {
             }
         }
         return ScanPlan(
-            settings: try view.record(ScannerSettings.recordKind, ScannerSettings.recordName)?
-                .decoded(ScannerSettings.self),
-            records: try view.records(ScanRecord.kind).map { try $0.decoded(ScanRecord.self) }, uses: uses)
+            settings: try view.get(ScannerSettings.record)?.value,
+            records: try view.list(ScanRecord.records).map(\.value), uses: uses)
     }
 }
