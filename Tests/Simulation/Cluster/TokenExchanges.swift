@@ -13,16 +13,16 @@ extension Fleet {
 
     func exchangeToken() throws {
         let now: Timestamp = time
-        let (rule, ledger): (FeatureRecord?, SessionLedger) = try state.read {
-            (try $0.record(TokenSession.sourceKind, Self.rule), try SessionLedger($0, now: now))
+        let (rule, ledger) = try state.read {
+            (try $0.get(TokenSession.sources, Self.rule), try SessionLedger($0, now: now))
         }
         if rule.map({ now - $0.updatedAt > 3 * Self.tokenMilliseconds }) ?? true {
-            propose(.changeRecords(ChangeRecords([.put(TokenSession.sourceKind, Self.rule, value: "{}")])))
+            propose(.changeRecords(ChangeRecords([try TokenSession.sources.put(Self.rule, NoValue())])))
         }
         if let pruning: ChangeRecords = ledger.pruning { propose(.changeRecords(pruning)) }
         guard let rule else { return }
         let token: String = "token \(now.milliseconds / Self.tokenMilliseconds)"
-        let session = TokenSession(source: rule.name, version: rule.version, owner: rule.name)
+        let session = TokenSession(source: rule.key, version: rule.version, owner: rule.key)
         for node in 1...2 {
             let row = APITokenRow(
                 id: "\(now.milliseconds)-\(node)", name: token, hash: "00", role: .viewer, namespace: nil,
@@ -35,12 +35,12 @@ extension Fleet {
     }
 
     func checkSessions() throws -> Violation? {
-        let (rule, records): (FeatureRecord?, [FeatureRecord]) = try state.read {
-            (try $0.record(TokenSession.sourceKind, Self.rule), try $0.records(TokenSession.kind))
+        let (rule, records) = try state.read {
+            (try $0.get(TokenSession.sources, Self.rule), try $0.list(TokenSession.records).complete())
         }
         var tokens: Set<String> = []
         for record in records {
-            let row = try APITokenRow(session: record)
+            let row = record.value
             guard tokens.insert(row.name).inserted else { return Violation(.tokensOnce, "\(row.name) was used twice") }
             let isValid: Bool = try state.read { try $0.sessionToken(row.id) != nil }
             guard isValid == (record.version > rule?.version ?? .max) else {

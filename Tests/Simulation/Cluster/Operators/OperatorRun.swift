@@ -98,20 +98,21 @@ final class OperatorRun {
 }
 
 /// A copy of the one feature record of a run.
-struct RecordCopy<Value: Codable> {
+struct RecordCopy<Value: Codable & Sendable> {
+    private let type: RecordType<NoKey, Value> = RecordType(
+        "operator", namePrefix: "state", coding: .exact, level: .level6)
     private(set) var value: Value
     private var condition: Precondition = .absent
 
     init(_ value: Value) { self.value = value }
 
     mutating func refresh(_ view: StateView) throws {
-        guard let row = try view.record("operator", "state"), condition != .version(row.version) else { return }
-        (value, condition) = (try JSON.decodeExact(Value.self, from: Data(row.value.utf8)), .version(row.version))
+        guard condition != .unchanged(try view.version(type, NoKey())), let row = try view.get(type) else { return }
+        (value, condition) = (row.value, .version(row.version))
     }
 
     func replaced(by next: Value) throws -> Change {
-        let text: String = String(decoding: try JSON.encodeExact(next), as: UTF8.self)
-        return .changeRecords(ChangeRecords([.put("operator", "state", value: text, if: condition)]))
+        .changeRecords(ChangeRecords([try type.put(NoKey(), next, if: condition)]))
     }
 }
 

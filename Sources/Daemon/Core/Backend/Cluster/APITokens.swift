@@ -78,7 +78,9 @@ extension NodeBackend {
             TokenRotation(hash: row.hash, issuedAt: now, periodMilliseconds: $0)
         }
         // If this fails, the secret is never shown, so the token cannot be used without its rotation.
-        if let rotation { try await put(rotation, of: row.id, if: .absent) }
+        if let rotation {
+            try await write(.changeRecords(ChangeRecords([try TokenRotation.records.put(row.id, rotation, over: nil)])))
+        }
         log.notice(
             "API token created",
             metadata: ["token": "\(row.id)", "role": "\(role.rawValue)", "expires": "\(row.expiresAt)"])
@@ -126,9 +128,8 @@ extension NodeBackend {
 
     package func apiTokens() async throws -> ItemList<APITokenView> {
         try await list { view in
-            let tokens: [APITokenView] = try view.apiTokens().map { row -> APITokenView in
-                APITokenView(row, try view.record(APITokenRow.rotationKind, row.id).map { try TokenRotation($0) })
-            }
+            let rotations = try view.list(TokenRotation.records).byKey
+            let tokens: [APITokenView] = try view.apiTokens().map { APITokenView($0, rotations[$0.id]?.value) }
             let sessions: [APITokenView] = try view.sessionTokens(now: Clock.now()).map { APITokenView($0) }
             return tokens + sessions
         }
@@ -139,7 +140,7 @@ extension NodeBackend {
         guard let row: APITokenRow = try await apiToken(id) else { throw Self.unknownToken(id) }
         let change: Change =
             row.session == nil
-            ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([.delete(TokenSession.kind, id)]))
+            ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([TokenSession.records.delete(id)]))
         let index = try await write(change).index
         log.notice("API token revoked", metadata: ["token": "\(id)"])
         return index

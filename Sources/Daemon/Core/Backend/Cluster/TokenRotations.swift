@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
-internal import FoundationEssentials
 package import HTTPAPI
 internal import Logging
 internal import Model
@@ -14,7 +13,7 @@ extension NodeBackend {
     private static let graceMillisecondsMax: Int64 = 30 * day
 
     package func tokenRotation(_ id: String) async throws -> TokenRotation? {
-        try await state.read { try $0.record(APITokenRow.rotationKind, id) }.map { try TokenRotation($0) }
+        try await state.read { try $0.get(TokenRotation.records, id) }?.value
     }
 
     /// Gives any token a secret that the daemon chooses. The reply contains the new token.
@@ -80,10 +79,9 @@ extension NodeBackend {
         of id: String, _ change: (TokenRotation) async throws -> TokenRotation
     ) async throws -> APITokenView {
         try await core.require(.level6)
-        for _ in 0..<5 {
-            try await catchUp()
-            let (found, record): (APITokenRow?, FeatureRecord?) = try await state.read {
-                (try $0.apiToken(id) ?? $0.sessionToken(id), try $0.record(APITokenRow.rotationKind, id))
+        let (view, index) = try await updateRecords(of: "token \(id)") { () -> (ChangeRecords?, APITokenView) in
+            let (found, record) = try await state.read {
+                (try $0.apiToken(id) ?? $0.sessionToken(id), try $0.get(TokenRotation.records, id))
             }
             guard let row: APITokenRow = found else { throw Self.unknownToken(id) }
             guard row.session == nil else {
@@ -96,25 +94,13 @@ extension NodeBackend {
                     .conflict, "token \(id) expired at \(row.expiresAt), and rotation does not extend it",
                     hint: "create a new token: hivemind auth token create")
             }
-            let old: TokenRotation =
-                try record.map { try TokenRotation($0) } ?? TokenRotation(hash: row.hash, issuedAt: row.createdAt)
+            let old: TokenRotation = record?.value ?? TokenRotation(hash: row.hash, issuedAt: row.createdAt)
             let new: TokenRotation = try await change(old)
-            if new == old { return APITokenView(row, old) }
-            do {
-                try await put(new, of: id, if: record.map { Precondition.version($0.version) } ?? .absent)
-            } catch let problem as Problem where problem.code == .preconditionFailed {
-                continue
-            }
-            log.notice("API token rotated", metadata: ["token": "\(id)"])
-            return APITokenView(row, new)
+            let item = try TokenRotation.records.put(id, new, over: record)
+            return (new == old ? nil : ChangeRecords([item]), APITokenView(row, new))
         }
-        throw Problem(.busy, "other requests are rotating token \(id)", hint: "try again")
-    }
-
-    func put(_ rotation: TokenRotation, of id: String, if condition: Precondition) async throws {
-        let value = String(decoding: try JSON.encode(rotation), as: UTF8.self)
-        try await write(
-            .changeRecords(ChangeRecords([.put(APITokenRow.rotationKind, id, value: value, if: condition)])))
+        if index != nil { log.notice("API token rotated", metadata: ["token": "\(id)"]) }
+        return view
     }
 
     /// The period of a new rotating token, in milliseconds.
@@ -155,7 +141,9 @@ extension NodeBackend {
 }
 
 extension TokenRotation {
-    init(_ record: FeatureRecord) throws { self = try JSON.decode(TokenRotation.self, from: Data(record.value.utf8)) }
+    /// By the token's ID.
+    static let records: RecordType<String, TokenRotation> = RecordType(
+        APITokenRow.rotationKind, coding: .snakeCase, level: .level6, owner: { .apiToken($0) })
 }
 
 extension APITokenView {

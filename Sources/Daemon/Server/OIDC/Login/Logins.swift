@@ -97,7 +97,7 @@ final class Logins: Sendable {
         do { try await write(change, by: caller, as: "login") } catch let problem as Problem
             where problem.code == .preconditionFailed
         {
-            guard try await settings.record(grant.source)?.version != proof.session.version else {
+            guard try await settings.version(of: grant.source) != proof.session.version else {
                 throw SessionLedger.replayed
             }
             throw Problem(.conflict, "the settings of single sign-on changed during the login", hint: "log in again")
@@ -113,7 +113,7 @@ final class Logins: Sendable {
                 .badRequest, "\(caller) is not a single sign-on session",
                 hint: "an admin can revoke an API token with `hivemind auth token revoke`")
         }
-        try await write(ChangeRecords([.delete(TokenSession.kind, id)]), by: caller, as: "logout")
+        try await write(ChangeRecords([TokenSession.records.delete(id)]), by: caller, as: "logout")
     }
 
     /// The routes of logins are not audited by themselves, because they require no role.

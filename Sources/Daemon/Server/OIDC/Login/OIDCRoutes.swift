@@ -58,8 +58,8 @@ package enum OIDCRoutes {
     private static func loginRoutes(_ logins: Logins) -> [Route] {
         [
             Route(OIDCAPI.status) { _ in
-                let record: FeatureRecord? = try await logins.settings.record(Grant.providerSource)
-                return try .json(OIDCStatus(enabled: record != nil))
+                let version: UInt64? = try await logins.settings.version(of: Grant.providerSource)
+                return try .json(OIDCStatus(enabled: version != nil))
             },
             Route(OIDCAPI.startDevice) { request in
                 let login: DeviceLogin = try await logins.guarded(request) {

@@ -36,12 +36,12 @@ struct FlowSecret: Sendable {
 struct ProviderFlows: Sendable {
     private let logins: Logins
     private let provider: OIDCProvider
-    private let record: FeatureRecord
+    private let record: StoredProvider
     private let issuer: Issuer
     private let discovery: JSONValue
 
     init(_ logins: Logins) async throws {
-        let stored: (settings: OIDCProvider, record: FeatureRecord) = try await logins.settings.provider()
+        let stored: (settings: OIDCProvider, record: StoredProvider) = try await logins.settings.provider()
         self.logins = logins
         provider = stored.settings
         record = stored.record
@@ -136,7 +136,7 @@ struct ProviderFlows: Sendable {
         }
         let grant = try Grant(claims, from: provider, namespace: namespace)
         let owner: String = "user:" + Digests.hexadecimal("\(claims.issuer) \(claims.subject)").prefix(16)
-        let session = TokenSession(source: record.name, version: record.version, owner: owner)
+        let session = TokenSession(source: Grant.providerSource, version: record.version, owner: owner)
         var digests: [String] = [token.digest]
         if let nonce { digests.append(Digests.hexadecimal("nonce \(nonce)")) }
         return try await logins.open(

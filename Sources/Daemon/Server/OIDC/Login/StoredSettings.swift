@@ -2,7 +2,6 @@
 internal import Backend
 internal import BaseText
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import HTTPAPI
 internal import Model
 internal import OIDCPlan
@@ -11,8 +10,15 @@ package import Replication
 internal import Secrets
 internal import Store
 
+typealias StoredProvider = StoredRecord<NoKey, OIDCProvider>
+
 /// Reads and writes the identity provider and the trust rules.
 struct StoredSettings: Sendable {
+    /// The client secret is the sealed part.
+    static let providerRecord: RecordType<NoKey, OIDCProvider> = RecordType(
+        TokenSession.sources.kind, namePrefix: Grant.providerSource, coding: .snakeCase, level: .level6)
+    static let ruleRecords: RecordType<String, TrustRule> = RecordType(
+        TokenSession.sources.kind, namePrefix: Grant.rulePrefix, coding: .snakeCase, level: .level6)
     private static let rulesMax: Int = 200
     static let noProvider = Problem(
         .notFound, "this cluster has no identity provider for single sign-on",
@@ -32,21 +38,21 @@ struct StoredSettings: Sendable {
         }
     }
 
-    func record(_ name: String) async throws -> FeatureRecord? {
-        try await backend.state.read { try $0.record(TokenSession.sourceKind, name) }
+    func version(of source: String) async throws -> UInt64? {
+        try await backend.state.read { try $0.version(TokenSession.sources, source) }
     }
 
-    func provider() async throws -> (settings: OIDCProvider, record: FeatureRecord) {
-        guard let found: FeatureRecord = try await record(Grant.providerSource) else { throw Self.noProvider }
-        var settings: OIDCProvider = try JSON.decode(OIDCProvider.self, from: Data(found.value.utf8))
+    func provider() async throws -> (settings: OIDCProvider, record: StoredProvider) {
+        guard let found = try await backend.state.read({ try $0.get(Self.providerRecord) }) else {
+            throw Self.noProvider
+        }
+        var settings: OIDCProvider = found.value
         settings.hasSecret = found.sealed != nil
         return (settings, found)
     }
 
     static func rules(_ view: StateView) throws -> [(rule: TrustRule, version: UInt64)] {
-        try view.records(TokenSession.sourceKind).filter { $0.name.hasPrefix(Grant.rulePrefix) }.map {
-            (rule: try JSON.decode(TrustRule.self, from: Data($0.value.utf8)), version: $0.version)
-        }
+        try view.list(ruleRecords).map { (rule: $0.value, version: $0.version) }
     }
 
     /// Stores nothing unless the issuer's discovery document and keys can be read.
@@ -59,19 +65,16 @@ struct StoredSettings: Sendable {
         // Tokens have the issuer exactly as the document spells it.
         settings.issuer = discovery["issuer"]?.text ?? settings.issuer
         try await catchUp()
-        let old: FeatureRecord? = try await record(Grant.providerSource)
+        let old: StoredProvider? = try await backend.state.read { try $0.get(Self.providerRecord) }
         var sealed: String?
-        if let old {
-            let before: OIDCProvider = try JSON.decode(OIDCProvider.self, from: Data(old.value.utf8))
-            if before.issuer == settings.issuer, before.clientId == settings.clientId { sealed = old.sealed }
-        }
+        if let old, old.value.issuer == settings.issuer, old.value.clientId == settings.clientId { sealed = old.sealed }
         if let secret: Secret = wanted.clientSecret {
             // A stored secret that cannot be read is replaced.
             var stored: Secret?
             if let old, sealed != nil { stored = try? await clientSecret(old) }
             if stored != secret { sealed = secret.text.isEmpty ? nil : try await backend.seal.seal(secret) }
         }
-        try await write(settings, sealed: sealed, as: Grant.providerSource, over: old)
+        try await write(try Self.providerRecord.put(NoKey(), settings, sealed: sealed, over: old), over: old)
         settings.hasSecret = sealed != nil
         return (settings, old == nil)
     }
@@ -81,37 +84,32 @@ struct StoredSettings: Sendable {
         try await backend.core.require(.level6)
         rule.issuer = try await issuers.download(Issuer(rule)).discovery["issuer"]?.text ?? rule.issuer
         try await catchUp()
-        let old: FeatureRecord? = try await record(Grant.rulePrefix + name)
+        let old = try await backend.state.read { try $0.get(Self.ruleRecords, name) }
         let count: Int = try await backend.state.read { try Self.rules($0).count }
         guard old != nil || count < Self.rulesMax else {
             throw Problem(
                 .conflict, "limit of \(Self.rulesMax) trust rules reached",
                 hint: "delete a rule: hivemind auth oidc trust rm NAME")
         }
-        try await write(rule, sealed: nil, as: Grant.rulePrefix + name, over: old)
+        try await write(try Self.ruleRecords.put(name, rule, over: old), over: old)
         return (rule, old == nil)
     }
 
     /// Deleting the record ends its sessions, because each of them names the record's version.
     func delete(_ name: String, missing: Problem) async throws -> UInt64 {
         try await catchUp()
-        guard try await record(name) != nil else { throw missing }
-        return try await backend.write(.changeRecords(ChangeRecords([.delete(TokenSession.sourceKind, name)]))).index
+        guard try await version(of: name) != nil else { throw missing }
+        return try await backend.write(.changeRecords(ChangeRecords([TokenSession.sources.delete(name)]))).index
     }
 
     /// Unchanged settings are not written again, so that their sessions continue.
-    private func write(_ settings: some Encodable, sealed: String?, as name: String, over old: FeatureRecord?)
-        async throws
-    {
-        let value = String(decoding: try JSON.encode(settings), as: UTF8.self)
-        guard value != old?.value || sealed != old?.sealed else { return }
-        let condition: Precondition = old.map { Precondition.version($0.version) } ?? .absent
-        let item: ChangeRecords.Item = .put(TokenSession.sourceKind, name, value: value, sealed: sealed, if: condition)
+    private func write<Key, Value>(_ item: ChangeRecords.Item, over old: StoredRecord<Key, Value>?) async throws {
+        guard item.value != old?.text || item.sealed != old?.sealed else { return }
         try await backend.write(.changeRecords(ChangeRecords([item])))
     }
 
     /// Nil for a public client.
-    func clientSecret(_ record: FeatureRecord) async throws -> Secret? {
+    func clientSecret(_ record: StoredProvider) async throws -> Secret? {
         guard record.sealed != nil else { return nil }
         do {
             return try await backend.seal.open(
@@ -136,11 +134,11 @@ package enum ClientSecretCall: NodeCall {
     package static func register(with calls: NodeCalls) {
         calls.register(Self.self) { call, member in
             guard case .oidcClientSecret(let version) = call else { return Answer() }
-            let found: FeatureRecord? = try await calls.state.read { view in
+            let found: StoredProvider? = try await calls.state.read { view in
                 guard try view.nodes().contains(where: { $0.member == member }) else {
                     throw Problem(.forbidden, "Raft member \(member) does not belong to this cluster")
                 }
-                return try view.record(TokenSession.sourceKind, Grant.providerSource)
+                return try view.get(StoredSettings.providerRecord)
             }
             // Another version may be the secret of another issuer.
             guard let found, found.version == version else {
@@ -150,7 +148,7 @@ package enum ClientSecretCall: NodeCall {
         }
     }
 
-    static func open(_ record: FeatureRecord, _ calls: NodeCalls) throws -> Secret {
+    static func open(_ record: StoredProvider, _ calls: NodeCalls) throws -> Secret {
         guard let key: ClusterKey = calls.files.clusterKey() else {
             throw Problem(.conflict, "this node does not have the cluster key")
         }

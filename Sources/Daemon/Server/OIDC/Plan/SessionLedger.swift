@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 package import Model
 package import Store
 
 /// The sessions and the used OIDC tokens of a cluster. It plans the commands that add and prune them.
 package struct SessionLedger: Sendable {
-    /// The kind of the records of used OIDC tokens. Their name is a digest.
-    package static let usedKind: String = "oidc_used"
+    /// The used OIDC tokens, by their digests.
+    static let usedTokens: RecordType<String, Used> = RecordType("oidc_used", coding: .snakeCase, level: .level6)
     /// A used token is remembered this long after its expiry, for nodes whose clock is behind.
     package static let marginMilliseconds: Int64 = 600_000
     /// A person's next login ends the oldest session.
@@ -17,7 +16,7 @@ package struct SessionLedger: Sendable {
     /// Bounds the size of one command.
     private static let prunedMax: Int = 200
 
-    private struct Used: Codable, Sendable {
+    struct Used: Codable, Sendable {
         var owner: String
         var until: Timestamp
     }
@@ -29,12 +28,15 @@ package struct SessionLedger: Sendable {
     package init(_ view: StateView, now: Timestamp) throws {
         sessions = try view.sessionTokens(now: now)
         let live: Set<String> = Set(sessions.map(\.id))
-        for record in try view.records(TokenSession.kind) where !live.contains(record.name) {
-            ended.append(.delete(record.kind, record.name))
+        for id in try view.keys(TokenSession.records) where !live.contains(id) {
+            ended.append(TokenSession.records.delete(id))
         }
-        for record in try view.records(Self.usedKind) {
-            let entry: Used = try JSON.decode(Used.self, from: Data(record.value.utf8))
-            if entry.until > now { used[record.name] = entry } else { ended.append(.delete(record.kind, record.name)) }
+        for record in try view.list(Self.usedTokens) {
+            if record.value.until > now {
+                used[record.key] = record.value
+            } else {
+                ended.append(Self.usedTokens.delete(record.key))
+            }
         }
     }
 
@@ -60,23 +62,18 @@ package struct SessionLedger: Sendable {
         }
         var row: APITokenRow = token
         row.session = session
-        var items: [ChangeRecords.Item] = [.put(TokenSession.kind, row.id, value: try Self.text(row), if: .absent)]
-        let entry: String = try Self.text(Used(owner: session.owner, until: validUntil + Self.marginMilliseconds))
-        for digest in digests { items.append(.put(Self.usedKind, digest, value: entry, if: .absent)) }
+        var items: [ChangeRecords.Item] = [try TokenSession.records.put(row.id, row, if: .absent)]
+        let entry = Used(owner: session.owner, until: validUntil + Self.marginMilliseconds)
+        for digest in digests { items.append(try Self.usedTokens.put(digest, entry, if: .absent)) }
         if isPerson {
-            for old in own.dropLast(Self.sessionsMaxPerPerson - 1) { items.append(.delete(TokenSession.kind, old.id)) }
+            for old in own.dropLast(Self.sessionsMaxPerPerson - 1) { items.append(TokenSession.records.delete(old.id)) }
         }
         var change = ChangeRecords(items)
-        change.requirements = [
-            .record(kind: TokenSession.sourceKind, name: session.source, condition: .version(session.version))
-        ]
+        change.requirements = [TokenSession.sources.requirement(session.source, .version(session.version))]
         return change
     }
 
     package static let replayed: Problem = Claims.rejection(
         "has already been used", hint: "each token is accepted once; request a new one")
 
-    private static func text(_ value: some Encodable) throws -> String {
-        String(decoding: try JSON.encode(value), as: UTF8.self)
-    }
 }
