@@ -1,19 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-internal import FoundationEssentials
 package import Model
 package import Secrets
 package import Store
 
-/// The names of the feature records about the default model hub.
-package enum HubRecord {
-    package static let kind: String = "hub"
-    package static let settings: String = "settings"
-    package static let top: String = "top"
-}
-
 /// The default hub. The record's sealed part is the token.
 package struct HubSettings: Hashable, Codable, Sendable {
+    package static let record: RecordType<NoKey, HubSettings> = RecordType(
+        "hub", namePrefix: "settings", coding: .snakeCase, level: .level6)
     package static let syncMillisecondsMin: Int64 = 60_000
 
     package var endpoint: String
@@ -41,6 +35,8 @@ package struct HubSettings: Hashable, Codable, Sendable {
 
 /// The most downloaded models of a hub. They are replicated, so that every node can list and search them.
 package struct HubTopModels: Hashable, Codable, Sendable {
+    package static let record: RecordType<NoKey, HubTopModels> = RecordType(
+        HubSettings.record.kind, namePrefix: "top", coding: .snakeCase, level: .level6)
     package static let tasks: [String] = ["text-generation", "sentence-similarity", "text-ranking"]
     package static let countMaxPerTask: Int = 50
 
@@ -50,21 +46,6 @@ package struct HubTopModels: Hashable, Codable, Sendable {
     package init(endpoint: String, models: [HubModelSummary]) {
         self.endpoint = endpoint
         self.models = models
-    }
-}
-
-extension FeatureRecord {
-    package func decoded<Value: Decodable>(_ type: Value.Type) throws -> Value {
-        try JSON.decode(type, from: Data(value.utf8))
-    }
-}
-
-extension ChangeRecords.Item {
-    package static func put(
-        _ kind: String, _ name: String, encoding value: some Encodable, sealed: String? = nil,
-        if condition: Precondition = .none
-    ) throws -> ChangeRecords.Item {
-        .put(kind, name, value: String(decoding: try JSON.encode(value), as: UTF8.self), sealed: sealed, if: condition)
     }
 }
 

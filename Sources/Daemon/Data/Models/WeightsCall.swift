@@ -63,7 +63,7 @@ struct WeightsResponder: Sendable {
         case .storedToken:
             let sealed: String? = try await state.read { view in
                 try view.meta().configuration.membership.removed.contains(member)
-                    ? nil : view.record(HubRecord.kind, HubRecord.settings)?.sealed
+                    ? nil : view.get(HubSettings.record)?.sealed
             }
             guard let sealed else { throw Problem(.notFound, "this node has no stored hub token for member \(member)") }
             return ModelCall.Answer(secret: try Self.open(sealed, files))

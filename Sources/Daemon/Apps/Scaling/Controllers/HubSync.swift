@@ -38,18 +38,17 @@ package struct HubSync: Service {
     }
 
     private func syncIfDue(_ attempt: inout Attempt?) async throws {
-        guard let stored = try await backend.storedHub(), let period = stored.settings.syncMilliseconds else { return }
+        guard let stored = try await backend.storedHub(), let period = stored.value.syncMilliseconds else { return }
         let now: Timestamp = Clock.now()
-        if let attempt, attempt.version == stored.record.version, now - attempt.at < min(period, Self.retryMilliseconds)
-        {
+        if let attempt, attempt.version == stored.version, now - attempt.at < min(period, Self.retryMilliseconds) {
             return
         }
         let syncedAt: Timestamp? = try await backend.state.read {
-            try $0.record(HubRecord.kind, HubRecord.top)?.updatedAt
+            try $0.get(HubTopModels.record)?.updatedAt
         }
         if let syncedAt, now - syncedAt < period { return }
-        attempt = (stored.record.version, now)
-        guard let reason = try await backend.syncHub(stored.settings.endpoint).failure else { return }
+        attempt = (stored.version, now)
+        guard let reason = try await backend.syncHub(stored.value.endpoint).failure else { return }
         backend.log.warning("cannot sync the model hub", metadata: ["error": "\(reason.message)"])
     }
 }

@@ -13,7 +13,8 @@ internal import Store
 ///
 /// Events and the status that they report are one conditional write, so a new leader neither repeats nor skips any.
 package struct ModelWatcher: Service {
-    private static let recordKind: String = "model_status"
+    static let statuses: RecordType<ObjectKey, ModelStatus> = RecordType(
+        "model_status", coding: .snakeCase, level: .level6)
     private static let pauseMin: Duration = .milliseconds(100)
     /// Of one write.
     private static let modelsMax: Int = 100
@@ -56,29 +57,26 @@ package struct ModelWatcher: Service {
 
     /// Nil if the records are up to date.
     private func change(since index: UInt64) async throws -> Change? {
-        let found: ([ObjectKey], [FeatureRecord], [ChangeRecords.Item])? = try await backend.state.read { view in
-            let records: [FeatureRecord] = try view.records(Self.recordKind)
-            guard try !records.isEmpty || view.hasWorkloadEvents(after: index) else { return nil }
-            return (try view.modelApps(), records, try WeightsUse.changes(in: view))
-        }
+        let found: ([ObjectKey], RecordList<ObjectKey, ModelStatus>, [ChangeRecords.Item])? = try await backend.state
+            .read { view in
+                let records = try view.list(Self.statuses)
+                guard try !records.isEmpty || view.hasWorkloadEvents(after: index) else { return nil }
+                return (try view.modelApps(), records, try WeightsUse.changes(in: view))
+            }
         guard let (apps, records, uses) = found else { return nil }
-        var known: [ObjectKey: FeatureRecord] = [:]
-        for record in records {
-            let parts: [Substring] = record.name.split(separator: "/")
-            if parts.count == 2 { known[ObjectKey(namespace: String(parts[0]), name: String(parts[1]))] = record }
-        }
+        let known = records.byKey
         var (events, items): ([Announcement], [ChangeRecords.Item]) = ([], [])
-        for key in Set(apps).union(known.keys).sorted() where items.count < Self.modelsMax {
-            let name: String = "\(key.namespace)/\(key.name)"
-            let previous: ModelStatus? = try known[key]?.decoded(ModelStatus.self)
-            let condition: Precondition = known[key].map { .version($0.version) } ?? .absent
+        for key in Set(apps).union(known.keys).subtracting(records.unreadable.map(\.key)).sorted()
+        where items.count < Self.modelsMax {
+            let previous: ModelStatus? = known[key]?.value
+            let condition: Precondition = .unchanged(known[key]?.version)
             if let status = try await status(of: key, after: previous) {
                 guard status != previous else { continue }
                 events += status.events(of: key, after: previous)
-                items.append(try .put(Self.recordKind, name, encoding: status, if: condition))
+                items.append(try Self.statuses.put(key, status, if: condition))
             } else if let previous {
                 events += previous.deleted.events(of: key, after: previous)
-                items.append(.delete(Self.recordKind, name, if: condition))
+                items.append(Self.statuses.delete(key, if: condition))
             }
         }
         return items.isEmpty && uses.isEmpty ? nil : try Announcement.change(events, with: items + uses)

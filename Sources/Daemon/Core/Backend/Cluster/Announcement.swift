@@ -3,7 +3,6 @@ internal import APIModel
 package import BaseText
 internal import DaemonSupport
 internal import Model
-internal import ModelWeights
 package import Store
 
 /// An event that the state machine does not derive from a command, such as `model.activation.completed`.
@@ -11,8 +10,9 @@ package import Store
 /// It is stored in a feature record, whose version gives it a position in the event stream. So every node sends it
 /// with the same ID, and a client that reconnects gets it too.
 package struct Announcement: Hashable, Codable, Sendable {
-    private static let recordKind: String = "event"
-    private static let recordsKept: Int = 1000
+    /// The events of one log entry, by a random name.
+    static let records: RecordType<String, [Announcement]> = RecordType(
+        "event", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 1000))
 
     /// One of `EventView.kinds`.
     package var kind: String
@@ -31,16 +31,16 @@ package struct Announcement: Hashable, Codable, Sendable {
 
     /// The change that publishes the events, atomically with `items`.
     package static func change(_ events: [Announcement], with items: [ChangeRecords.Item] = []) throws -> Change {
-        let own: [ChangeRecords.Item] = events.isEmpty ? [] : [try .put(recordKind, newID(), encoding: events)]
-        return .changeRecords(ChangeRecords(items + own, keepNewest: [recordKind: recordsKept]))
+        let own: [ChangeRecords.Item] = events.isEmpty ? [] : [try records.put(newID(), events)]
+        return .changeRecords(ChangeRecords(items + own))
     }
 
     /// In no particular order.
     static func events(after position: EventPosition, in view: StateView) throws -> [EventView] {
         var events: [EventView] = []
         let version: UInt64 = position.sub == nil ? position.index : max(position.index, 1) - 1
-        for record in try view.records(recordKind, after: version) {
-            for (sub, one) in try record.decoded([Announcement].self).enumerated()
+        for record in try view.list(records, after: version) {
+            for (sub, one) in record.value.enumerated()
             where position < EventPosition(index: record.version, sub: sub) {
                 var event: EventView = EventView(
                     index: record.version, sub: sub, kind: one.kind, namespace: one.namespace, name: one.name,

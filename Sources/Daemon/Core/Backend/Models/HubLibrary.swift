@@ -77,8 +77,8 @@ extension NodeBackend {
     }
 
     private func topModels() async throws -> (list: HubTopModels, at: Timestamp)? {
-        guard let record = try await state.read({ try $0.record(HubRecord.kind, HubRecord.top) }) else { return nil }
-        return (try record.decoded(HubTopModels.self), record.updatedAt)
+        guard let record = try await state.read({ try $0.get(HubTopModels.record) }) else { return nil }
+        return (record.value, record.updatedAt)
     }
 
     /// Each model once, the most downloaded first.

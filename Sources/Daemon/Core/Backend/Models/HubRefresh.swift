@@ -56,11 +56,11 @@ extension NodeBackend {
 
         var records: [ChangeRecords.Item] = []
         let lists: [HubCatalogue.Answer] = answers.filter { hub.topQuestions.contains($0.question) }
-        let isDefaultHub: Bool = try await (storedHub()?.settings.endpoint ?? endpoint) == endpoint
+        let isDefaultHub: Bool = try await (storedHub()?.value.endpoint ?? endpoint) == endpoint
         if sharesTop, isDefaultHub, lists.count == hub.topQuestions.count {
             let models: [HubModelSummary] = lists.flatMap { $0.summaries.prefix(HubTopModels.countMaxPerTask) }
             records = [
-                try .put(HubRecord.kind, HubRecord.top, encoding: HubTopModels(endpoint: endpoint, models: models))
+                try HubTopModels.record.put(NoKey(), HubTopModels(endpoint: endpoint, models: models))
             ]
         }
         let outcome: String = result.failure == nil ? "completed" : "failed"

@@ -6,10 +6,7 @@ internal import Replication
 internal import Secrets
 package import Store
 
-package struct StoredHub: Sendable {
-    package var settings: HubSettings
-    package var record: FeatureRecord
-}
+package typealias StoredHub = StoredRecord<NoKey, HubSettings>
 
 /// The default model hub and its token.
 extension NodeBackend {
@@ -17,18 +14,15 @@ extension NodeBackend {
 
     /// Nil if no admin has configured a hub.
     package func storedHub() async throws -> StoredHub? {
-        guard let record = try await state.read({ try $0.record(HubRecord.kind, HubRecord.settings) }) else {
-            return nil
-        }
-        return StoredHub(settings: try record.decoded(HubSettings.self), record: record)
+        try await state.read { try $0.get(HubSettings.record) }
     }
 
     package func hubSettings() async throws -> HubSettingsView {
         let stored: StoredHub? = try await storedHub()
         return HubSettingsView(
-            isConfigured: stored != nil, endpoint: stored?.settings.endpoint ?? HubAddress.standard,
-            hasToken: stored?.record.sealed != nil,
-            syncInterval: stored?.settings.syncMilliseconds.map { DurationText.text(milliseconds: $0) } ?? "off")
+            isConfigured: stored != nil, endpoint: stored?.value.endpoint ?? HubAddress.standard,
+            hasToken: stored?.sealed != nil,
+            syncInterval: stored?.value.syncMilliseconds.map { DurationText.text(milliseconds: $0) } ?? "off")
     }
 
     package func putHubSettings(_ request: HubSettingsRequest) async throws -> Written<HubSettingsView> {
@@ -36,18 +30,16 @@ extension NodeBackend {
         try await core.require(.level6)
         try await catchUp()
         let stored: StoredHub? = try await storedHub()
-        let isSameHub: Bool = stored?.settings.endpoint == settings.endpoint
-        var sealed: String? = isSameHub ? stored?.record.sealed : nil
+        let isSameHub: Bool = stored?.value.endpoint == settings.endpoint
+        var sealed: String? = isSameHub ? stored?.sealed : nil
         if let token = request.token {
             sealed = token.text.isEmpty ? nil : try await sealHubToken(token, for: settings)
         }
         var items: [ChangeRecords.Item] = [
-            try .put(
-                HubRecord.kind, HubRecord.settings, encoding: settings, sealed: sealed,
-                if: stored.map { .version($0.record.version) } ?? .absent)
+            try HubSettings.record.put(NoKey(), settings, sealed: sealed, over: stored)
         ]
         // The list may be of another hub, or hold models that only the previous token could see.
-        if !isSameHub || sealed != stored?.record.sealed { items.append(.delete(HubRecord.kind, HubRecord.top)) }
+        if !isSameHub || sealed != stored?.sealed { items.append(HubTopModels.record.delete(NoKey())) }
         let index: UInt64 = try await write(.changeRecords(ChangeRecords(items))).index
         return Written(value: try await hubSettings(), created: stored == nil, index: index)
     }
@@ -67,7 +59,7 @@ extension NodeBackend {
     }
 
     package func deleteHubSettings() async throws -> UInt64 {
-        let items: [ChangeRecords.Item] = [HubRecord.settings, HubRecord.top].map { .delete(HubRecord.kind, $0) }
+        let items: [ChangeRecords.Item] = [HubSettings.record.delete(NoKey()), HubTopModels.record.delete(NoKey())]
         return try await write(.changeRecords(ChangeRecords(items))).index
     }
 }

@@ -69,9 +69,9 @@ extension NodeBackend {
     /// Fills in the hub and the token from the settings. The stored token goes only to the hub that it was stored for.
     func hubReader(of endpoint: String?, _ token: Secret?) async throws -> HubReader {
         let stored: StoredHub? = try await storedHub()
-        let hub: HubAddress = try HubAddress(endpoint ?? stored?.settings.endpoint ?? HubAddress.standard)
+        let hub: HubAddress = try HubAddress(endpoint ?? stored?.value.endpoint ?? HubAddress.standard)
         var token: Secret? = token
-        if token == nil, hub.description == stored?.settings.endpoint, let sealed = stored?.record.sealed {
+        if token == nil, hub.description == stored?.value.endpoint, let sealed = stored?.sealed {
             token = try await seal.hubToken(sealed)
         }
         return HubReader(

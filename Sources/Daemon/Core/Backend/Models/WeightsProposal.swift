@@ -8,7 +8,9 @@ internal import Store
 
 /// Which runtime suits an installed model, and whether a definition can use it.
 extension NodeBackend {
-    private static let traitsKind: String = "model_traits"
+    /// By `HUB/MODEL@COMMIT`.
+    static let modelTraits: RecordType<String, ModelTraits> = RecordType(
+        "model_traits", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 5000))
 
     /// Stores what the hub says about a model, so that later proposals need no request to it.
     func keep(_ traits: ModelTraits?, of source: WeightsSource) async throws {
@@ -17,15 +19,15 @@ extension NodeBackend {
             try $0.meta().level >= .level6 && Self.traits(of: source, $0) != traits
         }
         guard isNew else { return }
-        let item: ChangeRecords.Item = try .put(Self.traitsKind, AdmissionCheck.name(of: source), encoding: traits)
+        let item: ChangeRecords.Item = try Self.modelTraits.put(AdmissionCheck.name(of: source), traits)
         try await core.propose(
-            .changeRecords(ChangeRecords([item], keepNewest: [Self.traitsKind: FeatureRecord.countMaxPerKind])),
+            .changeRecords(ChangeRecords([item])),
             as: .duty("model metadata"),
             deadline: Self.writeDeadline)
     }
 
     private static func traits(of source: WeightsSource, _ view: StateView) throws -> ModelTraits? {
-        try view.record(traitsKind, AdmissionCheck.name(of: source))?.decoded(ModelTraits.self)
+        try view.get(modelTraits, AdmissionCheck.name(of: source))?.value
     }
 
     /// For the nodes that have the model's volumes, because its replicas run there.

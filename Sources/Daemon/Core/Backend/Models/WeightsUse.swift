@@ -4,17 +4,18 @@ package import Store
 
 /// The last use of installed models. A record says whether its model is in use, and was written when that changed.
 package enum WeightsUse {
-    private static let recordKind: String = "weights_use"
+    static let records: RecordType<ObjectKey, Bool> = RecordType("weights_use", coding: .exact, level: .level6)
 
     /// - Returns: `now` for a model that is in use, and no entry for one that was never used.
     static func times(of rows: [WeightsRow], in view: StateView, now: Timestamp) throws -> [ObjectKey: Timestamp] {
         let inUse: [ObjectKey: Bool] = try view.weightsInUse()
+        let recorded = try view.list(records).byKey
         var times: [ObjectKey: Timestamp] = [:]
         for row in rows {
             if inUse[row.key] == true {
                 times[row.key] = now
-            } else if let record = try view.record(recordKind, name(of: row.key)), record.updatedAt >= row.createdAt {
-                times[row.key] = record.value == "true" ? now : record.updatedAt
+            } else if let record = recorded[row.key], record.updatedAt >= row.createdAt {
+                times[row.key] = record.value ? now : record.updatedAt
             }
         }
         return times
@@ -22,15 +23,13 @@ package enum WeightsUse {
 
     /// The changes that bring the records up to date.
     package static func changes(in view: StateView) throws -> [ChangeRecords.Item] {
-        var recorded: [String: String] = [:]
-        for record in try view.records(recordKind) { recorded[record.name] = record.value }
+        var recorded = try view.list(records).byKey
         var items: [ChangeRecords.Item] = []
         for (key, isUsed) in try view.weightsInUse() {
-            let wasUsed: Bool = recorded.removeValue(forKey: name(of: key)) == "true"
-            if isUsed != wasUsed { items.append(.put(recordKind, name(of: key), value: "\(isUsed)")) }
+            let wasUsed: Bool = recorded.removeValue(forKey: key)?.value == true
+            if isUsed != wasUsed { items.append(try records.put(key, isUsed)) }
         }
-        return items + recorded.keys.map { .delete(recordKind, $0) }
+        return items + recorded.keys.map { records.delete($0) }
     }
 
-    private static func name(of key: ObjectKey) -> String { "\(key.namespace)/\(key.name)" }
 }

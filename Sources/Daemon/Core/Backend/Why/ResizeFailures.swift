@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-internal import FoundationEssentials
 package import Model
 package import Store
 
@@ -16,7 +15,10 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
         }
     }
 
-    private static let kind: String = "resize_failures"
+    /// Below level 7, a removed node leaves its record behind.
+    static let records: RecordType<NodeID, ResizeFailures> = RecordType(
+        "resize_failures", coding: .snakeCase, level: .level6, limits: RecordLimits(keepNewest: 1000),
+        owner: { .node($0) })
     private static let entriesMax: Int = 100
 
     private var entries: [Entry]
@@ -26,20 +28,17 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
     }
 
     package static func stored(for node: NodeID, _ view: StateView) throws -> ResizeFailures? {
-        try view.record(kind, node.raw).map(decode)
+        try view.get(records, node)?.value
     }
 
     package func change(for node: NodeID) throws -> Change {
-        guard !entries.isEmpty else { return .changeRecords(ChangeRecords([.delete(Self.kind, node.raw)])) }
-        let value: String = String(decoding: try JSON.encode(self), as: UTF8.self)
-        // A removed node leaves its record behind.
-        return .changeRecords(ChangeRecords([.put(Self.kind, node.raw, value: value)], keepNewest: [Self.kind: 1000]))
+        .changeRecords(ChangeRecords([entries.isEmpty ? Self.records.delete(node) : try Self.records.put(node, self)]))
     }
 
     static func items(of app: ObjectKey, _ view: StateView) throws -> [WhyView.Item] {
         let hint: String = "to replace the container, run `hivemind app restart \(app.name)\(WhyApp.context(of: app))`"
         var items: [WhyView.Item] = []
-        for entry in try view.records(kind).flatMap({ try decode($0).entries }) {
+        for entry in try view.list(records).flatMap(\.value.entries) {
             guard let task = try view.task(entry.task), task.app == app, task.goal == .run,
                 !task.status.state.isTerminal
             else { continue }
@@ -49,7 +48,4 @@ package struct ResizeFailures: Hashable, Codable, Sendable {
         return items
     }
 
-    private static func decode(_ record: FeatureRecord) throws -> ResizeFailures {
-        try JSON.decode(ResizeFailures.self, from: Data(record.value.utf8))
-    }
 }
