@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Model
 internal import Store
 
 /// The feature record with the cluster's discovery settings.
 struct DiscoverySettings: Hashable, Codable, Sendable {
-    static let kind: String = "discovery"
-    static let name: String = "settings"
+    static let record: RecordType<NoKey, DiscoverySettings> = RecordType(
+        "discovery", namePrefix: "settings", coding: .exact, level: .level6)
 
     var mdns: Bool = false
     var metadata: MetadataSource?
@@ -19,7 +18,8 @@ struct DiscoverySettings: Hashable, Codable, Sendable {
 
 /// The feature record in which a node reports the effect of the settings. Its name is the node's ID.
 struct DiscoveryStatus: Hashable, Codable, Sendable {
-    static let kind: String = "discovery_node"
+    static let records: RecordType<NodeID, DiscoveryStatus> = RecordType(
+        "discovery_node", coding: .exact, level: .level6, owner: { .node($0) })
 
     /// The version of the settings that the node has applied.
     var version: UInt64 = 0
@@ -45,21 +45,10 @@ struct DiscoveryStatus: Hashable, Codable, Sendable {
 }
 
 extension StateView {
-    /// Nil until an admin has changed a setting.
-    func discoverySettings() throws -> (value: DiscoverySettings, version: UInt64)? {
-        guard let found = try record(DiscoverySettings.kind, DiscoverySettings.name) else { return nil }
-        return (try JSON.decodeExact(DiscoverySettings.self, from: Data(found.value.utf8)), found.version)
-    }
-
-    func discoveryStatus(of node: NodeID) throws -> DiscoveryStatus? {
-        guard let found = try record(DiscoveryStatus.kind, node.raw) else { return nil }
-        return try JSON.decodeExact(DiscoveryStatus.self, from: Data(found.value.utf8))
-    }
-
     func discoveryView() throws -> DiscoveryView {
-        let settings: (value: DiscoverySettings, version: UInt64)? = try discoverySettings()
+        let (settings, statuses) = (try get(DiscoverySettings.record), try list(DiscoveryStatus.records).byKey)
         let items: [DiscoveryView.Node] = try nodes().sorted { $0.name < $1.name }.map { row in
-            let status: DiscoveryStatus = try discoveryStatus(of: row.id) ?? DiscoveryStatus()
+            let status: DiscoveryStatus = statuses[row.id]?.value ?? DiscoveryStatus()
             var node: DiscoveryView.Node = DiscoveryView.Node(name: row.name)
             node.isCurrent = status.version == (settings?.version ?? 0)
             node.answersMdns = status.answersMdns && row.liveness != .down

@@ -3,7 +3,6 @@ internal import APIModel
 package import Backend
 internal import ClusterMembership
 internal import FeatureAPI
-internal import FoundationEssentials
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -48,7 +47,7 @@ package enum DiscoveryRoutes {
     }
 
     private static func changed(by patch: DiscoveryPatch, _ view: StateView) throws -> ChangeRecords.Item {
-        let stored: (value: DiscoverySettings, version: UInt64)? = try view.discoverySettings()
+        let stored = try view.get(DiscoverySettings.record)
         let nodes: [NodeRow] = try view.nodes()
         var settings: DiscoverySettings = stored?.value ?? DiscoverySettings()
         settings.mdns = patch.mdns ?? settings.mdns
@@ -64,8 +63,6 @@ package enum DiscoveryRoutes {
             settings.metadata = patch.metadata
             if patch.metadata == nil { settings.nodeMetadata = [:] }
         }
-        let value: String = String(decoding: try JSON.encodeExact(settings), as: UTF8.self)
-        let condition: Precondition = stored.map { Precondition.version($0.version) } ?? Precondition.absent
-        return .put(DiscoverySettings.kind, DiscoverySettings.name, value: value, if: condition)
+        return try DiscoverySettings.record.put(NoKey(), settings, over: stored)
     }
 }

@@ -3,7 +3,6 @@ package import Backend
 internal import ClusterMembership
 internal import DaemonSupport
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import Logging
 internal import Model
 internal import Replication
@@ -36,7 +35,7 @@ package actor DiscoveryService: Service {
     }
 
     private func apply() async throws {
-        guard let settings = try await backend.state.read({ try $0.discoverySettings() }) else { return }
+        guard let settings = try await backend.state.read({ try $0.get(DiscoverySettings.record) }) else { return }
         let id: NodeID = backend.identity.id
         let isRemoved: Bool = backend.membership.isRemoved()
         await answerMDNS(settings.value.mdns && !isRemoved)
@@ -45,7 +44,7 @@ package actor DiscoveryService: Service {
         status.version = settings.version
 
         let (node, stored): (NodeRow?, DiscoveryStatus?) = try await backend.state.read {
-            (try $0.node(id), try $0.discoveryStatus(of: id))
+            (try $0.node(id), try $0.get(DiscoveryStatus.records, id)?.value)
         }
         guard let node else { return }
         status.owned = stored?.owned ?? [:]
@@ -55,13 +54,13 @@ package actor DiscoveryService: Service {
             backend.log.info("set node labels from the metadata service", metadata: ["labels": "\(labels)"])
         }
         guard status != stored else { return }
-        let value: String = String(decoding: try JSON.encodeExact(status), as: UTF8.self)
+        // Below level 7, a removed node leaves its record behind.
         let stale: [ChangeRecords.Item] = try await backend.state.read { view in
-            let removed: Set<String> = Set(try view.removedNodes().map(\.id.raw))
-            return try view.records(DiscoveryStatus.kind).filter { removed.contains($0.name) }.prefix(50)
-                .map { ChangeRecords.Item.delete($0.kind, $0.name) }
+            let removed: Set<NodeID> = Set(try view.removedNodes().map(\.id))
+            return try view.keys(DiscoveryStatus.records).filter(removed.contains).prefix(50)
+                .map { DiscoveryStatus.records.delete($0) }
         }
-        let own: ChangeRecords.Item = .put(DiscoveryStatus.kind, id.raw, value: value)
+        let own: ChangeRecords.Item = try DiscoveryStatus.records.put(id, status)
         _ = try await backend.write(.changeRecords(ChangeRecords(stale + [own])))
     }
 
