@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
 internal import DaemonSupport
-internal import FoundationEssentials
 internal import Logging
 internal import Model
 internal import Store
@@ -73,9 +72,7 @@ package actor ContainerCatalog {
         let previous: UInt64 = latest?.index ?? index
         let (applied, updated, volumes, exits): (UInt64, AppContainers, [DockerVolume], [ContainerExit]) =
             try await backend.state.read { [apps] view in
-                let exits: [ContainerExit] = try view.records(ContainerExit.kind, after: previous).map {
-                    try JSON.decodeExact(ContainerExit.self, from: Data($0.value.utf8))
-                }
+                let exits: [ContainerExit] = try view.list(ContainerExit.records, after: previous).map(\.value)
                 return (
                     try view.meta().appliedIndex, try apps.updated(from: view), try DockerVolume.all(in: view), exits
                 )

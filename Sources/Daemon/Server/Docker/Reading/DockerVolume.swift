@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import BaseText
+package import BaseText
 package import Model
 package import Store
 
 /// A volume with the name and the labels that Docker's clients know. A feature record keeps both, because Hivemind's volumes
 /// have stricter names and no labels.
 package struct DockerVolume: Sendable {
-    package static let recordKind: String = "docker-volume"
+    /// It has no owner: it is written before its volume, while an earlier volume of that name may still be being deleted.
+    package static let records: RecordType<ObjectKey, JSONValue> = RecordType(
+        "docker-volume", coding: .document, level: .level6)
     package static let anonymousLabel: String = "com.docker.volume.anonymous"
 
     package let key: ObjectKey
@@ -27,22 +29,18 @@ package struct DockerVolume: Sendable {
         return (words + [DockerID.of(name).prefix(12)]).joined(separator: "-")
     }
 
-    package static func recordName(_ key: ObjectKey) -> String { "\(key.namespace)/\(key.name)" }
-
     /// - Parameter createdAt: nil just before the volume is created.
-    package static func record(name: String, labels: [String: String], createdAt: Timestamp?) -> String {
-        let value: JSONValue = [
+    package static func record(name: String, labels: [String: String], createdAt: Timestamp?) -> JSONValue {
+        [
             "name": .text(name), "labels": .texts(labels),
             "created": createdAt.map { .integer($0.milliseconds) } ?? .null,
         ]
-        return value.jsonText
     }
 
     package static func all(in view: StateView) throws -> [DockerVolume] {
-        let records: [String: FeatureRecord] = Dictionary(
-            try view.records(recordKind).map { ($0.name, $0) }, uniquingKeysWith: { $1 })
+        let records = try view.list(Self.records).byKey
         return try view.volumes().filter { !$0.deleting }.map { row in
-            let value: JSONValue? = records[recordName(row.key)].flatMap { Self.value(of: $0, for: row) }
+            let value: JSONValue? = records[row.key].flatMap { Self.value(of: $0, for: row) }
             return DockerVolume(
                 key: row.key, name: value?["name"]?.text ?? row.key.name, labels: value?["labels"]?.textMap ?? [:],
                 createdAt: row.createdAt, isStandalone: value != nil, users: row.users)
@@ -50,9 +48,9 @@ package struct DockerVolume: Sendable {
     }
 
     /// `hivemind volume rm` leaves the record behind. A later volume of that name must not inherit its labels.
-    private static func value(of record: FeatureRecord, for row: VolumeRow) -> JSONValue? {
-        let value: JSONValue? = JSONValue(parsing: record.value)
-        guard let created = value?["created"]?.integer else {
+    private static func value(of record: StoredRecord<ObjectKey, JSONValue>, for row: VolumeRow) -> JSONValue? {
+        let value: JSONValue = record.value
+        guard let created = value["created"]?.integer else {
             return (0...30_000).contains(row.createdAt - record.updatedAt) ? value : nil
         }
         return created == row.createdAt.milliseconds ? value : nil

@@ -11,8 +11,9 @@ internal import Store
 struct DockerNetwork: Sendable {
     enum Origin: Sendable { case builtIn, app, created }
 
-    /// The kind of the feature records, which are named `NAMESPACE/NAME` and hold `settings`.
-    static let kind: String = "docker-network"
+    /// The `settings` of the networks that clients have created.
+    static let records: RecordType<ObjectKey, JSONValue> = RecordType(
+        "docker-network", coding: .document, level: .level6, limits: RecordLimits(perNamespace: 500))
 
     var key: ObjectKey
     var origin: Origin
@@ -22,7 +23,6 @@ struct DockerNetwork: Sendable {
     var isOpen: Bool = false
 
     var id: String { DockerID.network(key.name, in: key.namespace) }
-    var recordName: String { "\(key.namespace)/\(key.name)" }
     var labels: [String: String] { settings["Labels"]?.textMap ?? [:] }
     var driver: String { settings["Driver"]?.text ?? "bridge" }
 }
@@ -36,9 +36,11 @@ struct DockerNetworks: Sendable {
     private let gateway: IPv4Address?
 
     init(_ request: DockerRequest, _ snapshot: ContainerSnapshot, _ backend: NodeBackend) async throws {
-        let prefix: String = request.caller.namespace.map { "\($0)/" } ?? ""
         let (records, meta, node) = try await backend.state.read { view in
-            (try view.records(DockerNetwork.kind, prefix: prefix), try view.meta(), try view.node(backend.identity.id))
+            (
+                try view.list(DockerNetwork.records, in: request.caller.namespace), try view.meta(),
+                try view.node(backend.identity.id)
+            )
         }
         var found: [ObjectKey: DockerNetwork] = [:]
         for container in snapshot.containers(for: request) where !container.isStandalone && container.spec.isInCluster {
@@ -55,11 +57,8 @@ struct DockerNetworks: Sendable {
             }
         }
         for record in records {
-            let (namespace, name) = record.name.halves(at: "/")
-            let key: ObjectKey = ObjectKey(namespace: namespace, name: name ?? "")
-            found[key] = DockerNetwork(
-                key: key, origin: .created, createdAt: record.updatedAt,
-                settings: JSONValue(parsing: record.value) ?? [:])
+            found[record.key] = DockerNetwork(
+                key: record.key, origin: .created, createdAt: record.updatedAt, settings: record.value)
         }
         for (name, driver) in ["bridge": "bridge", "host": "host", "none": "null"] {
             let key: ObjectKey = ObjectKey(namespace: request.namespace, name: name)

@@ -9,7 +9,7 @@ internal import Store
 
 /// Answers a request below `/networks`.
 struct NetworkRequests: Sendable {
-    private static let countMaxPerNamespace: Int = 500
+    private static let countMaxPerNamespace: Int = DockerNetwork.records.limits.perNamespace
     private static let bytesMax: Int = 16 << 10
 
     private let request: DockerRequest
@@ -66,7 +66,7 @@ struct NetworkRequests: Sendable {
         do {
             try await write(
                 "create", network,
-                .put(DockerNetwork.kind, network.recordName, value: network.settings.jsonText, if: .absent))
+                try DockerNetwork.records.put(network.key, network.settings, over: nil))
         } catch let problem as Problem where problem.code == .preconditionFailed { throw exists }
         return .json(["Id": .text(network.id), "Warning": .text(fields.warnings.joined(separator: "; "))], status: 201)
     }
@@ -117,7 +117,7 @@ struct NetworkRequests: Sendable {
                     403, "network \(network.key.name) has active endpoints; stop or disconnect them first")
             }
         }
-        try await write("destroy", network, .delete(DockerNetwork.kind, network.recordName))
+        try await write("destroy", network, DockerNetwork.records.delete(network.key))
         return DockerReply(204)
     }
 
@@ -129,7 +129,7 @@ struct NetworkRequests: Sendable {
             guard filters.allows(labels: network.labels), until.map({ network.createdAt < $0 }) ?? true else {
                 continue
             }
-            try await write("destroy", network, .delete(DockerNetwork.kind, network.recordName))
+            try await write("destroy", network, DockerNetwork.records.delete(network.key))
             deleted.append(network.key.name)
         }
         return .json(["NetworksDeleted": .texts(deleted)])

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import BaseText
 internal import DaemonSupport
 package import DockerReading
 internal import HTTPAPI
@@ -10,7 +11,7 @@ internal import Store
 /// Creates, finds and removes volumes by their Docker names.
 package struct DockerVolumes: Sendable {
     private static let recordBytesMax: Int = 16 << 10
-    /// All namespaces share the limit of `FeatureRecord.countMaxPerKind`.
+    /// Below level 7, all namespaces share one limit on records.
     private static let limitedCountMax: Int = 500
 
     let catalog: ContainerCatalog
@@ -48,22 +49,23 @@ package struct DockerVolumes: Sendable {
                 || existing.keys.count(where: { $0.namespace == key.namespace }) < Self.limitedCountMax
         else { throw DockerError(409, "the namespace already has \(Self.limitedCountMax) volumes; remove some first") }
         let all: [String: String] = given == nil ? labels.merging([DockerVolume.anonymousLabel: ""]) { $1 } : labels
-        let pending: String = DockerVolume.record(name: name, labels: all, createdAt: nil)
-        guard pending.utf8.count <= Self.recordBytesMax else {
+        let pending: JSONValue = DockerVolume.record(name: name, labels: all, createdAt: nil)
+        guard pending.jsonText.utf8.count <= Self.recordBytesMax else {
             throw DockerError(400, "the volume's labels are larger than 16 KiB")
         }
         try Authorization.judge(request.caller, .write, .volume, namespace: key.namespace)
         // The record comes first, so that no client sees the volume without its name and labels.
-        let (kind, record): (String, String) = (DockerVolume.recordKind, DockerVolume.recordName(key))
+        let records = DockerVolume.records
         try await write(
-            try await orphans().filter { $0.name != record } + [.put(kind, record, value: pending)], request)
+            try await orphans().filter { $0 != key }.map { records.delete($0) } + [try records.put(key, pending)],
+            request)
         let view: VolumeView
         do { view = try await request.call(VolumeAPI.put, key.name, query: ["namespace": key.namespace]) } catch {
-            try? await write([.delete(kind, record)], request)
+            try? await write([records.delete(key)], request)
             throw error
         }
         let complete = DockerVolume.record(name: name, labels: all, createdAt: view.createdAt)
-        try await write([.put(kind, record, value: complete)], request)
+        try await write([try records.put(key, complete)], request)
         return try await find(name, request)
     }
 
@@ -76,7 +78,7 @@ package struct DockerVolumes: Sendable {
             throw DockerError(409, "remove \(volume.name): volume is in use: \(problem.detail)")
         }
         if volume.isStandalone {
-            try await write([.delete(DockerVolume.recordKind, DockerVolume.recordName(volume.key))], request)
+            try await write([DockerVolume.records.delete(volume.key)], request)
         }
     }
 
@@ -86,13 +88,13 @@ package struct DockerVolumes: Sendable {
         else { throw DockerError(400, "invalid volume name \(Validation.shown(name)): use [a-zA-Z0-9][a-zA-Z0-9_.-]*") }
     }
 
-    /// Deletions of the records whose volumes were removed through Hivemind's own API.
-    private func orphans() async throws -> [ChangeRecords.Item] {
+    /// The keys of the records whose volumes were removed through Hivemind's own API.
+    private func orphans() async throws -> [ObjectKey] {
         let old: Timestamp = Clock.now() + -60_000
         return try await catalog.backend.state.read { view in
-            let names: Set<String> = Set(try view.volumes().map { DockerVolume.recordName($0.key) })
-            return try view.records(DockerVolume.recordKind).filter { !names.contains($0.name) && $0.updatedAt < old }
-                .prefix(50).map { .delete($0.kind, $0.name) }
+            let volumes: Set<ObjectKey> = Set(try view.volumes().map(\.key))
+            return try view.list(DockerVolume.records).filter { !volumes.contains($0.key) && $0.updatedAt < old }
+                .prefix(50).map(\.key)
         }
     }
 
