@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 public import Model
 
 /// The origin of a token that single sign-on issued.
 public struct TokenSession: Hashable, Codable, Sendable {
-    /// The kind of the feature records whose value is such an `APITokenRow`. Their name is the token's ID.
-    public static let kind: String = "oidc_session"
-    /// The kind of the feature records that allow logins: the identity provider and the trust rules.
-    public static let sourceKind: String = "oidc_source"
     /// The tokens of sessions, by their IDs.
     public static let records: RecordType<String, APITokenRow> = RecordType(
         "oidc_session", coding: .snakeCase, level: .level6)
@@ -25,12 +20,6 @@ public struct TokenSession: Hashable, Codable, Sendable {
         self.source = source
         self.version = version
         self.owner = owner
-    }
-}
-
-extension APITokenRow {
-    public init(session record: FeatureRecord) throws {
-        self = try JSON.decode(APITokenRow.self, from: Data(record.value.utf8))
     }
 }
 

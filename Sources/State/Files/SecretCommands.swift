@@ -10,11 +10,6 @@ public struct PutSecret: Hashable, Codable, Sendable {
     /// that a user sets is never overwritten by a refresh. Needs level 6.
     public var source: ChangeRecords?
 
-    /// The kind of the feature record that names a secret's external store.
-    public static let sourceKind: String = "secret_source"
-
-    public static func sourceName(_ secret: ObjectKey) -> String { "\(secret.namespace)/\(secret.name)" }
-
     public init(secret: ObjectKey, sealedData: String) {
         self.secret = secret
         self.sealedData = sealedData

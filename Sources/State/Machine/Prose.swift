@@ -26,7 +26,7 @@ enum Prose: Hashable, Sendable {
         "volume_proofs": ["proof": .json(dropping("reason", in: "proof"))],
         // The state machine stores all other records as the bytes that their command carries.
         "feature_records": [
-            "value": .json("iif(kind = '\(ContainerExit.kind)', \(dropping("failure", in: "value")), value)")
+            "value": .json("iif(kind = '\(ContainerExit.records.kind)', \(dropping("failure", in: "value")), value)")
         ],
     ]
 

@@ -16,7 +16,7 @@ enum TenantTable {
 
     static let ofTokens = "SELECT DISTINCT namespace FROM api_tokens WHERE namespace IS NOT NULL AND role <> 'viewer'"
     static let ofSessions: String = """
-        SELECT DISTINCT json_extract(value, '$.namespace') FROM feature_records WHERE kind = '\(TokenSession.kind)'
+        SELECT DISTINCT json_extract(value, '$.namespace') FROM feature_records WHERE kind = '\(TokenSession.records.kind)'
             AND json_extract(value, '$.namespace') IS NOT NULL AND json_extract(value, '$.role') <> 'viewer'
         """
 }

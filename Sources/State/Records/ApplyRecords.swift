@@ -36,7 +36,7 @@ extension Applier {
         for (kind, count) in change.keepNewest.sorted(by: { $0.key < $1.key }) {
             try deleteRecords(where: "kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?", [kind, max(0, count)])
         }
-        if change.items.contains(where: { $0.kind == TokenSession.kind }) { try updateTenants() }
+        if change.items.contains(where: { $0.kind == TokenSession.records.kind }) { try updateTenants() }
         return .done(added.isEmpty ? .changed : .created)
     }
 

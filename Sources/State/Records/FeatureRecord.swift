@@ -1,58 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
-public import Model
+internal import Model
 
 /// A small replicated document of a module outside the core, such as the fleet link. The state machine does not
 /// interpret it, so such a module needs no table or command of its own. Features read and write it through a `RecordType`.
 public struct FeatureRecord: Hashable, Sendable {
     public static let bytesMax: Int = 2 << 20
     /// The limit at feature level 6.
-    public static let countMaxPerKind: Int = 5000
+    static let countMaxPerKind: Int = 5000
     /// The kind of custom resources, which quotas count. Their names are `DEFINITION/NAMESPACE/NAME`.
     public static let resourceKind: String = "resource"
     /// The kind of volume standbys. Their names are `NAMESPACE/VOLUME`, and they are renamed and deleted with the volume.
     public static let standbyKind: String = "volume_standby"
 
-    public var kind: String
-    public var name: String
+    var kind: String
+    var name: String
     /// JSON without secrets.
-    public var value: String
+    var value: String
     /// A secret, encrypted with the cluster key.
-    public var sealed: String?
+    var sealed: String?
     /// The index of the log entry that last wrote the record.
-    public var version: UInt64
-    public var updatedAt: Timestamp
+    var version: UInt64
+    var updatedAt: Timestamp
     var format: Int
 }
 
 /// Writes and deletes records. Either all changes apply or none does.
 public struct ChangeRecords: Hashable, Codable, Sendable {
     public struct Item: Hashable, Codable, Sendable {
-        public var kind: String
-        public var name: String
+        public internal(set) var kind: String
+        public internal(set) var name: String
         /// Nil deletes the record.
-        public var value: String?
-        public var sealed: String?
+        public internal(set) var value: String?
+        public internal(set) var sealed: String?
         /// Checked against the state before the command.
-        public var condition: Precondition
+        public internal(set) var condition: Precondition
         /// Nil in a deletion, and in a command of level 6.
         var label: RecordLabel?
 
         public var id: RecordID { RecordID(kind: kind, name: name) }
 
-        public static func put(
-            _ kind: String, _ name: String, value: String, sealed: String? = nil, if condition: Precondition = .none
-        ) -> Item {
-            Item(kind: kind, name: name, value: value, sealed: sealed, condition: condition)
-        }
-
-        /// Deleting a missing record succeeds, unless the condition names a version.
-        public static func delete(_ kind: String, _ name: String, if condition: Precondition = .none) -> Item {
-            Item(kind: kind, name: name, value: nil, sealed: nil, condition: condition)
-        }
     }
 
     /// A condition on records that the command does not write, but that its author has read.
+    /// `RecordType` creates them.
     public enum Requirement: Hashable, Codable, Sendable {
         case record(kind: String, name: String, condition: Precondition)
         /// No record whose name has the prefix was written after this index. Deletions do not count.
@@ -66,12 +57,12 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
     /// The namespace whose quota of custom resources limits this command.
     public var quotaNamespace: String?
     /// For each of these kinds, only this many of the most recently written records remain.
-    public var keepNewest: [String: Int]
+    var keepNewest: [String: Int]
 
-    public init(_ items: [Item], keepNewest: [String: Int] = [:]) {
+    public init(_ items: [Item]) {
         self.items = items
-        self.keepNewest = keepNewest
-        for item in items { if let count = item.label?.limits.keepNewest { self.keepNewest[item.kind] = count } }
+        keepNewest = [:]
+        for item in items { if let count = item.label?.limits.keepNewest { keepNewest[item.kind] = count } }
     }
 }
 
@@ -92,14 +83,14 @@ enum FeatureRecordTable {
 }
 
 extension StateView {
-    public func record(_ kind: String, _ name: String) throws -> FeatureRecord? {
+    func record(_ kind: String, _ name: String) throws -> FeatureRecord? {
         guard let select = try recordSelection() else { return nil }
         return try db.row("\(select) WHERE kind = ? AND name = ?", [kind, name]).map(FeatureRecord.init)
     }
 
     /// The records whose names start with an ASCII prefix, sorted by name.
     /// - Parameter version: leaves out the records that were last written at or before this index.
-    public func records(_ kind: String, prefix: String = "", after version: UInt64 = 0) throws -> [FeatureRecord] {
+    func records(_ kind: String, prefix: String = "", after version: UInt64 = 0) throws -> [FeatureRecord] {
         guard let select = try recordSelection() else { return [] }
         return try db.rows(
             "\(select) WHERE kind = ? AND name >= ? AND name < ? AND version > ? ORDER BY name",
@@ -121,7 +112,7 @@ extension StateView {
     }
 
     /// The names and versions of the records whose names start with an ASCII prefix, oldest write first. It reads no values.
-    public func recordVersions(
+    func recordVersions(
         _ kind: String, prefix: String = "", after version: UInt64 = 0
     ) throws -> [(name: String, version: UInt64)] {
         guard try StateMachine.level(db) >= .level6 else { return [] }
@@ -134,7 +125,7 @@ extension StateView {
     }
 
     /// The number of records of a kind, and the versions of the oldest and the newest; both are 0 if there is none.
-    public func recordSpan(_ kind: String) throws -> (count: Int, oldest: UInt64, newest: UInt64) {
+    func recordSpan(_ kind: String) throws -> (count: Int, oldest: UInt64, newest: UInt64) {
         guard try StateMachine.level(db) >= .level6,
             let row = try db.row(
                 """

@@ -3,8 +3,6 @@ public import Model
 
 /// An operator's decisions about the tasks of a service with per-replica volumes. Load balancing and rollouts follow them.
 public struct ServiceRoles: Hashable, Codable, Sendable {
-    /// The kind of its feature records, whose names are `NAMESPACE/APP/SERVICE`.
-    public static let kind: String = "service_roles"
     /// By app and service.
     public static let records: RecordType<ObjectPart, ServiceRoles> = RecordType(
         "service_roles", coding: .snakeCase, level: .level6)
@@ -20,10 +18,6 @@ public struct ServiceRoles: Hashable, Codable, Sendable {
         self.primary = primary
         self.readers = readers
         self.released = released
-    }
-
-    public static func recordName(of service: ServiceRow) -> String {
-        "\(service.app.namespace)/\(service.app.name)/\(service.name)"
     }
 
 }

@@ -6,8 +6,6 @@ public import Model
 ///
 /// The newest exits outlive their tasks, so a waiting client learns the exit code of a container that was already restarted or removed.
 public struct ContainerExit: Hashable, Codable, Sendable {
-    /// The kind of their feature records, which are named by container ID.
-    public static let kind: String = "container-exit"
     public static let records: RecordType<ContainerID, ContainerExit> = RecordType(
         "container-exit", coding: .exact, level: .level6, limits: RecordLimits(keepNewest: 256))
 

@@ -15,10 +15,6 @@ public struct VolumeTakeover: Hashable, Codable, Sendable {
     }
 }
 
-extension FeatureRecord {
-    public static func standbyName(of volume: ObjectKey) -> String { "\(volume.namespace)/\(volume.name)" }
-}
-
 extension StateView {
     /// Sorted by namespace and name.
     public func volumesWithStandbys() throws -> [ObjectKey] {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import Model
-import Store
 import TestSupport
 import Testing
+
+@testable import Store
 
 /// Commands as bytes and as applied: what was written is what is read, once.
 @Suite struct CommandTests {
@@ -215,9 +216,12 @@ import Testing
                     createdAt: Timestamp(milliseconds: 1))),
             .removeLogTarget(LogTargetChange(name: "t")),
             .changeRecords(
-                ChangeRecords(
-                    [.put("k", "a", value: "{}", sealed: "AA==", if: .absent), .delete("k", "b", if: .version(3))],
-                    keepNewest: ["k": 5])),
+                ChangeRecords([
+                    ChangeRecords.Item(
+                        kind: "k", name: "a", value: "{}", sealed: "AA==", condition: .absent,
+                        label: RecordLabel(namespace: "n", owner: "node:a", limits: RecordLimits(keepNewest: 5))),
+                    ChangeRecords.Item(kind: "k", name: "b", condition: .version(3)),
+                ])),
         ]
     }()
 

@@ -106,7 +106,9 @@ extension CoreOwner {
         if isWritable, try await state.read({ try change.isRemoval(in: $0) }) { return nil }
         // A full disk is a reason for a failover, so it must not prevent one. A standby must be able to report it.
         if isWritable, !comparer.isWrong, case .changeRecords(let records) = change,
-            records.items.contains(where: { $0.kind == ServiceRoles.kind || $0.kind == FeatureRecord.standbyKind })
+            records.items.contains(where: {
+                $0.kind == ServiceRoles.records.kind || $0.kind == FeatureRecord.standbyKind
+            })
         {
             return nil
         }

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+import Admission
+import Foundation
+import HTTPAPI
+import Model
+import ModelWeights
+import Raft
+import TestSupport
+import Testing
+
+@testable import Automation
+@testable import Backend
+@testable import Compliance
+@testable import Controllers
+@testable import CustomResources
+@testable import Databases
+@testable import DockerReading
+@testable import DockerWriting
+@testable import FleetLink
+@testable import GitSources
+@testable import NodeDiscovery
+@testable import OIDCLogin
+@testable import OIDCPlan
+@testable import ResourcePlan
+@testable import StandbyPlan
+@testable import Store
+
+@Suite struct ReleasedRecordTests {
+    private struct Sample: Decodable {
+        var kind: String
+        var name: String
+        var value: String
+        var sealed: String?
+    }
+
+    /// Reads a record through a type, and returns the item that writes it again. Nil for a record of another type.
+    private typealias Rewriter = (RecordID, StateView) throws -> ChangeRecords.Item?
+
+    private func rewriter<Key, Value>(_ type: RecordType<Key, Value>) -> Rewriter {
+        { id, view in try type.key(of: id).flatMap { try view.get(type, $0) }.map { try $0.replaced(by: $0.value) } }
+    }
+
+    private var rewriters: [Rewriter] {
+        [
+            rewriter(AdmissionCheck.License.records), rewriter(AdmissionPolicy.records), rewriter(Announcement.records),
+            rewriter(AuditCursor.records), rewriter(CommandRecords.records), rewriter(ContainerExit.records),
+            rewriter(DeclarationStatus.failures), rewriter(DiscoverySettings.record), rewriter(DiscoveryStatus.records),
+            rewriter(DockerNetwork.records), rewriter(DockerVolume.records), rewriter(HelmRecords.keptObjects),
+            rewriter(HelmRecords.releases), rewriter(HelmRecords.revisions), rewriter(HubSettings.record),
+            rewriter(HubTopModels.record), rewriter(ModelWatcher.statuses), rewriter(NodeBackend.modelTraits),
+            rewriter(ResizeFailures.records), rewriter(ResourceRecords.apps), rewriter(ResourceRecords.changes),
+            rewriter(ResourceRecords.definitions), rewriter(ResourceRecords.largeChanges),
+            rewriter(ResourceRecords.ownership), rewriter(ResourceRecords.resources), rewriter(ResourceRecords.schemas),
+            rewriter(ScanRecord.records), rewriter(ScanStore.findings), rewriter(ScannerSettings.record),
+            rewriter(SecretSourceView.records), rewriter(ServiceRoles.records), rewriter(SessionLedger.usedTokens),
+            rewriter(SourceStore.env), rewriter(SourceStore.previewEnv), rewriter(SourceStore.records),
+            rewriter(StandbyRecord.records), rewriter(StoredLink.record), rewriter(StoredSettings.providerRecord),
+            rewriter(StoredSettings.ruleRecords), rewriter(StoredState.records), rewriter(TokenRotation.records),
+            rewriter(TokenSession.records), rewriter(WeightsUse.records),
+        ]
+    }
+
+    /// A state that stored the record at level 6 and then rose to level 7.
+    private func upgraded(with sample: Sample) throws -> StateMachine {
+        let item = ChangeRecords.Item(
+            kind: sample.kind, name: sample.name, value: sample.value, sealed: sample.sealed, condition: .none)
+        let changes: [Change] = [
+            .raiseLevel(RaiseLevel(level: .level6)), .changeRecords(ChangeRecords([item])),
+            .raiseLevel(RaiseLevel(level: .level7)),
+        ]
+        let state = try StateMachine(path: nil)
+        _ = try state.apply(
+            changes.enumerated().map {
+                StateMachine.Input(
+                    index: UInt64($0 + 1), term: 1, command: Command(at: Timestamp(milliseconds: 1), change: $1))
+            })
+        return state
+    }
+
+    @Test func `each record of 0_3_0 keeps its JSON, and gets the namespace and owner that its type declares`()
+        async throws
+    {
+        let file = try Data(contentsOf: URL(filePath: Released.file("0.3.0", "records.json")))
+        let samples = try JSON.decodeExact([Sample].self, from: file)
+        #expect(Set(samples.map(\.kind)).count == 42)
+        for sample in samples {
+            let id = RecordID(kind: sample.kind, name: sample.name)
+            let state = try upgraded(with: sample)
+            let (items, pruning) = try await state.read { view in
+                (try rewriters.compactMap { try $0(id, view) }, try view.auditPruning())
+            }
+            // The state machine writes this kind with SQL, because its version and time are those of an audit entry.
+            guard sample.kind != "audit" else {
+                #expect(pruning?.count ?? 0 > 0)
+                continue
+            }
+            try #require(items.count == 1, "\(id) needs exactly one type")
+            #expect(items[0].id == id && items[0].value == sample.value && items[0].sealed == sample.sealed, "\(id)")
+            let declared: [QueryCell] = [items[0].label?.namespace, items[0].label?.owner].map {
+                $0.map { .text($0) } ?? .null
+            }
+            let migrated = try await state.query("SELECT namespace, owner FROM feature_records").rows
+            #expect(migrated == [declared], "\(id)")
+        }
+    }
+}
