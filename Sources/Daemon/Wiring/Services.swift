@@ -222,6 +222,9 @@ struct Services {
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
             DeployTracer(desk: logTargetDesk),
+            HubSync(backend: backend, metrics: metrics),
+            ModelWatcher(backend: backend),
+            WeightsUseRecorder(backend: backend),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -252,7 +255,6 @@ struct Services {
                 node: identity.id, core: core, state: state, seal: seal, calls: calls, volumes: effects.volumes,
                 desk: weights, log: log),
             HubRenewer(catalogue: HubCatalogue(beside: state), log: log),
-            HubSync(backend: backend, metrics: metrics), ModelWatcher(backend: backend),
             JobTimer(backend: backend, metrics: metrics),
             WebPublisher(
                 node: identity.id, core: core, state: state, networking: effects.networking, seal: seal,

@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
 package import HTTPAPI
 internal import Logging
-internal import Model
+package import Model
 internal import ModelWeights
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Replication
+package import Store
 
-/// Periodically fetches the most downloaded models on the leader, if an admin has configured a hub.
-package struct HubSync: Service {
+/// Periodically fetches the most downloaded models if an admin has configured a hub.
+package struct HubSync: Controller {
+    package static let name: String = "hub_sync"
     private static let interval: Duration = .seconds(2)
     private static let retryMilliseconds: Int64 = 600_000
 
     /// The last attempt of this node, and the version of the settings that it used.
-    private typealias Attempt = (version: UInt64, at: Timestamp)
+    package typealias Attempt = (version: UInt64, at: Timestamp)
 
     private let backend: NodeBackend
 
@@ -24,21 +25,27 @@ package struct HubSync: Service {
         metrics.include { [weak backend] in backend?.hubRefreshMetrics ?? "" }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var attempt: Attempt?
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
-                guard backend.core.consensus.status.isReady else { continue }
-                do { try await syncIfDue(&attempt) } catch {
-                    backend.log.warning("cannot sync the model hub", metadata: ["error": "\(failureText(error))"])
-                }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(deadline: .seconds(600)) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.version(HubSettings.record, NoKey()) == nil ? [] : [WholeCluster()]
     }
 
-    private func syncIfDue(_ attempt: inout Attempt?) async throws {
-        guard let stored = try await backend.storedHub(), let period = stored.value.syncMilliseconds else { return }
+    package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
+        touched.keys(HubSettings.record).map { _ in WholeCluster() }
+    }
+
+    package func makeMemory() -> Attempt? { nil }
+
+    package func reconcile(_: WholeCluster, _ attempt: inout Attempt?, as leader: Authority) async throws -> NextRun {
+        guard let stored = try await backend.storedHub(), let period = stored.value.syncMilliseconds else {
+            return .done
+        }
+        try await syncIfDue(stored, every: period, &attempt)
+        return .after(Self.interval)
+    }
+
+    private func syncIfDue(_ stored: StoredHub, every period: Int64, _ attempt: inout Attempt?) async throws {
         let now: Timestamp = Clock.now()
         if let attempt, attempt.version == stored.version, now - attempt.at < min(period, Self.retryMilliseconds) {
             return

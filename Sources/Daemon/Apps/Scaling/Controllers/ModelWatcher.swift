@@ -1,85 +1,49 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
-internal import DaemonSupport
-internal import Logging
-internal import Model
-internal import ModelWeights
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Control
+package import Model
+package import Replication
+package import Store
 
-/// Publishes the `model.*` events and records the last use of weights, while this node leads.
+/// Publishes the `model.*` events.
 ///
 /// Events and the status that they report are one conditional write, so a new leader neither repeats nor skips any.
-package struct ModelWatcher: Service {
+package struct ModelWatcher: Controller {
+    package static let name: String = "model_events"
     static let statuses: RecordType<ObjectKey, ModelStatus> = RecordType(
         "model_status", coding: .snakeCase, level: .level6)
-    private static let pauseMin: Duration = .milliseconds(100)
-    /// Of one write.
-    private static let modelsMax: Int = 100
 
     private let backend: NodeBackend
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var seen: UInt64 = 0
-            while true {
-                var pause: Duration = .seconds(1)
-                do {
-                    if try await isInCharge() {
-                        try await backend.waitForIndex(beyond: seen, limit: .seconds(10))
-                        let (index, start): (UInt64, ContinuousClock.Instant) = (backend.appliedIndex, .now)
-                        let change: Change? = try await change(since: seen)
-                        // With many models, this keeps the watcher below a fifth of a core.
-                        pause = min(max(Self.pauseMin, (ContinuousClock.now - start) * 4), .seconds(2))
-                        if let change, backend.core.consensus.status.isReady {
-                            try await backend.core.propose(change, as: .duty("model events"), deadline: .seconds(5))
-                        } else if change == nil {
-                            seen = index
-                        }
-                    }
-                } catch {
-                    pause = .seconds(1)
-                    backend.log.debug("cannot publish model events", metadata: ["error": "\(failureText(error))"])
-                }
-                do { try await Task.sleep(for: pause) } catch { return }
-            }
-        }
+    package func allKeys(in state: StateView) throws -> [ObjectKey] {
+        try state.meta().level >= .level6 ? state.modelApps() + state.keys(Self.statuses) : []
     }
 
-    private func isInCharge() async throws -> Bool {
-        guard backend.core.consensus.status.isReady else { return false }
-        return try await backend.state.read { try $0.meta().level >= .level6 }
+    package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
+        guard touched.hasCoreObjects, try state.meta().level >= .level6 else { return [] }
+        let apps = try touched.apps.filter { try state.isModelApp($0) || state.version(Self.statuses, $0) != nil }
+        // A node or the volume of its weights can change the status of any model.
+        return try Array(apps) + (touched.nodes || !touched.volumes.isEmpty ? state.keys(Self.statuses) : [])
     }
 
-    /// Nil if the records are up to date.
-    private func change(since index: UInt64) async throws -> Change? {
-        let found: ([ObjectKey], RecordList<ObjectKey, ModelStatus>, [ChangeRecords.Item])? = try await backend.state
-            .read { view in
-                let records = try view.list(Self.statuses)
-                guard try !records.isEmpty || view.hasWorkloadEvents(after: index) else { return nil }
-                return (try view.modelApps(), records, try WeightsUse.changes(in: view))
-            }
-        guard let (apps, records, uses) = found else { return nil }
-        let known = records.byKey
-        var (events, items): ([Announcement], [ChangeRecords.Item]) = ([], [])
-        for key in Set(apps).union(known.keys).subtracting(records.unreadable.map(\.key)).sorted()
-        where items.count < Self.modelsMax {
-            let previous: ModelStatus? = known[key]?.value
-            let condition: Precondition = .unchanged(known[key]?.version)
-            if let status = try await status(of: key, after: previous) {
-                guard status != previous else { continue }
-                events += status.events(of: key, after: previous)
-                items.append(try Self.statuses.put(key, status, if: condition))
-            } else if let previous {
-                events += previous.deleted.events(of: key, after: previous)
-                items.append(Self.statuses.delete(key, if: condition))
-            }
+    package func subject(of app: ObjectKey) -> ControllerSubject { .app(app) }
+
+    package func reconcile(_ app: ObjectKey, _: inout Void, as leader: Authority) async throws -> NextRun {
+        let record = try await backend.state.read { try $0.get(Self.statuses, app) }
+        let (previous, condition): (ModelStatus?, Precondition) = (record?.value, .unchanged(record?.version))
+        let status = try await status(of: app, after: previous)
+        if status != previous, let reported = status ?? previous?.deleted {
+            let item =
+                try status.map { try Self.statuses.put(app, $0, if: condition) }
+                ?? Self.statuses.delete(app, if: condition)
+            let change = try Announcement.change(reported.events(of: app, after: previous), with: [item])
+            try await backend.core.propose(change, as: leader, deadline: .seconds(5))
         }
-        return items.isEmpty && uses.isEmpty ? nil : try Announcement.change(events, with: items + uses)
+        // The reason why a replica has no node changes without a write.
+        return status == nil ? .done : .after(.seconds(10))
     }
 
     /// Nil if the app is gone or serves no model.

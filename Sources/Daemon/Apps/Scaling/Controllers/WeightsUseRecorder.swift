@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Backend
+package import Control
+internal import Model
+package import Replication
+package import Store
+
+/// Records when installed models were last used.
+package struct WeightsUseRecorder: Controller {
+    package static let name: String = "weights_use"
+
+    private let backend: NodeBackend
+
+    package init(backend: NodeBackend) { self.backend = backend }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.meta().level >= .level6 && !WeightsUse.changes(in: state).isEmpty ? [WholeCluster()] : []
+    }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
+        let hasModels = touched.changes.contains { if case .changeWeights = $0 { true } else { false } }
+        // The record of the last model must go with it.
+        let isConcerned = try hasModels || !touched.volumes.isEmpty || !touched.apps.isEmpty && state.hasWeights()
+        return try isConcerned && state.meta().level >= .level6 ? [WholeCluster()] : []
+    }
+
+    package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
+        let items = try await backend.state.read { try WeightsUse.changes(in: $0) }
+        if !items.isEmpty {
+            try await backend.core.propose(.changeRecords(ChangeRecords(items)), as: leader, deadline: .seconds(5))
+        }
+        return .done
+    }
+}
