@@ -225,6 +225,7 @@ struct Services {
             HubSync(backend: backend, metrics: metrics),
             ModelWatcher(backend: backend),
             WeightsUseRecorder(backend: backend),
+            SessionKeeper(backend: backend),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -241,7 +242,6 @@ struct Services {
             SecretRefresher(backend: backend),
             ScanSchedule(backend: backend),
             ResourceCollector(backend: backend), databases,
-            SessionKeeper(backend: backend),
             upgrades,
             VolumeMover(
                 node: identity.id, core: core, state: state,

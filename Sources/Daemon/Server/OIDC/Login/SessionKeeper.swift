@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
-internal import Logging
 internal import Model
 internal import OIDCPlan
 internal import Raft
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Replication
+package import Store
 
-/// Prunes ended sessions and expired replay records while this node is the leader.
-package struct SessionKeeper: Service {
+/// Prunes ended sessions and expired replay records.
+package struct SessionKeeper: Controller {
+    package static let name: String = "oidc_sessions"
+    private static let interval: Duration = .seconds(30)
+
     private let backend: NodeBackend
 
     /// Also makes the node answer requests for the client secret from other nodes.
@@ -19,24 +21,20 @@ package struct SessionKeeper: Service {
         ClientSecretCall.register(with: backend.calls)
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            while true {
-                do { try await Task.sleep(for: .seconds(30)) } catch { return }
-                do { try await self.prune() } catch {
-                    self.backend.log.debug("cannot prune sessions", metadata: ["error": "\(failureText(error))"])
-                }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(pause: Self.interval, backoff: Self.interval...Self.interval) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try SessionLedger.hasRecords(in: state) ? [WholeCluster()] : []
     }
 
-    private func prune() async throws {
-        while backend.core.consensus.status.isReady {
-            let change: ChangeRecords? = try await backend.state.read {
-                try SessionLedger($0, now: Clock.now()).pruning
-            }
-            guard let change else { return }
-            try await backend.core.propose(.changeRecords(change), as: .duty("login sessions"), deadline: .seconds(10))
+    package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
+        touched.keys(TokenSession.records).isEmpty ? [] : [WholeCluster()]
+    }
+
+    package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
+        while let change = try await backend.state.read({ try SessionLedger($0, now: Clock.now()).pruning }) {
+            try await backend.core.propose(.changeRecords(change), as: leader, deadline: .seconds(10))
         }
+        return try await backend.state.read { try SessionLedger.hasRecords(in: $0) } ? .after(Self.interval) : .done
     }
 }

@@ -40,6 +40,11 @@ package struct SessionLedger: Sendable {
         }
     }
 
+    /// Whether the cluster has any session or used token, also ended ones.
+    package static func hasRecords(in view: StateView) throws -> Bool {
+        try view.span(TokenSession.records).count + view.span(usedTokens).count > 0
+    }
+
     /// Deletes sessions that have ended, and used tokens that can no longer be replayed. Nil if there are none.
     package var pruning: ChangeRecords? { ended.isEmpty ? nil : ChangeRecords(Array(ended.prefix(Self.prunedMax))) }
 
