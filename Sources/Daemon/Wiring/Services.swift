@@ -226,6 +226,8 @@ struct Services {
             ModelWatcher(backend: backend),
             WeightsUseRecorder(backend: backend),
             SessionKeeper(backend: backend),
+            ScanSchedule(backend: backend),
+            AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
         ]
         if peers?.duties != nil {
@@ -240,7 +242,6 @@ struct Services {
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
             SecretRefresher(backend: backend),
-            ScanSchedule(backend: backend),
             ResourceCollector(backend: backend), databases,
             upgrades,
             VolumeMover(
@@ -289,7 +290,6 @@ struct Services {
         if let runtime = effects.runtime as? any LogTailing {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))
         }
-        services.append(AuditShipping(backend: backend, desk: logTargetDesk))
         services.append(
             SourceController(
                 backend: backend, routes: routes, metrics: metrics, disk: disk,

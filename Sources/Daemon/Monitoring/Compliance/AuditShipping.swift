@@ -1,22 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import Control
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Logging
 package import Logs
 internal import Model
-internal import Replication
-internal import ServiceLifecycle
-internal import Store
+package import Replication
+package import Store
 internal import Synchronization
 
-/// Sends the audit log to its log targets while this node is the leader.
+/// Sends the audit log to its log targets.
 ///
 /// The cursor is stored after the target has the entries. A crash in between repeats them, but never loses one.
-package final class AuditShipping: Service {
+package final class AuditShipping: Controller {
+    package static let name: String = "audit_shipping"
+
     private let backend: NodeBackend
     private let desk: LogTargetDesk
+    /// The targets whose progress this node reports.
     private let running: Mutex<Set<String>> = Mutex<Set<String>>([])
 
     package init(backend: NodeBackend, desk: LogTargetDesk) {
@@ -24,53 +27,51 @@ package final class AuditShipping: Service {
         self.desk = desk
     }
 
-    private var isLeading: Bool { backend.core.consensus.status.isReady }
-
-    package func run() async throws {
-        await Authority.duty("audit shipping").performUntilShutdown {
-            await withDiscardingTaskGroup { group in
-                while !Task.isCancelled {
-                    for name in await self.targets() where self.running.withLock({ $0.insert(name).inserted }) {
-                        group.addTask { await self.ship(to: name) }
-                    }
-                    do { try await Task.sleep(for: .seconds(2)) } catch { return }
-                }
-            }
-        }
+    package var limits: WorkLimits {
+        WorkLimits(
+            workersPerNamespace: 16, deadline: .seconds(300), pause: .zero, backoff: .seconds(2) ... .seconds(16))
     }
 
-    /// Also deletes the cursors of targets that no longer exist.
-    private func targets() async -> [String] {
-        guard isLeading else { return [] }
-        do {
-            let (names, cursors): ([String], [(key: String, version: UInt64)]) = try await backend.state.read {
-                (try $0.logTargets().filter(\.isForAudit).map(\.name), try $0.versions(AuditCursor.records))
-            }
-            let stale: [ChangeRecords.Item] = cursors.filter { !names.contains($0.key) }
-                .map { AuditCursor.records.delete($0.key, if: .version($0.version)) }
-            if !stale.isEmpty { _ = try await backend.write(.changeRecords(ChangeRecords(stale))) }
-            return names
-        } catch {
-            backend.log.debug("cannot read the audit log's targets", metadata: ["error": "\(failureText(error))"])
-            return []
-        }
+    package func allKeys(in state: StateView) throws -> [String] {
+        try state.logTargets().filter(\.isForAudit).map(\.name) + state.keys(AuditCursor.records)
     }
 
-    private func ship(to name: String) async {
-        var shipment: AuditShipment = AuditShipment(name: name, backend: backend, sender: AuditSender(desk: desk))
-        do {
-            while isLeading, let pause = try await shipment.step() { try await Task.sleep(for: pause) }
-        } catch {
-            // The next attempt starts from the stored cursor.
-            backend.log.debug("cannot send the audit log", metadata: ["error": "\(failureText(error))"])
+    package func keys(for touched: Touched, in state: StateView) -> [String] {
+        touched.changes.compactMap { if case .putLogTarget(let row) = $0, row.isForAudit { row.name } else { nil } }
+    }
+
+    package func subject(of name: String) -> ControllerSubject { ControllerSubject(kind: "log target", name: name) }
+    package func makeMemory() -> AuditShipment? { nil }
+
+    package func reconcile(_ name: String, _ memory: inout AuditShipment?, as leader: Authority) async throws -> NextRun
+    {
+        var shipment = memory ?? AuditShipment(name: name, backend: backend, sender: AuditSender(desk: desk))
+        // After an error, the next run starts from the stored cursor.
+        memory = nil
+        running.withLock { _ = $0.insert(name) }
+        if let pause = try await shipment.step() {
+            memory = shipment
+            return .after(pause)
         }
+        running.withLock { _ = $0.remove(name) }
         desk.progress.remove(name)
-        _ = running.withLock { $0.remove(name) }
+        if let version = try await backend.state.read({ try $0.version(AuditCursor.records, name) }) {
+            try await backend.write(
+                .changeRecords(ChangeRecords([AuditCursor.records.delete(name, if: .version(version))])))
+        }
+        return .done
+    }
+
+    package func termEnded() {
+        running.withLock { names in
+            for name in names { desk.progress.remove(name) }
+            names = []
+        }
     }
 }
 
 /// The work for one target.
-private struct AuditShipment {
+package struct AuditShipment: Sendable {
     let name: String
     let backend: NodeBackend
     var sender: AuditSender

@@ -1,33 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Admission
 package import Backend
+package import Control
 internal import DaemonSupport
-internal import Logging
 package import Model
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 package import Store
 
-/// Scans the images in use, one at a time, while this node is the leader and a schedule is set.
-package struct ScanSchedule: Service {
+/// Scans the images in use, one at a time, while a schedule is set.
+package struct ScanSchedule: Controller {
+    package static let name: String = "image_scans"
+
     private let backend: NodeBackend
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var attempts: [String: Timestamp] = [:]
-            var pause: Duration = .seconds(5)
-            while true {
-                do { try await Task.sleep(for: pause) } catch { return }
-                do { pause = try await step(&attempts) } catch {
-                    pause = .seconds(5)
-                    guard !Task.isCancelled else { return }
-                    backend.log.warning("a scheduled scan failed", metadata: ["error": "\(failureText(error))"])
-                }
-            }
-        }
+    /// Each scan has its own deadline.
+    package var limits: WorkLimits { WorkLimits(deadline: nil, backoff: .seconds(5) ... .seconds(5)) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.version(ScannerSettings.record, NoKey()) == nil ? [] : [WholeCluster()]
     }
+
+    package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
+        touched.keys(ScannerSettings.record).map { _ in WholeCluster() }
+    }
+
+    package func makeMemory() -> [String: Timestamp] { [:] }
 
     package static func alerts(_ backend: NodeBackend, now: Timestamp) async throws -> [Alert] {
         let store: ScanStore = ScanStore(backend: backend)
@@ -36,12 +35,11 @@ package struct ScanSchedule: Service {
 
     /// - Parameter attempts: keeps an image whose failure leaves no record, such as a tag that cannot be resolved, from
     ///   blocking the others.
-    /// - Returns: the pause before the next step.
-    private func step(_ attempts: inout [String: Timestamp]) async throws -> Duration {
+    package func reconcile(_: WholeCluster, _ attempts: inout [String: Timestamp], as leader: Authority) async throws
+        -> NextRun
+    {
         let scanner: Scanner = Scanner(backend: backend)
-        guard backend.core.consensus.status.isReady,
-            let every: Int64 = try await scanner.store.settings()?.value.everyMilliseconds
-        else { return .seconds(5) }
+        guard let every: Int64 = try await scanner.store.settings()?.value.everyMilliseconds else { return .done }
         let (now, start): (Timestamp, ContinuousClock.Instant) = (Clock.now(), .now)
         attempts = attempts.filter { (0..<min(every, ScanPlan.retryMilliseconds)).contains(now - $0.value) }
         for use in try await scanner.store.plan().due(now: now) {
@@ -51,9 +49,9 @@ package struct ScanSchedule: Service {
             let subject: ScanSubject = try await backend.scanSubject(use.image, digest: use.digest, owner: use.owner)
             // No namespace has an empty name. The queue leaves a slot for the scans that users wait for.
             try await scanner.scan(subject, for: nil, queue: "")
-            return .milliseconds(100)
+            return .after(.milliseconds(100))
         }
         // Reading a large cluster takes long.
-        return max(.seconds(5), (ContinuousClock.now - start) * 50)
+        return .after(max(.seconds(5), (ContinuousClock.now - start) * 50))
     }
 }
