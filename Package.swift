@@ -80,7 +80,8 @@ let targets: [Target] = [
     module("Sessions", "Daemon/Node/Sessions", [.optimized, .loose], uses: "Replication"),
     module("Images", "Daemon/Node/Images", [.loose], uses: "ContainerRuntime Secrets"),
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
-    module("WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
+    module(
+        "WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
     module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "Backend Discovery FeatureAPI"),
     module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "Backend FeatureAPI"),
 
@@ -111,7 +112,7 @@ let targets: [Target] = [
     module("VolumeDelta", "Daemon/Data/Standby/Delta", [.optimized, .loose], uses: "CLinux Model Crypto"),
     module("DatabasePlan", "Daemon/Data/Databases/Plan", uses: "FeatureAPI Store"),
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
-    module("VolumeData", "Daemon/Data/Volumes", [.loose], uses: "Archive HTTPClient Secrets Sessions Volumes"),
+    module("VolumeData", "Daemon/Data/Volumes", [.loose], uses: "Archive Control HTTPClient Secrets Sessions Volumes"),
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "ContainerRuntime VolumeData"),
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan VolumeDelta"),
     module("Databases", "Daemon/Data/Databases/Operator", [.loose], uses: "CReplica CustomResources DatabasePlan"),

@@ -229,6 +229,7 @@ struct Services {
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
+            VolumeMoveController(core: core, log: log),
         ]
         if peers?.duties != nil {
             controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]

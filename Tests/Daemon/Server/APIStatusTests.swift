@@ -187,7 +187,8 @@ import Testing
 
     @Test func `a move of a volume is started, shown and cancelled`() async throws {
         // Without the mover, the move stays in its first phase.
-        try await withServer(SimulatedNode.Options(omitted: [VolumeMover.self])) { server async throws in
+        let options = SimulatedNode.Options(omitted: [VolumeMover.self, VolumeMoveController.self])
+        try await withServer(options) { server async throws in
             try await server.node.deployWeb(volume: "data")
             let other = NodeRow(
                 id: "other", name: "n2", member: 2, address: "127.0.0.2",

@@ -8,10 +8,9 @@ internal import ServiceLifecycle
 package import Store
 internal import Volumes
 
-/// Carries out what moves of volumes ask of this node, and, while it leads, decides how they go on.
+/// Copies and deletes this node's data for volume moves. `VolumeMoveController` makes the leader's decisions.
 package struct VolumeMover: Service {
     private static let interval = Duration.milliseconds(500)
-    private static let deadline = Duration.seconds(5)
     /// So often it says how far a copy is.
     private static let progressInterval = Duration.seconds(3)
     /// After something could not be deleted.
@@ -36,50 +35,12 @@ package struct VolumeMover: Service {
     }
 
     package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            await withDiscardingTaskGroup { group in
-                group.addTask {
-                    await repeating("cannot advance volume moves") {
-                        if core.consensus.status.isReady { try await lead() }
-                    }
-                }
-                group.addTask { await work() }
-            }
-        }
-    }
-
-    private func repeating(_ complaint: Logger.Message, _ body: () async throws -> Void) async {
-        while !Task.isCancelled {
-            do { try await body() } catch { log.debug(complaint, metadata: ["reason": "\(failureText(error))"]) }
-            do { try await Task.sleep(for: Self.interval) } catch { return }
-        }
-    }
-
-    // MARK: - The leader
-
-    private func lead() async throws {
-        let now = Clock.now()
-        let steps = try await state.read { view in
-            try view.volumeMoves().filter { !$0.phase.isOver }.compactMap {
-                try VolumeMovePlan.step($0, in: view, now: now)
-            }
-        }
-        for step in steps { try await propose(step) }
+        await cancelWhenGracefulShutdown { await work() }
     }
 
     private func propose(_ step: StepVolumeMove) async throws {
-        let (_, effect) = try await core.propose(
-            .stepVolumeMove(step), as: .duty("volume moves"), deadline: Self.deadline)
-        guard effect == .changed, step.from != step.to else { return }
-        log.notice(
-            "volume move entered a new phase",
-            metadata: [
-                "move": "\(step.move)", "phase": "\(step.to.rawValue)",
-                "reason": "\(step.reason?.message ?? "-")",
-            ])
+        try await core.propose(step, as: .duty("volume moves"), log: log)
     }
-
-    // MARK: - This node
 
     private struct Own {
         var copies: [UInt64: VolumeCopy] = [:]
@@ -89,7 +50,12 @@ package struct VolumeMover: Service {
 
     private func work() async {
         var own = Own()
-        await repeating("cannot copy or delete data for volume moves") { try await look(&own) }
+        while !Task.isCancelled {
+            do { try await look(&own) } catch {
+                log.debug("cannot copy or delete data for volume moves", metadata: ["reason": "\(failureText(error))"])
+            }
+            try? await Task.sleep(for: Self.interval)
+        }
         for copy in own.copies.values { await copy.end() }
     }
 
