@@ -230,6 +230,7 @@ struct Services {
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
             VolumeMoveController(core: core, log: log),
+            StandbyController(core: core),
         ]
         if peers?.duties != nil {
             controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]

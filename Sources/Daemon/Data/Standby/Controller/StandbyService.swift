@@ -14,11 +14,8 @@ package import Store
 internal import Synchronization
 internal import VolumeDelta
 
-/// Runs this node's part in volume standbys: as a source, as a standby and as the leader.
+/// Runs this node's part in volume standbys: as a source and as a standby. `StandbyController` has the leader's part.
 package final class StandbyService: Service {
-    /// A standby node that is down for this long is replaced. A shorter outage is not worth a full copy.
-    private static let absenceMilliseconds: Int64 = 120_000
-
     private let host: StandbyHost
     private let backend: NodeBackend
     private let clocks: NodeClocks = NodeClocks()
@@ -113,9 +110,7 @@ package final class StandbyService: Service {
                     }
                 }
                 group.addTask { await self.every(500) { if self.isConfirmed { try await keeper.advance() } } }
-                group.addTask { await self.every(5000) { if self.isConfirmed { try await self.deleteIndexes() } } }
-                var downSince: [NodeID: Int64] = [:]
-                await every(1000) { try await lead(&downSince) }
+                await every(5000) { if isConfirmed { try await deleteIndexes() } }
             }
         }
         for session in senders.withLock({ Array($0.values) }) { await session.close() }
@@ -155,7 +150,8 @@ package final class StandbyService: Service {
         // Conditional on the versions that the watchdog's orders are based on.
         var unarmed: [StoredStandby] = allowed.filter { !$0.record.isArmed && $0.record.source == host.node }
         for index in unarmed.indices { unarmed[index].record.isArmed = true }
-        try await propose(try StoredStandby.change(unarmed))
+        guard let change = try StoredStandby.change(unarmed) else { return }
+        try await backend.core.propose(standbys: change, as: .duty("standbys"))
     }
 
     private func renewByStandbys() async throws {
@@ -180,30 +176,6 @@ package final class StandbyService: Service {
         for id in stored where !all.contains(where: { $0.record.id == id && $0.home == host.node }) {
             await senders.withLock { $0.removeValue(forKey: id) }?.close()
             try await blocking { [host] in try host.store.delete(.indexes, id) }
-        }
-    }
-
-    // MARK: - The leader
-
-    private func lead(_ downSince: inout [NodeID: Int64]) async throws {
-        guard backend.core.consensus.status.isReady else { return downSince = [:] }
-        let now: Int64 = Clock.monotonic()
-        let down: [NodeRow] = try await host.state.read { try $0.nodes() }.filter { $0.liveness == .down }
-        downSince = Dictionary(uniqueKeysWithValues: down.map { ($0.id, downSince[$0.id] ?? now) })
-        let absent: Set<NodeID> = Set(downSince.filter { now - $0.value > Self.absenceMilliseconds }.keys)
-        let changes: [ChangeRecords] = try await host.state.read { view in
-            try StandbyGroup.all(view).compactMap { try $0.planned(view, absent: absent, now: Clock.now()) }
-        }
-        for change in changes { try await propose(change) }
-    }
-
-    private func propose(_ change: ChangeRecords?) async throws {
-        guard let change else { return }
-        do {
-            try await backend.core.propose(.changeRecords(change), as: .duty("standbys"), deadline: .seconds(3))
-        } catch let problem as Problem where problem.code == .preconditionFailed {
-            // The next round decides again.
-            return
         }
     }
 }

@@ -39,11 +39,13 @@ package struct StandbyGroup: Sendable {
         }.filter { !names.isDisjoint(with: $0.spec.volumes(of: [Int]())) }
     }
 
-    package static func all(_ view: StateView) throws -> [StandbyGroup] {
+    /// - Parameter namespace: nil for all.
+    package static func all(_ view: StateView, in namespace: String? = nil) throws -> [StandbyGroup] {
+        let volumes = try view.keys(StandbyRecord.records, prefix: namespace.map { "\($0)/" } ?? "").sorted()
         var groups: [StandbyGroup] = []
         var seen: Set<ObjectKey> = []
         var known: [String: [ServiceRow]] = [:]
-        for key in try view.volumesWithStandbys() where !seen.contains(key) {
+        for key in volumes where !seen.contains(key) {
             let rows: [ServiceRow] = try known[key.namespace] ?? services(in: key.namespace, view)
             known[key.namespace] = rows
             let group: StandbyGroup = try StandbyGroup(of: key, among: rows, view)

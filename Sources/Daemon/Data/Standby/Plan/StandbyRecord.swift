@@ -6,7 +6,7 @@ package import Store
 /// The replicated state of one volume's standby.
 package struct StandbyRecord: Hashable, Codable, Sendable {
     /// By volume. The state machine renames it with its volume.
-    static let records: RecordType<ObjectKey, StandbyRecord> = RecordType(
+    package static let records: RecordType<ObjectKey, StandbyRecord> = RecordType(
         FeatureRecord.standbyKind, coding: .snakeCase, level: .level6, owner: { .volume($0) })
 
     package struct Copy: Hashable, Codable, Sendable {
