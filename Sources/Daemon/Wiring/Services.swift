@@ -231,6 +231,7 @@ struct Services {
             Autoscaler(backend: backend, log: log),
             VolumeMoveController(core: core, log: log),
             StandbyController(core: core),
+            databases,
         ]
         if peers?.duties != nil {
             controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]
@@ -244,7 +245,7 @@ struct Services {
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
             SecretRefresher(backend: backend),
-            ResourceCollector(backend: backend), databases,
+            ResourceCollector(backend: backend),
             upgrades,
             VolumeMover(
                 node: identity.id, core: core, state: state,

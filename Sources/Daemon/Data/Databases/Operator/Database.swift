@@ -136,6 +136,7 @@ struct StoredState: Sendable {
     }
 
     var databaseName: String { DatabaseService.name(app: state.app, service: state.service) }
+    var databaseKey: ObjectKey { ObjectKey(namespace: volume.namespace, name: databaseName) }
 
     func database(_ view: StateView) throws -> Database? {
         try Database.find(ObjectKey(namespace: volume.namespace, name: state.app), state.service, view).flatMap {

@@ -1,20 +1,53 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import Control
 internal import DaemonSupport
 internal import DatabasePlan
 internal import FeatureAPI
-internal import Logging
-internal import Model
+package import Model
 internal import Orchestrator
-internal import Replication
+package import Replication
 internal import ResourceAPI
 internal import ResourcePlan
-internal import ServiceLifecycle
 package import Store
 
-/// Looks after all databases while this node is the leader.
-package struct DatabaseOperator: Service {
+/// Looks after the secrets, the resource, the placement and the deletion of each database.
+///
+/// The key is the database's name. Its resource and its secrets are named after it, and so are the states that earlier
+/// databases left behind, so no two runs change the same object.
+package struct DatabaseOperator: Controller {
+    package struct Memory: Sendable {
+        /// The volumes of the states with this name, as of the applied `index`.
+        fileprivate var volumes: Set<ObjectKey> = []
+        fileprivate var index: UInt64 = 0
+        /// Each `DatabaseState.id` that may have a keeper.
+        fileprivate var ids: Set<String> = []
+        /// By `DatabaseState.id`.
+        fileprivate var removals: [String: Delay] = [:]
+        fileprivate var moves: [String: Delay] = [:]
+    }
+
+    /// Holds back the next attempt, and keeps the error of the last one visible until then.
+    fileprivate struct Delay: Sendable {
+        /// Monotonic.
+        var until: Int64
+        var error: (any Error)?
+    }
+
+    private struct Snapshot: Sendable {
+        var states: [StoredState]
+        var databases: [Database]
+        var abandoned: [StoredState]
+        /// The resource, if it has no database.
+        var unmatched: Result<Resource?, any Error>
+        var index: UInt64
+    }
+
+    package static let name: String = "databases"
+    /// Heartbeats drive the keepers. Without any, a keeper needs these steps to expire a lease.
+    private static let interval: Duration = .seconds(1)
+
     private let backend: NodeBackend
     private let keepers: Keepers
 
@@ -26,15 +59,30 @@ package struct DatabaseOperator: Service {
         backend.calls.register(DatabaseCall.self) { [keepers] in try await keepers.answer($0, from: $1) }
     }
 
-    package func run() async throws {
-        await Authority.duty("databases").performUntilShutdown {
-            // Heartbeats drive the keepers, so a slow pass here does not delay a failover.
-            var memory: Memory = Memory()
-            while (try? await Task.sleep(for: .seconds(1))) != nil {
-                await attempt("databases") { try await pass(&memory) }
-            }
-        }
+    /// The backoff does not grow, because a keeper takes a longer gap for a stall and starts its lease again. There is no
+    /// deadline, because the deploy of a resource lasts as long as the pull of its image.
+    package var limits: WorkLimits {
+        WorkLimits(deadline: nil, pause: Self.interval, backoff: Self.interval...Self.interval)
     }
+
+    package func allKeys(in state: StateView) throws -> [ObjectKey] {
+        try StoredState.readable(state).map(\.databaseKey)
+            + state.resources(of: DatabaseResources.kind, namespace: nil).map { Self.key(of: $0.key) }
+    }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [ObjectKey] {
+        let resources = touched.records.compactMap(ResourceRecords.resource)
+        return try touched.keys(StoredState.records).compactMap { try StoredState.find($0, state)?.databaseKey }
+            + resources.filter { $0.definition == DatabaseResources.kind }.map(Self.key)
+    }
+
+    private static func key(of resource: ResourceKey) -> ObjectKey {
+        ObjectKey(namespace: resource.namespace ?? "", name: resource.name)
+    }
+
+    package func subject(of key: ObjectKey) -> ControllerSubject { ControllerSubject(kind: "database", key) }
+    package func makeMemory() -> Memory { Memory() }
+    package func termEnded() async { await keepers.dropAll() }
 
     package func alerts() async throws -> [Alert] {
         var alerts: [Alert] = []
@@ -53,52 +101,68 @@ package struct DatabaseOperator: Service {
         return alerts
     }
 
-    /// Monotonic times, by `DatabaseState.id`.
-    private struct Memory {
-        var removeAt: [String: Int64] = [:]
-        var movedAt: [String: Int64] = [:]
-    }
+    package func reconcile(_ key: ObjectKey, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        let found = try await backend.state.read { [memory] in try Self.read(key, memory, $0) }
+        let now = Clock.monotonic()
+        let ids = Set(found.states.map(\.state.id))
+        await keepers.drop(memory.ids.union(ids).subtracting(found.databases.compactMap { $0.stored?.state.id }))
+        (memory.volumes, memory.index, memory.ids) = (Set(found.states.map(\.volume)), found.index, ids)
+        memory.moves = memory.moves.filter { $0.value.until > now }
+        memory.removals = memory.removals.filter { entry in found.abandoned.contains { $0.state.id == entry.key } }
 
-    private func pass(_ memory: inout Memory) async throws {
-        guard backend.core.consensus.status.isReady else { return await keepers.keep(only: []) }
-        let (databases, abandoned, resources): ([Database], [StoredState], [Resource]) = try await backend.state.read {
-            view in
-            (
-                try Database.all(view), try StoredState.readable(view).filter { try $0.isAbandoned(view) },
-                try view.resources(of: DatabaseResources.kind, namespace: nil).map(\.resource)
-            )
+        // A part that fails must not hold up the others, above all the keeper's step.
+        var failure: (any Error)?
+        func attempt(_ work: () async throws -> Void) async {
+            do { try await work() } catch { if !Self.isLostRace(error) { failure = failure ?? error } }
         }
-        let now: Int64 = Clock.monotonic()
-        await keepers.keep(only: Set(databases.compactMap { $0.stored?.state.id }))
-        memory.movedAt = memory.movedAt.filter { now - $0.value < 600_000 }
-        for database in databases {
-            await attempt(database.view.name) { try await DatabaseSecrets(backend: backend).publishURL(of: database) }
-            await attempt(database.view.name) {
-                let outcome: Keepers.Outcome = try await keepers.step(database.service.app, database.service.name)
-                await attempt(database.view.name) { try await relocate(outcome, &memory.movedAt) }
-                try await DatabaseResources(backend: backend).reconcile(outcome.view)
+        let resources = DatabaseResources(backend: backend)
+        for database in found.databases {
+            await attempt { try await DatabaseSecrets(backend: backend).publishURL(of: database) }
+            await attempt {
+                let outcome = try await keepers.step(database.service.app, database.service.name)
+                await attempt { try await relocate(outcome, &memory.moves) }
+                try await resources.reconcile(outcome.view)
             }
         }
-        for resource in resources
-        where !databases.contains(where: { $0.view.name == resource.name && $0.view.namespace == resource.namespace }) {
-            await attempt(resource.name) {
-                try await DatabaseResources(backend: backend).reconcile(unmatched: resource)
-            }
+        await attempt {
+            if let resource = try found.unmatched.get() { try await resources.reconcile(unmatched: resource) }
         }
-        for stored in try await backend.state.read({ try StoredState.readable($0) }) where stored.state.discarded != nil
-        {
-            await attempt(stored.databaseName) { try await DataRemoval(backend: backend).proceed(stored) }
+        // The keeper may have written the state.
+        let states = try await backend.state.read { view in
+            try found.states.compactMap { try StoredState.find($0.volume, view) }
         }
-        memory.removeAt = memory.removeAt.filter { entry in abandoned.contains { $0.state.id == entry.key } }
-        for stored in abandoned {
-            // A state that no keeper has seen may belong to a deploy in progress.
-            let due: Int64 = memory.removeAt[stored.state.id] ?? now + (stored.state.keeper.isEmpty ? 60_000 : 0)
-            memory.removeAt[stored.state.id] = due > now ? due : now + 60_000
-            if due <= now { await attempt(stored.databaseName) { try await remove(stored) } }
+        for stored in states where stored.state.discarded != nil {
+            await attempt { try await DataRemoval(backend: backend).proceed(stored) }
         }
+        for stored in found.abandoned { await attempt { try await removeWhenDue(stored, &memory.removals, now: now) } }
+        if let failure { throw failure }
+        return try found.states.isEmpty && found.unmatched.get() == nil ? .done : .after(Self.interval)
     }
 
-    private func relocate(_ outcome: Keepers.Outcome, _ movedAt: inout [String: Int64]) async throws {
+    private static func read(_ key: ObjectKey, _ memory: Memory, _ view: StateView) throws -> Snapshot {
+        // Reading all states of the namespace for each of its databases would take quadratic time.
+        let written = try view.list(StoredState.records, prefix: "\(key.namespace)/", after: memory.index)
+        let volumes = memory.volumes.union(written.map(StoredState.init).filter { $0.databaseKey == key }.map(\.volume))
+        let states = try volumes.sorted().compactMap { try StoredState.find($0, view) }.filter { $0.databaseKey == key }
+        let databases = try states.compactMap { try $0.database(view) }.filter { !$0.isDeleted }
+        return Snapshot(
+            states: states, databases: databases, abandoned: try states.filter { try $0.isAbandoned(view) },
+            unmatched: Result { databases.isEmpty ? try unmatchedResource(key, view) : nil },
+            index: try view.meta().appliedIndex)
+    }
+
+    private static func unmatchedResource(_ key: ObjectKey, _ view: StateView) throws -> Resource? {
+        let id = ResourceKey(definition: DatabaseResources.kind, namespace: key.namespace, name: key.name)
+        guard let resource = try view.resource(id)?.resource else { return nil }
+        // An unreadable state may be this database's. Deleting the resource would then delete a running app.
+        _ = try StoredState.all(view, namespace: key.namespace)
+        return resource
+    }
+
+    /// The next run decides again.
+    private static func isLostRace(_ error: any Error) -> Bool { (error as? Problem)?.code == .preconditionFailed }
+
+    private func relocate(_ outcome: Keepers.Outcome, _ moves: inout [String: Delay]) async throws {
         let database: Database = outcome.database
         // Paths of one node may not exist on another.
         let hasPaths: Bool = database.service.spec.mounts.contains { if case .bind = $0.source { true } else { false } }
@@ -125,10 +189,26 @@ package struct DatabaseOperator: Service {
         case .move(let replica):
             // A move that fails is not repeated immediately.
             let move: String = "\(outcome.state.id)/\(replica)/\(spare.id)"
-            guard movedAt[move] == nil else { return }
-            movedAt[move] = Clock.monotonic()
-            _ = try await backend.moveVolume(database.volume(of: replica), VolumeMoveRequest(to: spare.name))
+            if moves[move] == nil {
+                var delay = Delay(until: Clock.monotonic() + 600_000)
+                do {
+                    _ = try await backend.moveVolume(database.volume(of: replica), VolumeMoveRequest(to: spare.name))
+                } catch { delay.error = error }
+                moves[move] = delay
+            }
+            if let error = moves[move]?.error { throw error }
         }
+    }
+
+    private func removeWhenDue(_ stored: StoredState, _ removals: inout [String: Delay], now: Int64) async throws {
+        // A state that no keeper has seen may belong to a deploy in progress.
+        var delay = removals[stored.state.id] ?? Delay(until: now + (stored.state.keeper.isEmpty ? 60_000 : 0))
+        if delay.until <= now {
+            delay = Delay(until: now + 60_000)
+            do { try await remove(stored) } catch { delay.error = error }
+        }
+        removals[stored.state.id] = delay
+        if let error = delay.error { throw error }
     }
 
     /// The state stays while an app uses one of its secrets, to show that they are the operator's.
@@ -155,16 +235,5 @@ package struct DatabaseOperator: Service {
             items.append(ServiceRoles.records.delete(ObjectPart(app, stored.state.service)))
         }
         try await backend.write(.changeRecords(ChangeRecords(items)))
-    }
-
-    private func attempt(_ name: String, _ work: () async throws -> Void) async {
-        do { try await work() } catch {
-            let isPassing: Bool =
-                Task.isCancelled
-                || [.noLeader, .timeout, .preconditionFailed, .notFound].contains((error as? Problem)?.code)
-            backend.log.log(
-                level: isPassing ? .debug : .warning, "cannot reconcile a database",
-                metadata: ["name": "\(name)", "error": "\(failureText(error))"])
-        }
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import Control
 internal import DatabasePlan
 internal import FeatureAPI
 package import HTTPAPI
@@ -19,11 +20,18 @@ extension [Route] {
                 try Database.all(view).filter { kind == "node" || kind == "app" && $0.service.app == app }
             }
             guard !databases.isEmpty else { return reply }
+            async let failures =
+                kind == "app" ? backend.controllers.failures(in: app.namespace, asking: backend.calls) : []
             let views: [DatabaseView] = kind == "app" ? await DatabaseRoutes.views(of: databases, backend) : []
+            let failed = try await failures.filter { failure in
+                failure.kind == "database" && views.contains { $0.name == failure.name }
+            }.map { WhyView.Item(about: "database \($0.name ?? "")", reason: $0.explanation) }
             return try reply.changing(WhyView.self) { why in
                 for database in databases { why.explainVolumes(of: database) }
                 if kind == "node" { why.causes = WhyView.Cause.grouped(why.items) }
                 for view in views { why.add(view) }
+                why.items += failed
+                why.causes = why.causes.map { $0 + WhyView.Cause.grouped(failed) }
             }
         }
     }

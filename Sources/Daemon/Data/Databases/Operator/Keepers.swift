@@ -70,7 +70,8 @@ actor Keepers {
 
     init(_ backend: NodeBackend) { self.backend = backend }
 
-    func keep(only ids: Set<String>) { keepers = keepers.filter { ids.contains($0.key) } }
+    func drop(_ ids: Set<String>) { for id in ids { keepers[id] = nil } }
+    func dropAll() { keepers = [:] }
 
     func answer(_ call: DatabaseCall, from member: MemberID) async throws -> DatabaseCall.Answer {
         // A deposed leader must neither renew a lease nor report a primary.

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Control
+import Model
+import ResourcePlan
+import Store
+import TestSupport
+import Testing
+
+@Suite struct DatabaseOperatorTests {
+    @Test func `an unreadable state is reported, and its database is not deleted`() async throws {
+        try await withServer { server async throws in
+            let (backend, key) = (server.node.backend, ObjectKey(name: "db"))
+            let resource = ResourceKey(definition: "databases.hivemind.dev", namespace: key.namespace, name: key.name)
+            try await server.expect([("PUT", "/v1/databases/db", "{}", 201)])
+            try await eventually("the resource owns the app") {
+                try await backend.state.read { try !$0.ownedApps(namespace: key.namespace).isEmpty }
+            }
+            let wrong = RecordType<ObjectKey, [Int]>("database", coding: .snakeCase, level: .level6)
+            let volume = try #require(try await backend.state.read { try $0.keys(wrong).first })
+            try await server.node.write(.changeRecords(ChangeRecords([try wrong.put(volume, [1])])))
+            try await eventually("the operator has failed twice") {
+                backend.controllers.ownFailures(in: key.namespace).contains {
+                    $0.kind == "database" && $0.name == key.name && $0.count > 1
+                }
+            }
+            #expect(try await backend.state.read { try $0.resource(resource) != nil && $0.app(key)?.deleting == false })
+        }
+    }
+}
