@@ -206,6 +206,7 @@ struct Services {
         var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
             CanaryWatcher(backend: backend, log: log),
+            SecretRefresher(backend: backend),
             VerticalAutoscaler(backend: backend),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
             AlertWatcher(
@@ -244,7 +245,6 @@ struct Services {
             MemoryTrimmer(log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
-            SecretRefresher(backend: backend),
             ResourceCollector(backend: backend),
             upgrades,
             VolumeMover(

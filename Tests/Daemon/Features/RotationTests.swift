@@ -26,19 +26,19 @@ import Testing
         }
     }
 
-    @Test func `a store that hangs does not delay other namespaces`() {
-        let source = SecretSourceView(kind: "url", url: "https://store.test", field: nil, refresh: "10s")
-        let keys: [ObjectKey] = (0..<50).map { ObjectKey(namespace: $0 == 49 ? "quick" : "slow", name: "s\($0)") }
-        let links: [RefreshPlan.Link] = keys.map { RefreshPlan.Link(key: $0, source: source, writtenAt: Self.at(0)) }
-        var plan = RefreshPlan()
-        var times: [Int64] = []
-        for second in Int64(0)...35 {
-            for key in plan.start(links, now: Self.at(second)) where key.namespace == "quick" {
-                times.append(second)
-                plan.end(key, now: Self.at(second))
-            }
+    @Test func `a refresh follows the last write or attempt, also with a wrong clock or a failing store`() {
+        var source = SecretSourceView(kind: "url", url: "https://store.test", field: nil, refresh: "5m")
+        func wait(written: Int64, refreshed: Int64?, now: Int64) -> Int64 {
+            let link = RefreshPlan.Link(key: ObjectKey(name: "db"), source: source, writtenAt: Self.at(written))
+            return RefreshPlan.wait(for: link, refreshedAt: refreshed.map(Self.at), now: Self.at(now)) / 1_000
         }
-        #expect(times == [10, 20, 30])
-        #expect(plan.running.count == RefreshPlan.runningMaxPerNamespace)
+        #expect(wait(written: 0, refreshed: nil, now: 100) == 200)
+        #expect(wait(written: 0, refreshed: nil, now: 400) == 0)
+        #expect(wait(written: 0, refreshed: 400, now: 410) == 290)
+        #expect(wait(written: 9_000, refreshed: nil, now: 100) == 0)
+        #expect(wait(written: 9_000, refreshed: 100, now: 100) == 300)
+        #expect(wait(written: 101, refreshed: nil, now: 100) == 301)
+        source.error = "the store is down"
+        #expect(wait(written: 0, refreshed: nil, now: 10) == 50)
     }
 }

@@ -3,8 +3,8 @@ internal import APIModel
 internal import Model
 internal import Store
 
-/// Decides which secrets the leader refreshes next, and which have an alert. Pure.
-struct RefreshPlan: Sendable {
+/// Decides when the leader refreshes a secret, and which secrets have an alert. Pure.
+enum RefreshPlan {
     struct Link: Sendable {
         var key: ObjectKey
         var source: SecretSourceView
@@ -18,38 +18,12 @@ struct RefreshPlan: Sendable {
         }
     }
 
-    static let runningMax: Int = 16
-    /// A namespace whose store hangs leaves room for the others.
-    static let runningMaxPerNamespace: Int = 4
-
-    private(set) var running: Set<ObjectKey> = []
-    private var endedAt: [ObjectKey: Timestamp] = [:]
-
-    /// The secrets to refresh now, the longest overdue first. They count as running until `end`.
-    mutating func start(_ links: [Link], now: Timestamp) -> [ObjectKey] {
-        let linked: Set<ObjectKey> = Set(links.map(\.key))
-        endedAt = endedAt.filter { linked.contains($0.key) }
-        var due: [(key: ObjectKey, at: Timestamp)] = []
-        for link in links where !running.contains(link.key) {
-            // A time in the future comes from a wrong clock, and must not stop the refreshes.
-            let times: [Timestamp] = [link.writtenAt, endedAt[link.key] ?? link.writtenAt].filter { $0 <= now }
-            let time: Timestamp = times.max().map { $0 + link.pauseMilliseconds } ?? now
-            if time <= now { due.append((link.key, time)) }
-        }
-        var started: [ObjectKey] = []
-        for (key, _) in due.sorted(by: { $0.at < $1.at }) where running.count < Self.runningMax {
-            guard running.count(where: { $0.namespace == key.namespace }) < Self.runningMaxPerNamespace else {
-                continue
-            }
-            running.insert(key)
-            started.append(key)
-        }
-        return started
-    }
-
-    mutating func end(_ key: ObjectKey, now: Timestamp) {
-        running.remove(key)
-        endedAt[key] = now
+    /// The milliseconds until the next refresh; 0 if it is due.
+    /// - Parameter refreshedAt: the end of this leader's last attempt.
+    static func wait(for link: Link, refreshedAt: Timestamp?, now: Timestamp) -> Int64 {
+        // A time far in the future comes from a wrong clock, and must not stop the refreshes.
+        let times = [link.writtenAt, refreshedAt ?? link.writtenAt].filter { $0 - now <= 5_000 }
+        return times.max().map { max(0, link.pauseMilliseconds - (now - $0)) } ?? 0
     }
 
     /// One failed attempt is not an alert: the next one gets a few seconds to succeed.

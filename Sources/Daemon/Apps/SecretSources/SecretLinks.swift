@@ -52,10 +52,10 @@ struct SecretLinks: Sendable {
         try await backend.readBarrier(.linearizable)
         guard try await backend.secret(key).source != nil else { throw Self.notLinked(key) }
         let isChanged: Bool
-        if backend.core.consensus.status.isReady {
+        let member: MemberID? = backend.core.consensus.status.leader
+        if member == backend.core.member {
             isChanged = try await refresh(key)
         } else {
-            let member: MemberID? = backend.core.consensus.status.leader
             let nodes: [NodeRow] = try await backend.state.read { try $0.nodes() }
             guard let leader: NodeRow = nodes.first(where: { $0.member == member }), leader.id != backend.identity.id
             else { throw Problem(.noLeader, "the cluster has no leader", hint: "try again in a moment") }

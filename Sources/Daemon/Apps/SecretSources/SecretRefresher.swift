@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
 internal import Logging
 package import Model
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 package import Store
-internal import Synchronization
 
-/// Refreshes linked secrets on their schedules while this node is the leader.
-package final class SecretRefresher: Service {
+/// Refreshes linked secrets on their schedules. The key is a secret.
+package struct SecretRefresher: Controller {
+    package struct Memory: Sendable {
+        /// A refresh that finds the same value writes nothing, so the record does not have this time.
+        var refreshedAt: Timestamp?
+    }
+
+    package static let name: String = "secret_sources"
+
     private let backend: NodeBackend
-    private let plan = Mutex(RefreshPlan())
 
     /// Also makes the node answer requests for a refresh from other nodes.
     package init(backend: NodeBackend) {
@@ -24,46 +29,45 @@ package final class SecretRefresher: Service {
         }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            await withDiscardingTaskGroup { group in
-                var pause: Duration = .seconds(1)
-                while true {
-                    do { try await Task.sleep(for: pause) } catch { return }
-                    let links: [RefreshPlan.Link] = await self.ownLinks()
-                    pause = .seconds(links.isEmpty ? 5 : 1)
-                    let keys: [ObjectKey] = self.plan.withLock { $0.start(links, now: Clock.now()) }
-                    for key in keys { group.addTask { await self.refresh(key) } }
-                }
-            }
-        }
+    package var limits: WorkLimits { WorkLimits(deadline: .seconds(180), backoff: .seconds(5) ... .seconds(60)) }
+
+    package func allKeys(in state: StateView) throws -> [ObjectKey] { try state.keys(SecretSourceView.records) }
+
+    package func keys(for touched: Touched, in state: StateView) -> [ObjectKey] {
+        touched.keys(SecretSourceView.records)
     }
 
-    package static func alerts(_ state: StateMachine, now: Timestamp) async throws -> [Alert] {
-        RefreshPlan.alerts(try await links(state), now: now)
-    }
+    package func subject(of key: ObjectKey) -> ControllerSubject { ControllerSubject(kind: "secret", key) }
+    package func makeMemory() -> Memory { Memory() }
 
-    private func refresh(_ key: ObjectKey) async {
+    package func reconcile(_ key: ObjectKey, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        guard let before = try await link(key) else { return .done }
+        let wait = RefreshPlan.wait(for: before, refreshedAt: memory.refreshedAt, now: Clock.now())
+        if wait > 0 { return .after(.milliseconds(wait)) }
         do { _ = try await SecretLinks(backend: backend).refresh(key) } catch {
-            // The secret's record has the error, and its first occurrence was logged as a warning.
+            guard let after = try await link(key) else { return .done }
+            // An error in the record is shown by `secret info`, and raises an alert.
+            guard after.source.error != nil else { throw error }
             backend.log.debug(
                 "a secret was not refreshed", metadata: ["secret": "\(key)", "error": "\(failureText(error))"])
         }
-        plan.withLock { $0.end(key, now: Clock.now()) }
+        memory.refreshedAt = Clock.now()
+        // The next run takes the pause from the record, which may have changed.
+        return .after(.zero)
     }
 
-    /// Empty on a node that does not lead.
-    private func ownLinks() async -> [RefreshPlan.Link] {
-        guard backend.core.consensus.status.isReady else { return [] }
-        do { return try await Self.links(backend.state) } catch {
-            backend.log.warning("cannot read the sources of secrets", metadata: ["error": "\(failureText(error))"])
-            return []
-        }
+    package static func alerts(_ state: StateMachine, now: Timestamp) async throws -> [Alert] {
+        let records = try await state.read { try $0.list(SecretSourceView.records) }
+        return RefreshPlan.alerts(records.map(RefreshPlan.Link.init), now: now)
     }
 
-    private static func links(_ state: StateMachine) async throws -> [RefreshPlan.Link] {
-        try await state.read { try $0.list(SecretSourceView.records) }.map {
-            RefreshPlan.Link(key: $0.key, source: $0.value, writtenAt: $0.updatedAt)
-        }
+    private func link(_ key: ObjectKey) async throws -> RefreshPlan.Link? {
+        try await backend.state.read { try $0.get(SecretSourceView.records, key) }.map(RefreshPlan.Link.init)
+    }
+}
+
+extension RefreshPlan.Link {
+    fileprivate init(_ record: StoredRecord<ObjectKey, SecretSourceView>) {
+        self.init(key: record.key, source: record.value, writtenAt: record.updatedAt)
     }
 }
