@@ -222,6 +222,7 @@ struct Services {
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
+            ResourceCollector(backend: backend),
             DeployTracer(desk: logTargetDesk),
             HubSync(backend: backend, metrics: metrics),
             ModelWatcher(backend: backend),
@@ -245,7 +246,6 @@ struct Services {
             MemoryTrimmer(log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
-            ResourceCollector(backend: backend),
             upgrades,
             VolumeMover(
                 node: identity.id, core: core, state: state,

@@ -1,64 +1,77 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
-internal import Logging
 internal import Model
-internal import Replication
+package import Replication
 internal import ResourcePlan
-internal import ServiceLifecycle
-internal import Store
+package import Store
 
-/// Carries out the steps of garbage collection while this node is the leader.
-package struct ResourceCollector: Service {
+/// Carries out the steps of garbage collection. It has one key, because an owner with cluster scope has dependents in
+/// every namespace. `GarbageCollector` shares the steps between namespaces.
+package struct ResourceCollector: Controller {
+    package struct Memory: Sendable {
+        fileprivate var collector: GarbageCollector = GarbageCollector()
+    }
+
+    package static let name: String = "resource_collector"
+    /// A run starts no further round of steps after this time.
+    private static let runTime: Duration = .seconds(10)
+
     private let backend: NodeBackend
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            var collector: GarbageCollector = GarbageCollector()
-            while !Task.isCancelled {
-                do { try await pass(&collector) } catch {
-                    guard !Task.isCancelled, !(error is CancellationError) else { return }
-                    backend.log.warning(
-                        "cannot delete the dependents of resources", metadata: ["error": "\(failureText(error))"])
-                    try? await Task.sleep(for: .seconds(5))
-                }
-            }
-        }
+    package var limits: WorkLimits {
+        WorkLimits(deadline: .seconds(600), pause: .milliseconds(300), backoff: .seconds(1) ... .seconds(5))
     }
 
-    private func pass(_ collector: inout GarbageCollector) async throws {
-        guard backend.core.consensus.status.isReady, try await backend.state.read({ try $0.usesResources() })
-        else {
-            collector = GarbageCollector()
-            return try await Task.sleep(for: .seconds(2))
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.usesResources() ? [WholeCluster()] : []
+    }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
+        try GarbageCollector.isAffected(by: touched, state) ? [WholeCluster()] : []
+    }
+
+    package func makeMemory() -> Memory { Memory() }
+
+    package func reconcile(_: WholeCluster, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        guard try await backend.state.read({ try $0.usesResources() }) else { return .done }
+        let end = ContinuousClock.now + Self.runTime
+        // A chain of owners takes one round for each link, and must not wait for the pause each time.
+        while ContinuousClock.now < end {
+            let (collector, steps) = try await backend.state.read { [collector = memory.collector] view in
+                var next = collector
+                let steps = try next.steps(view, now: Clock.now(), id: newID())
+                return (next, steps)
+            }
+            memory.collector = collector
+            // `.done` would drop the decoded resources.
+            if steps.isEmpty { return .after(.seconds(600)) }
+            guard try await perform(steps, as: leader) else { break }
         }
-        let index: UInt64 = await backend.appliedIndex()
-        let steps: [GarbageCollector.Step]
-        (collector, steps) = try await backend.state.read { [collector] view in
-            var next: GarbageCollector = collector
-            let steps: [GarbageCollector.Step] = try next.steps(view, now: Clock.now(), id: newID())
-            return (next, steps)
-        }
-        var hasProgress: Bool = false
+        return .after(.zero)
+    }
+
+    /// - Returns: whether any step was applied.
+    private func perform(_ steps: [GarbageCollector.Step], as leader: Authority) async throws -> Bool {
+        var hasProgress = false
         var failure: Problem?
         for step in steps {
+            try Task.checkCancellation()
             do {
-                try await backend.core.propose(
-                    step.change, as: .duty("resource collection"), act: step.act, deadline: .seconds(10))
+                try await backend.core.propose(step.change, as: leader, act: step.act, deadline: .seconds(10))
                 hasProgress = true
             } catch let problem as Problem where [.preconditionFailed, .notFound].contains(problem.code) {
-                // Another write came first. The next pass sees it.
+                // Another write came first. The next round sees it.
                 continue
             } catch let problem as Problem where ![.noLeader, .timeout].contains(problem.code) {
                 // One rejected step, for example on a full disk, must not hold up the others.
                 failure = problem
             }
         }
-        guard !hasProgress else { return }
-        if let failure { throw failure }
-        try await Task.sleep(for: .milliseconds(300))
-        try await backend.waitForIndex(beyond: index, limit: .seconds(30))
+        if !hasProgress, let failure { throw failure }
+        return hasProgress
     }
 }

@@ -16,10 +16,22 @@ package struct GarbageCollector: Sendable {
 
     private enum OwnerState { case alive, orphaning, waiting, gone }
 
+    /// For each namespace in one call, so that a large deletion does not delay those of other namespaces.
     private static let stepsMax: Int = 64
     private var graph: OwnerGraph = OwnerGraph()
 
     package init() {}
+
+    /// Whether these writes may have changed the steps.
+    package static func isAffected(by touched: Touched, _ view: StateView) throws -> Bool {
+        let kinds = [ResourceRecords.definitions.kind, ResourceRecords.resources.kind, ResourceRecords.apps.kind]
+        return try touched.records.contains { kinds.contains($0.kind) }
+            || touched.events.contains { event in
+                try event.kind == .app
+                    && view.version(ResourceRecords.apps, ObjectKey(namespace: event.namespace, name: event.name))
+                        != nil
+            }
+    }
 
     /// - Parameter id: unique for each call.
     package mutating func steps(_ view: StateView, now: Timestamp, id: String) throws -> [Step] {
@@ -37,7 +49,8 @@ package struct GarbageCollector: Sendable {
         }
 
         var steps: [Step] = []
-        for node in graph.nodes where steps.count < Self.stepsMax {
+        var counts: [String?: Int] = [:]
+        for node in graph.nodes where counts[node.key.namespace, default: 0] < Self.stepsMax {
             let owners: [OwnerState] = node.owners.map { states[$0] ?? .gone }
             let isKept: Bool = owners.isEmpty || owners.contains(.alive) || owners.contains(.orphaning)
             let isDue: Bool = !node.isDeleted && (!isKept || deleted.contains(node.key.definition))
@@ -52,14 +65,16 @@ package struct GarbageCollector: Sendable {
                 ? planner.markDeleted(stored, cascade: owners.contains(.waiting) ? .foreground : .background)
                 : planner.store(next, replacing: stored.resource)
             guard let change = decision.change else { continue }
+            counts[node.key.namespace, default: 0] += 1
             steps.append(
                 Step(
                     change: .changeRecords(change),
                     act: isDue ? act("resource", node.key.namespace, node.key.title) : nil))
         }
-        for (app, version) in apps where steps.count < Self.stepsMax {
+        for (app, version) in apps where counts[app.namespace, default: 0] < Self.stepsMax {
             let owner: OwnerState = states[app.ownerUid] ?? .gone
             guard let row = try view.row(of: app), owner != .orphaning else {
+                counts[app.namespace, default: 0] += 1
                 steps.append(
                     Step(
                         change: .changeRecords(
@@ -67,6 +82,7 @@ package struct GarbageCollector: Sendable {
                 continue
             }
             guard owner != .alive, !row.deleting else { continue }
+            counts[app.namespace, default: 0] += 1
             let change: AppChange = AppChange(app: app.key, condition: .version(row.version))
             steps.append(Step(change: .deleteApp(change), act: act("app", app.namespace, app.name)))
         }
