@@ -196,6 +196,7 @@ struct Services {
             backend: backend, dataDirectory: configuration.dataDirectory, minHealthy: configuration.minHealthy,
             stopNode: { [restart] in restart.request() })
         upgrades.register()
+        let declarations = DeclarationController(backend: backend)
         let standbys: StandbyService = StandbyService(host: standbyHost, backend: backend)
         standbys.register(sessions)
         let fleet = LinkService(backend: backend, routes: routes, metrics: metrics)
@@ -216,7 +217,7 @@ struct Services {
                     { _, _ in try await databases.alerts() },
                     { try await fleet.alerts(known: $0, now: $1) },
                     { _, _ in try await standbys.alerts() },
-                    { [state] _, now in try await DeclarationController.alerts(state, now: now) },
+                    { try await declarations.alerts(known: $0, now: $1) },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
@@ -276,7 +277,7 @@ struct Services {
                     own: identity.id, state: state, core: core, runtime: runtime, networking: effects.networking,
                     names: effects.names, api: metrics, store: history))
         }
-        services.append(DeclarationController(backend: backend))
+        controllers.append(declarations)
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)

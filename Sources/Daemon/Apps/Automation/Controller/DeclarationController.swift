@@ -2,122 +2,186 @@
 internal import APIModel
 internal import AutomationPlan
 package import Backend
+package import Control
 internal import DaemonSupport
-internal import FeatureAPI
+package import FeatureAPI
 internal import Logging
 package import Model
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 package import Store
 internal import Synchronization
 
-/// Creates, updates and removes declared objects while this node is the leader.
-package final class DeclarationController: Service {
+/// Creates, updates and removes declared objects.
+package final class DeclarationController: Controller {
+    package enum Key: Hashable, Sendable {
+        /// Plans the steps. The apps of a namespace are planned together, because two may declare the same object.
+        case namespace(String)
+        /// Performs the planned step of one object.
+        case object(DeclarationID)
+    }
+
+    package struct Memory: Sendable {
+        fileprivate var nextPlanAt: ContinuousClock.Instant?
+    }
+
+    private struct PlannedStep: Sendable {
+        var step: AutomationPlan.Step
+        var record: ObjectPart
+        var plannedAt: ContinuousClock.Instant
+    }
+
+    package static let name: String = "declarations"
     /// For each kind in a namespace. An unreachable backup target takes a minute and must not delay other steps.
     private static let concurrentStepsMax: Int = 8
 
     private let backend: NodeBackend
-    private let running: Mutex<Set<DeclarationID>> = Mutex([])
+    /// The steps that have not ended.
+    private let planned: Mutex<[DeclarationID: PlannedStep]> = Mutex([:])
+    /// The names of the apps and objects in the last plan of each namespace that has declarations.
+    private let watched: Mutex<[String: Set<String>]> = Mutex([:])
 
     package init(backend: NodeBackend) { self.backend = backend }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown {
-            await withDiscardingTaskGroup { group in
-                while !Task.isCancelled {
-                    do { try await self.pass(&group) } catch {
-                        guard !Task.isCancelled, !(error is CancellationError) else { return }
-                        self.backend.log.warning(
-                            "cannot apply the declarations of apps", metadata: ["error": "\(failureText(error))"])
-                        try? await Task.sleep(for: .seconds(2))
-                    }
-                }
+    /// A namespace can plan while all its steps hang.
+    package var limits: WorkLimits {
+        WorkLimits(
+            workers: 128, workersPerNamespace: 4 * Self.concurrentStepsMax + 1, deadline: .seconds(300),
+            pause: .milliseconds(200), backoff: .seconds(1) ... .seconds(10))
+    }
+
+    package func allKeys(in state: StateView) throws -> [Key] {
+        let status = try DeclarationStatus(state, namespace: nil, now: Clock.now())
+        return Set(status.items.map(\.view.namespace) + status.resolved.map(\.object.namespace)).map(Key.namespace)
+    }
+
+    package func keys(for touched: Touched, in state: StateView) throws -> [Key] {
+        let watched = watched.withLock { $0 }
+        var namespaces = Set(touched.keys(DeclarationStatus.failures).map(\.object.namespace))
+        if !watched.isEmpty {
+            for key in AutomationPlan.objects(touchedBy: touched)
+            where watched[key.namespace]?.contains(key.name) == true {
+                namespaces.insert(key.namespace)
             }
+        }
+        let apps = touched.events.filter { $0.kind == .app }.map { ObjectKey(namespace: $0.namespace, name: $0.name) }
+        for app in Set(apps) where !namespaces.contains(app.namespace) {
+            if try AutomationPlan.mayDeclare(app, state) { namespaces.insert(app.namespace) }
+        }
+        return namespaces.map(Key.namespace)
+    }
+
+    package func subject(of key: Key) -> ControllerSubject {
+        switch key {
+        case .namespace(let namespace): .namespace(namespace)
+        case .object(let id): ControllerSubject(kind: id.kind.rawValue, id.key)
         }
     }
 
+    package func makeMemory() -> Memory { Memory() }
+
+    package func reconcile(_ key: Key, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        switch key {
+        case .namespace(let namespace): return try await plan(namespace, &memory, as: leader)
+        case .object(let id):
+            guard let work = planned.withLock({ $0[id] }) else { return .done }
+            if try await isCurrent(work, of: id) { try await perform(work, on: id, as: leader) }
+            planned.withLock { $0[id] = nil }
+            backend.controllers.wake(Self.self, .namespace(id.key.namespace))
+            return .done
+        }
+    }
+
+    package func termEnded() async {
+        planned.withLock { $0 = [:] }
+        watched.withLock { $0 = [:] }
+    }
+
     /// One alert for each app with a failed declaration.
-    package static func alerts(_ state: StateMachine, now: Timestamp) async throws -> [Alert] {
-        let status: DeclarationStatus = try await state.read { try DeclarationStatus($0, namespace: nil, now: now) }
+    package func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
+        let rule = AlertRule.declarationFailed.rawValue
+        // A new leader may not have planned yet, and must not end an alert for that reason.
+        guard watched.withLock({ !$0.isEmpty }) || known.contains(where: { $0.alert.rule == rule && $0.endedAt == nil })
+        else { return [] }
+        let status = try await backend.state.read { try DeclarationStatus($0, namespace: nil, now: now) }
         var seen: Set<ObjectKey> = []
         return status.items.map(\.view).compactMap { (view: DeclarationView) -> Alert? in
             guard let app = view.app, let reason = view.reason,
                 seen.insert(ObjectKey(namespace: view.namespace, name: app)).inserted
             else { return nil }
             return Alert(
-                rule: AlertRule.declarationFailed.rawValue, kind: "app", namespace: view.namespace, name: app,
-                message: reason.message, hint: reason.hint)
+                rule: rule, kind: "app", namespace: view.namespace, name: app, message: reason.message,
+                hint: reason.hint)
         }
     }
 
-    private func pass(_ group: inout DiscardingTaskGroup) async throws {
-        let term: UInt64 = backend.core.consensus.status.term
-        guard backend.core.consensus.status.isReady else { return try await Task.sleep(for: .seconds(1)) }
-        let begun: ContinuousClock.Instant = .now
-        let index: UInt64 = await backend.appliedIndex()
-        // Taken before the state is read, so that a step that ends meanwhile is not repeated.
-        var busy: Set<DeclarationID> = running.withLock { $0 }
-        let status: DeclarationStatus = try await backend.state.read {
-            try DeclarationStatus($0, namespace: nil, now: Clock.now())
-        }
-        // In a large, busy cluster the passes take at most a twentieth of a core.
-        let pause: Duration = min(.seconds(5), (ContinuousClock.now - begun) * 20)
-        // A former leader must not act on its old state.
-        if status.items.contains(where: { $0.step != nil }), try await backend.readBarrier(.linearizable) > index,
-            !backend.core.consensus.status.isReady
-        {
-            return
-        }
-        let removing: Set<String> = Set(status.items.filter { $0.step == .remove }.map(\.view.namespace))
-        for item in status.items {
-            let id: DeclarationID = item.view.id
-            func isPeer(_ other: DeclarationID) -> Bool {
-                other.kind == id.kind && other.key.namespace == id.key.namespace
-            }
-            // Removals go first, because they free the quota for their replacements.
-            guard let step = item.step, step == .remove || !removing.contains(id.key.namespace),
-                busy.count(where: isPeer) < Self.concurrentStepsMax, busy.insert(id).inserted
-            else { continue }
-            let record: ObjectPart = try DeclarationStatus.recordKey(of: item)
-            running.withLock { _ = $0.insert(id) }
-            group.addTask {
-                await Authority.leader(term: term).perform { await self.perform(step, on: id, record: record) }
-            }
-        }
-        try await Self.forget(status.resolved, backend)
-        try await Task.sleep(for: max(pause, .milliseconds(status.items.isEmpty ? 500 : 200)))
-        guard !status.items.contains(where: { [.pending, .removing].contains($0.view.state) }) else { return }
-        try await backend.waitForIndex(beyond: index, limit: .seconds(15))
-    }
-
-    static func forget(_ records: [ObjectPart], _ backend: NodeBackend) async throws {
+    static func forget(_ records: [ObjectPart], _ backend: NodeBackend, as authority: Authority) async throws {
         guard !records.isEmpty else { return }
         let items: [ChangeRecords.Item] = records.map { DeclarationStatus.failures.delete($0) }
-        try await backend.core.propose(
-            .changeRecords(ChangeRecords(items)), as: .duty("declarations"), deadline: .seconds(10))
+        try await backend.core.propose(.changeRecords(ChangeRecords(items)), as: authority, deadline: .seconds(10))
     }
 
-    private func perform(_ step: AutomationPlan.Step, on id: DeclarationID, record: ObjectPart) async {
-        defer { running.withLock { _ = $0.remove(id) } }
-        do { try await DeclaredObjects.perform(step, on: id, backend) } catch {
-            let problem: Problem? = error as? Problem
-            let isRemoval: Bool = step == .remove
-            let isTransient: Bool = problem?.code == .noLeader || problem?.code == .busy
-            if Task.isCancelled || isTransient || isRemoval && problem?.code == .notFound { return }
-            let text: String =
-                "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
-            await report(Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint), as: record)
+    // MARK: - Planning
+
+    private func plan(_ namespace: String, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
+        let begun = ContinuousClock.now
+        if let next = memory.nextPlanAt, next > begun { return .after(next - begun) }
+        // Taken before the state is read, so that a step that ends meanwhile is not repeated.
+        let busy = planned.withLock { Set($0.keys.filter { $0.key.namespace == namespace }) }
+        let status = try await status(of: namespace)
+        // A large, busy namespace takes at most a twentieth of a core.
+        memory.nextPlanAt = begun + min(.seconds(5), (ContinuousClock.now - begun) * 20)
+        let names = Set(status.items.flatMap { [$0.view.app, $0.view.id.key.name].compactMap(\.self) })
+        let hasNewNames = watched.withLock { watched in
+            defer { watched[namespace] = names.isEmpty ? nil : names }
+            return !names.isSubset(of: watched[namespace] ?? [])
+        }
+        try startSteps(of: status.items, besides: busy)
+        try await Self.forget(status.resolved, backend, as: leader)
+        // `keys` has ignored the writes to these names since the read.
+        if hasNewNames { return .after(.zero) }
+        return status.waitMilliseconds.map { .after(.milliseconds($0)) } ?? .done
+    }
+
+    private func startSteps(of items: [AutomationPlan.Item], besides running: Set<DeclarationID>) throws {
+        var busy = running
+        let isRemoving = items.contains { $0.step == .remove }
+        for item in items {
+            let id = item.view.id
+            // Removals go first, because they free the quota for their replacements.
+            guard let step = item.step, step == .remove || !isRemoving,
+                busy.count(where: { $0.kind == id.kind }) < Self.concurrentStepsMax, busy.insert(id).inserted
+            else { continue }
+            let work = PlannedStep(step: step, record: try DeclarationStatus.recordKey(of: item), plannedAt: .now)
+            planned.withLock { $0[id] = work }
+            backend.controllers.wake(Self.self, .object(id))
         }
     }
 
-    private func report(_ reason: Reason, as record: ObjectPart) async {
-        backend.log.warning("a declaration failed", metadata: ["reason": "\(reason.message)"])
-        do {
-            let change: ChangeRecords = ChangeRecords([try DeclarationStatus.failures.put(record, reason)])
-            try await backend.core.propose(.changeRecords(change), as: .duty("declarations"), deadline: .seconds(10))
-        } catch {
-            // Without the record, nothing else delays the retry.
-            try? await Task.sleep(for: .seconds(10))
+    private func status(of namespace: String) async throws -> DeclarationStatus {
+        try await backend.state.read { try DeclarationStatus($0, namespace: namespace, now: Clock.now()) }
+    }
+
+    // MARK: - Steps
+
+    /// A step that has waited for a worker or for a retry may no longer be wanted.
+    private func isCurrent(_ work: PlannedStep, of id: DeclarationID) async throws -> Bool {
+        if ContinuousClock.now - work.plannedAt < .milliseconds(500) { return true }
+        return try await status(of: id.key.namespace).items.contains { $0.view.id == id && $0.step == work.step }
+    }
+
+    /// A failed step is stored as the status of its declaration.
+    /// - Throws: if the cluster cannot take writes.
+    private func perform(_ work: PlannedStep, on id: DeclarationID, as leader: Authority) async throws {
+        do { try await DeclaredObjects.perform(work.step, on: id, backend) } catch {
+            let problem = error as? Problem
+            let isRemoval = work.step == .remove
+            if Task.isCancelled || problem?.code == .noLeader || problem?.code == .busy { throw error }
+            if isRemoval, problem?.code == .notFound { return }
+            let text = "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
+            let reason = Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint)
+            backend.log.warning("a declaration failed", metadata: ["reason": "\(reason.message)"])
+            let change = ChangeRecords([try DeclarationStatus.failures.put(work.record, reason)])
+            try await backend.core.propose(.changeRecords(change), as: leader, deadline: .seconds(10))
         }
     }
 }

@@ -6,6 +6,7 @@ internal import DaemonSupport
 internal import FeatureAPI
 package import HTTPAPI
 internal import Model
+internal import Replication
 internal import Store
 
 /// The route that lists declarations, and the additions to the routes of other features.
@@ -24,7 +25,7 @@ package enum DeclarationRoutes {
                     try $0.keys(DeclarationStatus.failures, prefix: prefix)
                 }
                 // The release is written. If this fails, the retry only comes a minute later.
-                try? await DeclarationController.forget(failures, backend)
+                try? await DeclarationController.forget(failures, backend, as: .duty("declarations"))
                 return reply
             }
             .wrapping(SystemAPI.why.description) { request, next in

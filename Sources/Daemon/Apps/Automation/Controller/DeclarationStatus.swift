@@ -16,16 +16,24 @@ struct DeclarationStatus: Sendable {
     private(set) var items: [AutomationPlan.Item] = []
     /// The keys of failure records whose step is no longer needed.
     private(set) var resolved: [ObjectPart] = []
+    /// The time until an item may get a step without any write; nil if there are no items.
+    private(set) var waitMilliseconds: Int64?
 
     init(_ view: StateView, namespace: String?, now: Timestamp) throws {
         guard try view.meta().level >= .level6 else { return }
         var failures = try view.list(Self.failures, in: namespace).byKey
         for var item in try AutomationPlan.read(view, namespace: namespace).items(now: now) {
+            // A pending schedule without a step waits until its next run has started.
+            var wait: Int64 = item.view.state == .pending && item.step == nil ? 500 : Self.retryMilliseconds
             if item.step != nil, let record = failures.removeValue(forKey: try Self.recordKey(of: item)) {
                 item.view.state = .failed
                 item.view.reason = record.value
-                if abs(now - record.updatedAt) < Self.retryMilliseconds { item.step = nil }
+                if abs(now - record.updatedAt) < Self.retryMilliseconds {
+                    item.step = nil
+                    wait = Self.retryMilliseconds - (now - record.updatedAt)
+                }
             }
+            waitMilliseconds = min(waitMilliseconds ?? wait, wait)
             items.append(item)
         }
         resolved = failures.keys.sorted { $0.recordName < $1.recordName }

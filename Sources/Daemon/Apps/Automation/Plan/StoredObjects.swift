@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import FeatureAPI
-internal import Model
+package import Model
 internal import StandbyPlan
 package import Store
 
@@ -23,6 +23,27 @@ extension AutomationPlan {
         }
         plan.existing = try objects(view, namespace: namespace, including: plan.declarations.map(\.id))
         return plan
+    }
+
+    /// Whether any kept release of an app has declarations. It reads only that app.
+    package static func mayDeclare(_ app: ObjectKey, _ view: StateView) throws -> Bool {
+        try view.releases(of: app).contains { $0.inForce.contains { $0.automation != nil } }
+    }
+
+    /// The apps, schedules and volumes for which `read` may have another result after these writes.
+    package static func objects(touchedBy touched: Touched) -> Set<ObjectKey> {
+        var keys = touched.apps.union(touched.volumes)
+        for event in touched.events where [.app, .cron, .volume].contains(event.kind) {
+            keys.insert(ObjectKey(namespace: event.namespace, name: event.name))
+        }
+        for record in touched.records where record.kind == FeatureRecord.standbyKind {
+            if let volume = ObjectKey(recordName: record.name) { keys.insert(volume) }
+        }
+        for change in touched.changes {
+            if case .putVolumeBackup(let put) = change { keys.insert(put.volume) }
+            if case .putAutoscaler(let put) = change { keys.insert(put.app) }
+        }
+        return keys
     }
 
     /// - Parameter wanted: of the users' schedules only these are read, because there may be thousands.
