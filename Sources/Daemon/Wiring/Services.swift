@@ -294,10 +294,10 @@ struct Services {
         if let runtime = effects.runtime as? any LogTailing {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))
         }
-        services.append(
-            SourceController(
-                backend: backend, routes: routes, metrics: metrics, disk: disk,
-                dataDirectory: configuration.dataDirectory))
+        let sources = SourceController(
+            backend: backend, routes: routes, metrics: metrics, dataDirectory: configuration.dataDirectory)
+        controllers.append(sources)
+        services.append(SourceCleaner(controller: sources, disk: disk))
         if peers != nil, !(effects.runtime is SimulatedRuntime) {
             services.append(ImageReplicator(disk: disk, calls: calls))
         }

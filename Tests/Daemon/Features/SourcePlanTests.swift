@@ -65,6 +65,24 @@ import Testing
         }
     }
 
+    @Test func `the schedule names the time of the next check, and of the end of a deploy's patience`() {
+        var source = Self.source(), schedule = SourceSchedule()
+        func step(_ now: Int64) -> [SourceSchedule.Slot] {
+            schedule.step([source], paused: [], now: now).start.map(\.slot)
+        }
+        #expect(step(0) == [.check(Self.shop)])
+        #expect(schedule.wakeAt == nil)
+        source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: Timestamp(milliseconds: 0))
+        schedule.end(.check(Self.shop), now: 100)
+        #expect(step(100) == [.change(Self.shop)])
+        #expect(schedule.wakeAt == 2_100)
+        schedule.requestCheck(of: Self.shop)
+        #expect(step(200).isEmpty)
+        #expect(schedule.wakeAt == 1_100)
+        #expect(step(1_100) == [.check(Self.shop)])
+        #expect(schedule.wakeAt == 30_100)
+    }
+
     /// Work of a former leader keeps running and reports late.
     @Test(arguments: UInt64(1)...20)
     func `apps reach their branches through pushes, outages, syncs and new leaders`(seed: UInt64) {

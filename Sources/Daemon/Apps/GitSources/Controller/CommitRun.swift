@@ -13,14 +13,13 @@ internal import Store
 
 /// One attempt to deploy a branch: fetches it, and runs the CLI against a private socket with the owner's permissions.
 struct CommitRun: Sendable {
-    /// Rejects every request once this node has stopped leading or another attempt has started.
+    /// Rejects every request once another attempt has started. The end of the term closes the socket.
     private struct Identity: TaskAuthenticator {
         let run: CommitRun
         let commit: String
 
         func caller(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> Caller {
-            guard run.backend.core.consensus.status.isLeader,
-                try await run.store.source(run.source.key)?.allows(run.id, of: run.app) == true
+            guard try await run.store.source(run.source.key)?.allows(run.id, of: run.app) == true
             else { throw Problem(.unauthenticated, "the deploy was interrupted by a new leader or new settings") }
             do { try await run.store.checkOwner(of: run.source) } catch let failure as SourceFailure {
                 throw Problem(.unauthenticated, failure.message, hint: failure.hint)
@@ -52,6 +51,7 @@ struct CommitRun: Sendable {
     let deployment: Deployment
     /// The app was already stopped or deleted when a user requested this attempt.
     let resumes: Bool
+    let leader: Authority
     let id: String = newID()
 
     private var backend: NodeBackend { store.backend }
@@ -71,7 +71,7 @@ struct CommitRun: Sendable {
             backend.log.info("deployed a commit", metadata: ["app": "\(app)", "commit": "\(commit ?? "")"])
         } catch {
             // The attempt stays open, and the next leader repeats it.
-            guard !Task.isCancelled, backend.core.consensus.status.isLeader else { return }
+            guard !Task.isCancelled else { return }
             var failure = SourceFailure(error: error)
             (failure.commit, failure.message, failure.hint) = (
                 commit, oneLine(failure.message, 2_000), failure.hint.map { oneLine($0, 500) }
@@ -154,12 +154,12 @@ struct CommitRun: Sendable {
 
     /// A deploy can wait for a registry after `Identity` has admitted it, while the next leader deploys a newer commit.
     private func routesForThisTerm() -> RouteTable {
-        let term: UInt64 = backend.core.consensus.status.term
-        let wrapped: [Route] = routes.routes.wrapping(AppAPI.put.description) { _, next in
-            guard let context = try RequestContext.required() else {
-                throw Problem(.internal, "the deploy has no caller", hint: "this is a bug; please report it")
+        let wrapped: [Route] = routes.routes.flatMap { route in
+            [route].wrapping(route.endpoint) { [term = leader.term] _, next in
+                // A request without a context cannot write.
+                guard let context = RequestContext.current else { return try await next() }
+                return try await context.perform(inTerm: term) { try await next() }
             }
-            return try await context.perform(inTerm: term) { try await next() }
         }
         return RouteTable(routes: wrapped, errorFormats: routes.errorFormats)
     }

@@ -1,92 +1,157 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Control
 internal import DaemonSupport
 internal import FeatureAPI
 package import HTTPAPI
-package import Images
 internal import Logging
 internal import Model
-internal import Replication
-internal import ServiceLifecycle
-internal import SourcePlan
-internal import Store
+package import Replication
+package import SourcePlan
+package import Store
 internal import Synchronization
 
-/// Runs the work that `SourceSchedule` chooses while this node leads. On every node it removes unused caches and built images.
-package final class SourceController: Service {
-    private static let cleaningMilliseconds: Int64 = 600_000
-    /// Longer than any deploy, whose images are unused until its last build has ended.
-    private static let unusedImageMilliseconds: Int64 = 86_400_000
+/// Checks repositories, deploys commits and removes previews, as `SourceSchedule` decides.
+package final class SourceController: Controller {
+    package enum Key: Hashable, Sendable {
+        /// Starts and cancels the work of all sources, which share the limits for checks, builds and previews.
+        case schedule
+        case work(SourceSchedule.Slot)
+    }
 
+    private struct Job {
+        let work: SourceSchedule.Work
+        /// Nil until its key runs.
+        var task: Task<Void, any Error>?
+        var isCancelled: Bool = false
+    }
+
+    private struct State {
+        var schedule: SourceSchedule = SourceSchedule()
+        var jobs: [SourceSchedule.Slot: Job] = [:]
+        /// No work starts before the first cleaning has removed the files of an earlier process.
+        var isCleaning: Bool = true
+        /// Decoded records by key, because most of them have not changed since the last read.
+        var decoded: [ObjectKey: (version: UInt64, source: Source)] = [:]
+        /// The apps of these sources. When a user starts one, its deploys resume.
+        var apps: Set<ObjectKey> = []
+    }
+
+    package static let name: String = "git_sources"
+    /// The clocks of the nodes may be corrected while a preview waits for its end.
+    private static let expiryCheckMilliseconds: Int64 = 30_000
+
+    let workspace: Workspace
     private let store: SourceStore
     private let api: LocalAPI
-    private let workspace: Workspace
-    private let disk: NodeDisk
     private let clock: MedianClock = MedianClock()
-    private let schedule = Mutex(SourceSchedule())
-    private let tasks = Mutex<[SourceSchedule.Slot: Task<Void, Never>]>([:])
-    /// Decoded records by key, because most ticks find no change.
-    private let decoded = Mutex<[ObjectKey: (version: UInt64, source: Source)]>([:])
+    private let state: Mutex<State> = Mutex(State())
 
-    private var backend: NodeBackend { store.backend }
+    var backend: NodeBackend { store.backend }
 
-    /// Also makes the node accept the webhooks that other nodes forward.
-    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, disk: NodeDisk, dataDirectory: String) {
+    /// Also makes the node accept the webhooks that other nodes forward. The node must also run a `SourceCleaner`.
+    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, dataDirectory: String) {
         store = SourceStore(backend: backend)
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
-        self.disk = disk
         backend.calls.register(SourceCall.self) { [self] call, _ in
             switch call {
             case .sourceClock: return SourceCall.Answer(now: Clock.now())
             case .sourceWebhook(let webhook):
                 try await Authority.duty("git sources").perform { try await webhook.verify(store) }
-                schedule.withLock { $0.requestCheck(of: webhook.app) }
+                state.withLock { $0.schedule.requestCheck(of: webhook.app) }
+                wake(.schedule)
                 return SourceCall.Answer()
             }
         }
     }
 
-    package func run() async throws {
-        await Authority.duty("git sources").performUntilShutdown { [self] in
-            var cleaningAt: Int64 = 0
-            while true {
-                do { try await Task.sleep(for: .milliseconds(decoded.withLock { $0.isEmpty } ? 2_000 : 500)) } catch {
-                    return
-                }
-                if Clock.monotonic() >= cleaningAt, schedule.withLock({ $0.isIdle }) {
-                    await logging("cannot remove unused builds") { try await clean(images: cleaningAt > 0) }
-                    cleaningAt = Clock.monotonic() + Self.cleaningMilliseconds
-                }
-                await logging("cannot read the git sources") { try await tick() }
-            }
-        }
-        let running: [Task<Void, Never>] = tasks.withLock { Array($0.values) }
-        for task in running { task.cancel() }
-        for task in running { await task.value }
+    /// The schedule starts fewer jobs than this and is fair between namespaces. Git and the CLI have their own deadlines.
+    package var limits: WorkLimits {
+        WorkLimits(workers: 16, workersPerNamespace: 15, deadline: nil, backoff: .seconds(2) ... .seconds(5))
     }
 
-    private func tick() async throws {
-        // Read before the records: work that ends later is then too recent to start again from an outdated record.
-        let now: Int64 = Clock.monotonic()
-        let (sources, paused): ([Source], Set<ObjectKey>) =
-            backend.core.consensus.status.isReady ? try await read() : ([], [])
-        let (start, cancel) = schedule.withLock { $0.step(sources, paused: paused, now: now) }
-        tasks.withLock { tasks in
-            for slot in cancel { tasks[slot]?.cancel() }
-            for work in start { tasks[work.slot] = Task { await self.perform(work) } }
+    package func allKeys(in view: StateView) throws -> [Key] {
+        try view.span(SourceStore.records).count > 0 ? [.schedule] : []
+    }
+
+    package func keys(for touched: Touched, in view: StateView) -> [Key] {
+        let apps = state.withLock { $0.apps }
+        let isAppChanged = touched.events.contains {
+            $0.kind == .app && apps.contains(ObjectKey(namespace: $0.namespace, name: $0.name))
         }
+        return isAppChanged || !touched.keys(SourceStore.records).isEmpty ? [.schedule] : []
+    }
+
+    package func subject(of key: Key) -> ControllerSubject {
+        switch key {
+        case .schedule: .cluster
+        case .work(.check(let app)), .work(.change(let app)): .app(app)
+        }
+    }
+
+    package func reconcile(_ key: Key, _: inout Void, as leader: Authority) async throws -> NextRun {
+        guard case .work(let slot) = key else { return try await schedule() }
+        try await run(slot, as: leader)
+        return .done
+    }
+
+    package func termEnded() async { state.withLock { $0 = State(isCleaning: $0.isCleaning) } }
+
+    /// Runs `clean` unless some work is running, and starts no work meanwhile.
+    /// - Returns: whether it has run.
+    func whileIdle(_ clean: () async -> Void) async -> Bool {
+        let isIdle = state.withLock { state in
+            state.isCleaning = state.schedule.isIdle
+            return state.isCleaning
+        }
+        guard isIdle else { return false }
+        await clean()
+        state.withLock { $0.isCleaning = false }
+        wake(.schedule)
+        return true
+    }
+
+    private func wake(_ key: Key) { backend.controllers.wake(Self.self, key) }
+
+    // MARK: - Scheduling
+
+    private func schedule() async throws -> NextRun {
+        // Read before the records: work that ends later is then too recent to start again from an outdated record.
+        let now = Clock.monotonic()
+        let (sources, paused) = try await read()
+        let (started, wakeAt) = state.withLock { state -> ([SourceSchedule.Work], Int64?) in
+            guard !state.isCleaning else { return ([], nil) }
+            let (start, cancel) = state.schedule.step(sources, paused: paused, now: now)
+            for slot in cancel {
+                state.jobs[slot]?.isCancelled = true
+                state.jobs[slot]?.task?.cancel()
+            }
+            for work in start { state.jobs[work.slot] = Job(work: work) }
+            return (start, state.schedule.wakeAt)
+        }
+        for work in started { wake(.work(work.slot)) }
+        let expiry = try await retirePreviews(of: sources)
+        let waits = [expiry, wakeAt.map { $0 - Clock.monotonic() }].compactMap(\.self)
+        return waits.min().map { .after(.milliseconds($0)) } ?? .done
+    }
+
+    /// - Returns: the milliseconds until another preview may have expired.
+    private func retirePreviews(of sources: [Source]) async throws -> Int64? {
+        var waits: [Int64] = []
         for source in sources where source.deployments.count > 1 {
-            let time: Timestamp = try await clock.now(backend.calls)
-            var retired: Source = source
+            let time = try await clock.now(backend.calls)
+            var retired = source
             retired.retirePreviews(now: time)
             if retired != source { try await store.update(source) { $0.retirePreviews(now: time) } }
+            waits += retired.deployments.filter { $0.phase == .live }.compactMap(\.expiresAt).map { $0 - time }
         }
+        return waits.min().map { min($0, Self.expiryCheckMilliseconds) }
     }
 
     private func read() async throws -> ([Source], Set<ObjectKey>) {
         try await backend.state.read { [self] view in
-            let known: [ObjectKey: (version: UInt64, source: Source)] = decoded.withLock { $0 }
+            let known = state.withLock { $0.decoded }
             var current: [ObjectKey: (version: UInt64, source: Source)] = [:]
             for (key, version) in try view.versions(SourceStore.records) {
                 // An unreadable source does not stop the others. Its own routes report the error.
@@ -94,32 +159,54 @@ package final class SourceController: Service {
                     known[key]?.version == version
                     ? known[key] : (try? view.get(SourceStore.records, key)).map { (version, $0.value) }
             }
-            decoded.withLock { [current] in $0 = current }
             let sources: [Source] = current.values.map(\.source)
-            let waiting: [Deployment] = sources.flatMap(\.deployments).filter {
-                $0.head != $0.attempted || $0.failure != nil
-            }
+            let deployments: [Deployment] = sources.flatMap(\.deployments)
+            state.withLock { [current] in ($0.decoded, $0.apps) = (current, Set(deployments.map(\.app))) }
+            let waiting: [Deployment] = deployments.filter { $0.head != $0.attempted || $0.failure != nil }
             return (sources, Set(try waiting.filter { try view.pause(of: $0) != nil }.map(\.app)))
         }
     }
 
-    private func perform(_ work: SourceSchedule.Work) async {
-        await logging("cannot update a git source") {
-            guard case .change(let app) = work.slot, let deployment: Deployment = work.source[app] else {
-                return try await check(work.source)
+    // MARK: - Work
+
+    /// The work has a task of its own, so that the schedule can cancel it.
+    private func run(_ slot: SourceSchedule.Slot, as leader: Authority) async throws {
+        let task = state.withLock { state -> Task<Void, any Error>? in
+            guard let job = state.jobs[slot] else { return nil }
+            let task = Task { [work = job.work, isCancelled = job.isCancelled] in
+                if !isCancelled { try await self.perform(work, as: leader) }
             }
-            if deployment.phase == .removing {
-                try await PreviewRemoval(store: store, api: api, source: work.source, app: app).perform()
-            } else {
-                let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
-                try await CommitRun(
-                    store: store, routes: api.routes, workspace: workspace, source: work.source, deployment: deployment,
-                    resumes: isPaused && deployment.revision != work.source.revision
-                ).perform()
-            }
+            state.jobs[slot]?.task = task
+            return task
         }
-        tasks.withLock { $0[work.slot] = nil }
-        schedule.withLock { $0.end(work.slot, now: Clock.monotonic()) }
+        guard let task else { return }
+        let result = await withTaskCancellationHandler {
+            await task.result
+        } onCancel: {
+            task.cancel()
+        }
+        state.withLock { state in
+            state.jobs[slot] = nil
+            state.schedule.end(slot, now: Clock.monotonic())
+        }
+        wake(.schedule)
+        if !task.isCancelled { try result.get() }
+    }
+
+    /// A failure of the repository or of a commit is stored in the source, and is not thrown.
+    private func perform(_ work: SourceSchedule.Work, as leader: Authority) async throws {
+        guard case .change(let app) = work.slot, let deployment: Deployment = work.source[app] else {
+            return try await check(work.source)
+        }
+        if deployment.phase == .removing {
+            try await PreviewRemoval(store: store, api: api, source: work.source, app: app).perform()
+        } else {
+            let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
+            try await CommitRun(
+                store: store, routes: api.routes, workspace: workspace, source: work.source, deployment: deployment,
+                resumes: isPaused && deployment.revision != work.source.revision, leader: leader
+            ).perform()
+        }
     }
 
     private func check(_ source: Source) async throws {
@@ -139,24 +226,6 @@ package final class SourceController: Service {
                 current.settings.knownHosts = knownHosts
             }
             current.observe(result, revision: source.revision, now: now)
-        }
-    }
-
-    private func clean(images: Bool) async throws {
-        let sources: [Source] = try await backend.state.read { try $0.sources() }
-        await workspace.clean(keeping: sources.flatMap(\.deployments).filter { $0.phase == .live }.map(\.app))
-        guard images else { return }
-        let now: Timestamp = Clock.now()
-        let old: [ImageSummary] = try await disk.runtime.images().filter {
-            $0.name.hasPrefix(CommitJob.imagePrefix) && now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds
-        }
-        // Images of kept releases stay.
-        if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }
-    }
-
-    private func logging(_ message: Logger.Message, _ body: () async throws -> Void) async {
-        do { try await body() } catch {
-            if !Task.isCancelled { backend.log.warning(message, metadata: ["error": "\(failureText(error))"]) }
         }
     }
 }

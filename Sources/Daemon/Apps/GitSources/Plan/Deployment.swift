@@ -40,18 +40,15 @@ package struct Deployment: Hashable, Codable, Sendable {
     package var failure: SourceFailure?
     var failures: Int = 0
 
-    /// - Parameters:
-    ///   - isPaused: a user has stopped or deleted the app.
-    ///   - idleMilliseconds: since the last attempt on this leader.
-    package func isDue(revision wanted: Int, isPaused: Bool, idleMilliseconds: Int64) -> Bool {
-        guard phase == .live, let head else { return false }
-        if run != nil || revision != wanted { return true }
-        if isPaused { return false }
-        if attempted != head { return true }
-        guard let failure, !failure.permanent, failure.commit == nil || failures <= Self.retriesMax else {
-            return false
-        }
-        return idleMilliseconds >= 5_000 << Int64(min(failures, Self.retriesMax))
+    /// The milliseconds between the end of this leader's last attempt and the next one; nil if none is needed.
+    /// - Parameter isPaused: a user has stopped or deleted the app.
+    func delay(revision wanted: Int, isPaused: Bool) -> Int64? {
+        guard phase == .live, let head else { return nil }
+        if run != nil || revision != wanted { return 0 }
+        if isPaused { return nil }
+        if attempted != head { return 0 }
+        guard let failure, !failure.permanent, failure.commit == nil || failures <= Self.retriesMax else { return nil }
+        return 5_000 << Int64(min(failures, Self.retriesMax))
     }
 
     package mutating func begin(_ id: String, revision wanted: Int) {

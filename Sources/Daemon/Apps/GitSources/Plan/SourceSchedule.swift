@@ -19,6 +19,7 @@ package struct SourceSchedule: Sendable {
 
     private static let checksMax: Int = 8
     private static let changesMax: Int = 4
+    private static let delayMin: Int64 = 1_000
     /// A newer commit cancels a deploy that has run for this long. The next deploy is not cancelled, so that one finishes.
     private static let patienceMilliseconds: Int64 = 30_000
 
@@ -27,6 +28,9 @@ package struct SourceSchedule: Sendable {
     private var requested: Set<ObjectKey> = []
     /// The start time of the deploy that a newer commit has cancelled.
     private var superseded: [Slot: Int64] = [:]
+
+    /// When the last `step` must be repeated, unless a source changes or some work ends before.
+    package private(set) var wakeAt: Int64?
 
     package init() {}
 
@@ -40,7 +44,6 @@ package struct SourceSchedule: Sendable {
     }
 
     /// Work counts as running until `end`, also after it was cancelled.
-    /// - Parameter sources: empty on a node that does not lead.
     package mutating func step(_ sources: [Source], paused: Set<ObjectKey>, now: Int64) -> (
         start: [Work], cancel: [Slot]
     ) {
@@ -50,11 +53,15 @@ package struct SourceSchedule: Sendable {
         }
         var due: [Work] = []
         var known: [Slot: Int64] = [:]
+        var times: [Int64] = running.values.filter { !$0.isCheck }.map { $0.startedAt + Self.patienceMilliseconds }
         for source in sources {
             for slot in [Slot.check(source.key)] + source.deployments.map({ Slot.change($0.app) }) {
                 known[slot] = endedAt[slot]
-                guard running[slot] == nil, isDue(slot, source, paused, idle: endedAt[slot].map { now - $0 } ?? .max)
-                else { continue }
+                guard running[slot] == nil, let delay = delay(of: slot, source, paused) else { continue }
+                if let time = endedAt[slot].map({ $0 + max(delay, Self.delayMin) }), time > now {
+                    times.append(time)
+                    continue
+                }
                 due.append(Work(slot: slot, source: source, startedAt: now))
             }
         }
@@ -64,23 +71,24 @@ package struct SourceSchedule: Sendable {
         {
             running[work.slot] = work
             if case .check(let key) = work.slot { requested.remove(key) }
+            if !work.isCheck { times.append(now + Self.patienceMilliseconds) }
             start.append(work)
         }
+        wakeAt = times.filter { $0 > now }.min()
         return (start, cancel)
     }
 
-    private func isDue(_ slot: Slot, _ source: Source, _ paused: Set<ObjectKey>, idle: Int64) -> Bool {
-        guard idle >= 1_000 else { return false }
+    /// The time from the end of a slot's work to its next start; nil if it has nothing to do.
+    private func delay(of slot: Slot, _ source: Source, _ paused: Set<ObjectKey>) -> Int64? {
         switch slot {
         case .check(let key):
-            let interval: Int64 = min(source.settings.intervalMilliseconds, source.checkFailure == nil ? .max : 60_000)
-            return !source.isDeleting
-                && (idle >= interval || source.checkedRevision != source.revision || requested.contains(key))
+            guard !source.isDeleting else { return nil }
+            if source.checkedRevision != source.revision || requested.contains(key) { return 0 }
+            return min(source.settings.intervalMilliseconds, source.checkFailure == nil ? .max : 60_000)
         case .change(let app):
-            guard let deployment: Deployment = source[app] else { return false }
-            if deployment.phase == .removing { return deployment.failure == nil || idle >= 10_000 }
-            return source.isChecked
-                && deployment.isDue(revision: source.revision, isPaused: paused.contains(app), idleMilliseconds: idle)
+            guard let deployment: Deployment = source[app] else { return nil }
+            if deployment.phase == .removing { return deployment.failure == nil ? 0 : 10_000 }
+            return source.isChecked ? deployment.delay(revision: source.revision, isPaused: paused.contains(app)) : nil
         }
     }
 

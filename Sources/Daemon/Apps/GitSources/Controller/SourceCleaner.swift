@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+package import Images
+internal import Logging
+internal import Model
+internal import Replication
+internal import ServiceLifecycle
+internal import SourcePlan
+internal import Store
+
+/// Removes unused checkouts, build caches and built images. It runs on every node, because any may have been the leader.
+package struct SourceCleaner: Service {
+    /// Longer than any deploy, whose images are unused until its last build has ended.
+    private static let unusedImageMilliseconds: Int64 = 86_400_000
+
+    private let controller: SourceController
+    private let disk: NodeDisk
+
+    package init(controller: SourceController, disk: NodeDisk) {
+        self.controller = controller
+        self.disk = disk
+    }
+
+    package func run() async throws {
+        await Authority.duty("git sources").performUntilShutdown {
+            var pause: Duration = .seconds(2)
+            var isFirst = true
+            while (try? await Task.sleep(for: pause)) != nil {
+                let hasRun = await controller.whileIdle {
+                    do { try await clean(images: !isFirst) } catch {
+                        guard !Task.isCancelled else { return }
+                        controller.backend.log.warning(
+                            "cannot remove unused builds", metadata: ["error": "\(failureText(error))"])
+                    }
+                }
+                (pause, isFirst) = (hasRun ? .seconds(600) : .milliseconds(500), false)
+            }
+        }
+    }
+
+    private func clean(images: Bool) async throws {
+        let sources: [Source] = try await controller.backend.state.read { try $0.sources() }
+        await controller.workspace.clean(
+            keeping: sources.flatMap(\.deployments).filter { $0.phase == .live }.map(\.app))
+        guard images else { return }
+        let now: Timestamp = Clock.now()
+        let old: [ImageSummary] = try await disk.runtime.images().filter {
+            $0.name.hasPrefix(CommitJob.imagePrefix) && now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds
+        }
+        // Images of kept releases stay.
+        if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }
+    }
+}
