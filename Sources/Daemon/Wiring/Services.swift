@@ -199,7 +199,7 @@ struct Services {
         let declarations = DeclarationController(backend: backend)
         let standbys: StandbyService = StandbyService(host: standbyHost, backend: backend)
         standbys.register(sessions)
-        let fleet = LinkService(backend: backend, routes: routes, metrics: metrics)
+        let fleet = LinkController(backend: backend, routes: routes, metrics: metrics)
         fleet.register()
         let databases = DatabaseOperator(backend: backend, dataDirectory: configuration.dataDirectory)
 
@@ -302,7 +302,7 @@ struct Services {
             services.append(ImageReplicator(disk: disk, calls: calls))
         }
         services.append(DiscoveryService(backend: backend))
-        services.append(fleet)
+        controllers.append(fleet)
         if let lone { services.append(lone) }
         if let certificates = peers?.transport.certificates ?? lone?.certificates {
             services += tlsServers(routes, backend, metrics, certificates)

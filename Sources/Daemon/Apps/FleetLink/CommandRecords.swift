@@ -16,6 +16,7 @@ struct CommandRecords: Sendable {
 
     let backend: NodeBackend
     let clusterKey: ClusterKey
+    let leader: Authority
 
     func read(_ id: String) async throws -> Stored? {
         try await backend.state.read { try $0.get(Self.records, id) }
@@ -67,6 +68,6 @@ struct CommandRecords: Sendable {
         -> (index: UInt64, effect: Applied.Effect)
     {
         try await backend.core.propose(
-            .changeRecords(ChangeRecords(items)), as: .duty("hub link"), request: request, deadline: .seconds(5))
+            .changeRecords(ChangeRecords(items)), as: leader, request: request, deadline: .seconds(5))
     }
 }

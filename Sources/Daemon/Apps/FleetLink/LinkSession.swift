@@ -27,15 +27,17 @@ final class LinkSession: Sendable {
 
     private let backend: NodeBackend
     private let hub: HubConnection
+    private let leader: Authority
     private let records: CommandRecords
     private let status: StatusReader
     private let runner: CommandRunner
     private let state = Mutex(State())
 
-    init(backend: NodeBackend, api: LocalAPI, hub: HubConnection, clusterKey: ClusterKey) {
+    init(backend: NodeBackend, api: LocalAPI, hub: HubConnection, clusterKey: ClusterKey, leader: Authority) {
         self.backend = backend
         self.hub = hub
-        let records = CommandRecords(backend: backend, clusterKey: clusterKey)
+        self.leader = leader
+        let records = CommandRecords(backend: backend, clusterKey: clusterKey, leader: leader)
         let status = StatusReader(backend: backend, namespace: hub.link.namespace, role: hub.link.role)
         self.records = records
         self.status = status
@@ -44,9 +46,9 @@ final class LinkSession: Sendable {
             work: CommandWork(api: api, caller: hub.link.caller, status: status, operatorHint: hub.link.operatorHint))
     }
 
-    /// Returns when the term ends, or when the link is replaced or deleted.
+    /// Returns when its task is cancelled, or when the link is replaced or deleted.
     /// - Parameter isRegistered: `fleet connect` has just registered the cluster.
-    func run(term: UInt64, isRegistered: Bool, observe: (FleetPlan) -> Void) async throws {
+    func run(isRegistered: Bool, observe: (FleetPlan) -> Void) async throws {
         let open = try await records.open(from: hub.link.url)
         var plan = FleetPlan(unfinished: open.unfinished, undelivered: open.undelivered)
         var random = SystemRandomNumberGenerator()
@@ -55,7 +57,7 @@ final class LinkSession: Sendable {
         try await withThrowingDiscardingTaskGroup { group in
             group.addTask {
                 defer { inbox.finish() }
-                try await self.watch(term: term) { inbox.yield(.event(.stateChanged)) }
+                try await self.watch { inbox.yield(.event(.stateChanged)) }
             }
             var timer: Int64?
             inbox.yield(.timer(0))
@@ -81,9 +83,10 @@ final class LinkSession: Sendable {
         }
     }
 
-    private func watch(term: UInt64, changed: () -> Void) async throws {
+    /// Any write may change the status that the hub shows.
+    private func watch(changed: () -> Void) async throws {
         var seen: UInt64 = 0
-        while backend.core.consensus.status.isReady, backend.core.consensus.status.term == term {
+        while !Task.isCancelled {
             let index: UInt64 = backend.core.proposals.appliedIndex
             if index != seen {
                 guard try await backend.storedLink()?.value.key == hub.link.key else { return }
@@ -91,7 +94,7 @@ final class LinkSession: Sendable {
                 changed()
                 try await Task.sleep(for: .milliseconds(100))
             }
-            try await backend.waitForIndex(beyond: seen, limit: .seconds(1))
+            try await backend.waitForIndex(beyond: seen, limit: .seconds(60))
         }
     }
 
@@ -140,7 +143,7 @@ final class LinkSession: Sendable {
         link.agentId = hub.agentId
         let item: ChangeRecords.Item = try stored.replaced(by: link)
         try await backend.core.propose(
-            .changeRecords(ChangeRecords([item])), as: .duty("hub link"), deadline: .seconds(5))
+            .changeRecords(ChangeRecords([item])), as: leader, deadline: .seconds(5))
     }
 
     private func report(onlyIfChanged: Bool) async throws -> FleetPlan.Event {

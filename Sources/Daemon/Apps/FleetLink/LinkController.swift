@@ -2,6 +2,7 @@
 internal import APIModel
 package import Backend
 internal import BaseText
+package import Control
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FleetProtocol
@@ -10,13 +11,12 @@ internal import Logging
 package import Model
 internal import NodeMetrics
 internal import Raft
-internal import Replication
-internal import ServiceLifecycle
+package import Replication
 package import Store
 internal import Synchronization
 
 /// Runs the link to the fleet hub while this node leads. Nothing else in the cluster waits for the hub.
-package final class LinkService: Service {
+package final class LinkController: Controller {
     private struct Running: Sendable {
         var key: String
         var view = FleetView(.connecting)
@@ -25,6 +25,7 @@ package final class LinkService: Service {
         var silentSince: Int64 = Clock.monotonic()
     }
 
+    package static let name: String = "fleet_link"
     private static let alertMilliseconds: Int64 = 300_000
 
     private let backend: NodeBackend
@@ -50,30 +51,32 @@ package final class LinkService: Service {
         metrics.include { [weak self] in self?.prometheusText ?? "" }
     }
 
-    package func run() async throws {
-        await cancelWhenGracefulShutdown { [self] in
-            // The index at which there was no link. A cluster without a hub reads nothing while it is idle.
-            var unlinkedAt: UInt64?
-            while true {
-                let index: UInt64 = backend.core.proposals.appliedIndex
-                do {
-                    if !backend.core.consensus.status.isReady {
-                        running.withLock { $0 = nil }
-                    } else if unlinkedAt != index {
-                        if try await lead() { continue }
-                        unlinkedAt = index
-                    }
-                } catch {
-                    guard !Task.isCancelled else { return }
-                    note(Problem(.internal, "cannot run the link: \(failureText(error))"), isHealthy: false, hub: nil)
-                }
-                do {
-                    try await Task.sleep(for: .milliseconds(200))
-                    try await backend.waitForIndex(beyond: index, limit: .seconds(2))
-                } catch { return }
-            }
-        }
+    /// A run lasts as long as its link, and `fleet connect` waits for the next one.
+    package var limits: WorkLimits { WorkLimits(deadline: nil, pause: .zero) }
+
+    package func allKeys(in state: StateView) throws -> [WholeCluster] {
+        try state.version(StoredLink.record, NoKey()) == nil ? [] : [WholeCluster()]
     }
+
+    package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
+        touched.keys(StoredLink.record).map { _ in WholeCluster() }
+    }
+
+    package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
+        guard let record = try await backend.storedLink() else {
+            running.withLock { $0 = nil }
+            return .done
+        }
+        do { try await runSession(record, as: leader) } catch {
+            try Task.checkCancellation()
+            // `fleet status` and `doctor` show this as the error of the link.
+            note(Problem(.internal, "cannot run the link: \(failureText(error))"), isHealthy: false, hub: nil)
+            return .after(.seconds(2))
+        }
+        return .after(.zero)
+    }
+
+    package func termEnded() async { running.withLock { $0 = nil } }
 
     /// The alert `fleet_silent`. A new leader keeps it until the link works.
     package func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
@@ -89,17 +92,8 @@ package final class LinkService: Service {
         return isLasting || silence >= Self.alertMilliseconds ? [alert] : []
     }
 
-    /// Runs one session.
-    /// - Returns: false if there is no link.
-    private func lead() async throws -> Bool {
-        let term: UInt64 = backend.core.consensus.status.term
-        guard try await backend.storedLink() != nil else {
-            running.withLock { $0 = nil }
-            return false
-        }
-        // A new leader may not have applied all entries of the previous one yet.
-        try await backend.readBarrier(.leader)
-        guard let record = try await backend.storedLink() else { return true }
+    /// Returns when the link is replaced or deleted.
+    private func runSession(_ record: StoredRecord<NoKey, StoredLink>, as leader: Authority) async throws {
         let link = record.value
         running.withLock { if $0?.key != link.key { $0 = Running(key: link.key) } }
         guard let clusterKey = try await backend.calls.clusterKey(), let sealed = record.sealed else {
@@ -111,13 +105,12 @@ package final class LinkService: Service {
         }
         let hub: HubConnection =
             try known ?? HubConnection(link, token: Secret(try clusterKey.open(sealed)), durations: durations)
-        let session = LinkSession(backend: backend, api: api, hub: hub, clusterKey: clusterKey)
-        try await session.run(term: term, isRegistered: known != nil) { plan in
+        let session = LinkSession(backend: backend, api: api, hub: hub, clusterKey: clusterKey, leader: leader)
+        try await session.run(isRegistered: known != nil) { plan in
             note(plan.failure?.problem, isHealthy: plan.isHealthy, hub: hub)
         }
         try Task.checkCancellation()
         if try await backend.storedLink()?.value.url != link.url { await signOff(hub) }
-        return true
     }
 
     /// Without this, the hub shows the cluster as connected until it has missed three heartbeats.
