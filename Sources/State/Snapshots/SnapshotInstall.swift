@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
 internal import GRDBSQLite
+internal import Model
 public import Raft
 
 extension StateMachine {
