@@ -41,12 +41,4 @@ extension StateView {
         }
         return result
     }
-
-    /// Whether an app, a service, a task, a node or a volume has changed after this index.
-    public func hasWorkloadEvents(after index: UInt64) throws -> Bool {
-        try db.row(
-            """
-            SELECT 1 FROM events WHERE log_index > ? AND kind IN ('app', 'service', 'task', 'node', 'volume') LIMIT 1
-            """, [Int64(bitPattern: index)]) != nil
-    }
 }
