@@ -25,12 +25,10 @@ package struct AuthorityRotation: Controller {
 
     package func keys(for touched: Touched, in state: StateView) -> [WholeCluster] {
         let isConcerned = touched.changes.contains { change in
-            switch change {
-            case .changeAuthority, .changeCertificates, .removeNode: true
-            default: false
-            }
+            if case .changeAuthority = change { true } else if case .changeCertificates = change { true } else { false }
         }
-        return isConcerned ? [WholeCluster()] : []
+        // The rotation may be waiting for a node that has been removed.
+        return isConcerned || touched.nodes ? [WholeCluster()] : []
     }
 
     package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {

@@ -114,7 +114,15 @@ package final class DeclarationController: Controller {
         }
     }
 
-    static func forget(_ records: [ObjectPart], _ backend: NodeBackend, as authority: Authority) async throws {
+    /// Deletes the failure records of an app, so that its steps do not wait for their retry.
+    static func retryFailures(of app: ObjectKey, _ backend: NodeBackend) async throws {
+        let failures = try await backend.state.read {
+            try $0.keys(DeclarationStatus.failures, prefix: ObjectPart.prefix(app))
+        }
+        try await forget(failures, backend, as: .duty("declarations"))
+    }
+
+    private static func forget(_ records: [ObjectPart], _ backend: NodeBackend, as authority: Authority) async throws {
         guard !records.isEmpty else { return }
         let items: [ChangeRecords.Item] = records.map { DeclarationStatus.failures.delete($0) }
         try await backend.core.propose(.changeRecords(ChangeRecords(items)), as: authority, deadline: .seconds(10))

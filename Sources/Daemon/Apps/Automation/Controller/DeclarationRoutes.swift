@@ -6,7 +6,6 @@ internal import DaemonSupport
 internal import FeatureAPI
 package import HTTPAPI
 internal import Model
-internal import Replication
 internal import Store
 
 /// The route that lists declarations, and the additions to the routes of other features.
@@ -19,13 +18,10 @@ package enum DeclarationRoutes {
         return protecting(routes + [list], backend)
             .wrapping(AppAPI.put.description) { request, next in
                 // Deploying again retries the app's failed declarations immediately.
-                let prefix: String = ObjectPart.prefix(try request.key("app"))
+                let app: ObjectKey = try request.key("app")
                 let reply: APIReply = try await next()
-                let failures: [ObjectPart] = try await backend.state.read {
-                    try $0.keys(DeclarationStatus.failures, prefix: prefix)
-                }
                 // The release is written. If this fails, the retry only comes a minute later.
-                try? await DeclarationController.forget(failures, backend, as: .duty("declarations"))
+                try? await DeclarationController.retryFailures(of: app, backend)
                 return reply
             }
             .wrapping(SystemAPI.why.description) { request, next in
