@@ -20,6 +20,7 @@ def manifest_of(*listed):
 MANIFEST = manifest_of(
     Module("Model", "Sources/Model"),
     Module("Raft", "Sources/Raft/Consensus"),
+    Module("RaftLog", "Sources/Raft/Log", ["Raft"]),
     Module("Store", "Sources/State", ["Model", "Raft"], {"GRDB": "GRDB.swift"}),
     Module("Orchestrator", "Sources/Daemon/Core/Orchestrator", ["Model", "Raft", "Store"]),
     Module("HTTPClient", "Sources/Base/HTTPClient"),
