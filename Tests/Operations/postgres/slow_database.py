@@ -377,7 +377,7 @@ class Backups(DatabaseTest):
         bucket = Bucket("backups", "default.gap", "us-east-1", server.address, 8333, False, None, keys)
         directory = "wal" if self.is_current else "archive"
         self.nodes.create("--replicas", "1", name="gap", port=PORT + 4)
-        self.addCleanup(self.nodes.members[0].discard, "database", "rm", "gap", "--volumes", "--yes")
+        self.addCleanup(self.discard, "database", "rm", "gap", "--volumes", "--yes")
         self.cli("secret", "set", "keys", stdin="test\nsesame\n")
         place = ["--to", "s3://backups", "--endpoint", f"http://{server.address}:8333", "--credentials", "keys"]
         self.cli("database", "backup", "gap", *place)
