@@ -133,6 +133,7 @@ import Testing
                 .volume(data),
                 [
                     .renameVolume(RenameVolume(volume: data, name: renamed.name)),
+                    .renameVolume(RenameVolume(volume: data, name: renamed.name, isDone: true)),
                     .deleteVolume(VolumeChange(volume: renamed)), .removeVolume(VolumeChange(volume: renamed)),
                 ]
             ),

@@ -92,9 +92,11 @@ import Testing
             let again = try StateMachine(path: directory.file("alpha/state.sqlite"))
             #expect(try await again.read { try $0.meta() }.level == .newest)
             #expect(try await again.read { try $0.settings() }.overlayPort == 4_795)
-            // Everything else is as it was.
+            // Everything else is as it was, although a later level may append columns.
             let after = Set(try await StateFixture.dump(again))
-            let gone = before.filter { !after.contains($0) }
+            let gone = before.filter { row in
+                !after.contains(row) && !after.contains { $0.utf8.starts(with: (row.dropLast() + ", ").utf8) }
+            }
             #expect(
                 gone.allSatisfy { row in ["meta ", "nodes ", "settings "].contains(where: row.hasPrefix) }, "\(gone)")
         }
