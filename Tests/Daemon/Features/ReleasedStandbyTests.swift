@@ -16,6 +16,8 @@ import Testing
             let id = try #require(try store.ids(.copies).first)
             let volume = try directory.subdirectory("volume")
             #expect(try store.moveTree(of: id, to: volume.path))
+            // The stored copy has one more link to each file.
+            try FileManager.default.removeItem(atPath: directory.file("standby"))
             let script = """
                 ls; cat link; stat -c %a:%u:%g:%h twin; stat -c %F pipe; tail -n 2 rows; tail -c 4 sparse; stat -c %s sparse
                 python3 -c 'import os; print(os.getxattr("twin", "user.note").decode())'
@@ -36,7 +38,7 @@ import Testing
             let file = URL(filePath: directory.file("source/indexes/\(id)/\(state.name)"))
             let index = try SourceIndex(decoding: Array(try Data(contentsOf: file)))
             #expect(Set(index.names.keys) == Set(try StoredCopy(id, in: store).manifest().keys))
-            #expect(index.names.keys.contains(Array("rows".utf8)))
+            #expect(index.names.keys.contains(Array("./rows".utf8)))
         }
     }
 }

@@ -239,6 +239,12 @@ extension BlackBox {
                 }
                 try await daemon.cli("app", "scale", "shop", "0").checked()
                 #expect(try await daemon.cli("app", "ls").checked().stdout.contains("asleep"))
+                // Otherwise the old replica could answer the request, before the one that it wakes is ready.
+                try await eventually("the last replica has stopped") {
+                    try await daemon.ask("/v1/tasks?app=shop").items.allSatisfy {
+                        !["running", "stopping"].contains($0["state"].string)
+                    }
+                }
                 #expect(
                     try await Self.ask(daemon, "https://shop.example.com/", "--cacert", root, "--max-time", "60").stdout
                         .contains("hello 1.0"), "the request that wakes it is answered")
