@@ -324,7 +324,11 @@ struct FleetCheck {
             let mine = have[service.app]?[service.name] ?? []
             if full.contains(service.app) { continue }
             if let old = mine.first(where: { $0.generation != service.generation && !isKept($0) }) {
-                return "\(service.app) has the old task \(old.id) on \(old.node) \(nodes[old.node]?.state ?? "gone")"
+                let rollout = try fleet.state.read { try $0.rollout(app: service.app) }
+                let tasks = mine.map { "\($0.id) of generation \($0.generation) on \($0.node)" }.sorted()
+                return "\(service.app) has the old task \(old.id) on \(old.node) \(nodes[old.node]?.state ?? "gone"), "
+                    + "rollout \(rollout?.state.rawValue ?? "none") \(rollout?.reason?.message ?? ""), tasks \(tasks), "
+                    + "refused: \(fleet.refusals[service.app]?.message ?? "no")"
             }
             let numbers = mine.compactMap(\.replica)
             if Set(numbers).count != mine.count { return "\(service.app) has the replicas \(numbers.sorted())" }

@@ -55,6 +55,17 @@ import Testing
         #expect(try rollout(ground).state == .succeeded)
     }
 
+    @Test func `a release that interrupts a rolling update finishes`() throws {
+        let rolling = { (image: String) in ServiceSpec(name: "web", image: image, replicas: 8) }
+        var ground = try updating(rolling("web:2"), from: rolling("web:1"))
+        _ = try ground.settle(key, steps: 12)
+        #expect(try images(ground).count == 2)
+        try ground.deploy(key, [spec("web:3", 8)])
+        _ = try ground.settle(key)
+        #expect(try rollout(ground).state == .succeeded)
+        #expect(try answering(ground) == ["web:3": 8])
+    }
+
     @Test func `the old tasks are kept for a while and then end`() throws {
         var ground = try updating()
         _ = try ground.settle(key)

@@ -21,7 +21,16 @@ extension Rollout {
     func runBeside(_ service: ServiceRow, _ step: inout Step) {
         func alone(_ isIts: (TaskRow) -> Bool) -> Rollout {
             var view = picture
-            view.tasks = picture.tasks.filter { $0.service != service.name || isIts($0) }
+            view.tasks = picture.tasks.filter { $0.service != service.name || isIts($0) }.map { task in
+                guard task.service == service.name, task.generation != service.generation,
+                    !service.spec.hasReplicaVolumes
+                else { return task }
+                // The state numbers tasks for the new release, so those of the previous one can share a number.
+                // Replacing such a task would repeat for ever, because its successor gets that number again.
+                var unnumbered = task
+                unnumbered.replica = nil
+                return unnumbered
+            }
             (view.quiet, view.guide, view.former) = ([], nil, [:])
             return Rollout(picture: view, now: now)
         }
