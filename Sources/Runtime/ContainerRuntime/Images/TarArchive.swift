@@ -2,11 +2,10 @@
 internal import Archive
 internal import BaseText
 internal import CUnpack
+internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
 internal import Synchronization
-
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 
 /// The table of contents of a tar file on disk, with random access to its files. Blocking.
 ///

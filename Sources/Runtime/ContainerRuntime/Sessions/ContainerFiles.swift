@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Archive
 internal import CLinux
+internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
 internal import Programs
 internal import Synchronization
-
-internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 
 /// The files a running container sees, its volumes among them, or those below a directory. No link in them leads out.
 struct ContainerFiles: Sendable {
