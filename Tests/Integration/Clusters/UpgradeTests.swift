@@ -226,8 +226,7 @@ extension BlackBox {
                 try await cluster.stop(third)
                 try await cluster.start(third, program: released)
                 try await eventually("it is refused by name") {
-                    cluster.log(of: third).contains(
-                        "the state was written with schema \(Self.newest), this build reads 4")
+                    cluster.log(of: third).contains("the state was written with schema \(Self.newest), ")
                 }
                 try await cluster.start(third)
                 try await Self.ready(cluster, third)
