@@ -159,8 +159,9 @@ class Databases(NodeTest):
 
     def test_the_tools_run_without_any_other_file(self):
         package = CHECKOUT / "Sources/Python/replica"
+        embedded = (CHECKOUT / "Sources/Daemon/Data/Databases/CReplica/replica.c").read_text()
         for source in package.glob("*.py"):
-            self.assertIn(f'#embed "replica/{source.name}"', package.with_suffix(".c").read_text())
+            self.assertIn(f'/Python/replica/{source.name}"', embedded)
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         run("/usr/bin/python3", "-IB", package / "assemble.py", root / "image.tar")
         run("sh", "-c", "tar -xOf image.tar layer.tar | tar -x", cwd=root)
