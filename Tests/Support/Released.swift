@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Foundation
 
-/// What released programs wrote and answered: `Tests/Released/VERSION`, recorded with `Tests/Released/record`.
+/// The data and replies of released programs: `Tests/Released/VERSION`, recorded with `Tests/Released/record`.
 public enum Released {
     /// Every version there is a record of, oldest first.
     public static let versions = ["0.1.0", "0.2.0", "0.3.0"]

@@ -13,7 +13,7 @@ package typealias NextRun = Orchestrator.NextRun
 /// The term does not fence effects outside the log, such as HTTP requests, so those must be safe to repeat.
 package protocol Controller: Sendable {
     associatedtype Key: Hashable & Sendable
-    /// What the runs of one key pass on to each other. It is dropped with `NextRun.done` and at the end of the term.
+    /// State that the runs of one key share. It is dropped with `NextRun.done` and at the end of the term.
     associatedtype Memory: Sendable = Void
 
     /// The label in metrics, `why` and `doctor`, in snake case.

@@ -29,7 +29,7 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
         var duration: Duration
     }
 
-    /// What other tasks leave for the loop's task.
+    /// Messages from other tasks to the loop's task.
     private struct Inbox {
         var term: UInt64?
         var needsListing: Bool = false
@@ -37,7 +37,7 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
         var ended: [EndedRun] = []
     }
 
-    /// What the loop's task keeps during one term.
+    /// The state of the loop's task during one term.
     private struct Work {
         var queue: WorkQueue<C.Key>
         var memories: [C.Key: C.Memory] = [:]

@@ -23,7 +23,7 @@ struct ModelLoader {
     /// Variables that secrets and configs of included projects are made of, by section, name and variable.
     var included: [[String]: String] = [:]
     private var filesRead = 0
-    /// Of all files that `include` and `extends` have named.
+    /// The total size of the files that `include` and `extends` have named.
     private var opened: (written: Int, expanded: Int) = (0, 0)
     /// Published ports of all files and documents.
     private var ports: Int = 0

@@ -79,7 +79,7 @@ package struct ResourceKey: RecordKey {
     package var recordName: String { "\(definition)/\(namespace ?? "")/\(name)" }
     package var recordNamespace: String? { namespace }
 
-    /// Of the records of one namespace, or with nil of all.
+    /// The prefix of the record names in one namespace, or in all if it is nil.
     static func prefix(_ definition: String, _ namespace: String?) -> String {
         "\(definition)/" + (namespace.map { "\($0)/" } ?? "")
     }

@@ -10,7 +10,7 @@ struct VolumeOrigin: Codable, Hashable, Sendable {
     static let records: RecordType<ObjectKey, VolumeOrigin> = RecordType(
         "volume_origin", coding: .snakeCase, level: .level7, owner: { .volume($0) })
 
-    /// Of the volume, so that the record does not apply to a later volume of the same name.
+    /// The volume's creation time, so that the record does not apply to a later volume of the same name.
     var createdAt: Timestamp
     /// The app of the Compose project that owns it.
     var project: String?

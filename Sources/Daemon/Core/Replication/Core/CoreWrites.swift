@@ -26,7 +26,7 @@ extension CoreOwner {
         return try await propose(guarded: change, as: authority, request: request, act: act, deadline: deadline)
     }
 
-    /// Proposes a change, here or at whoever leads, and waits until it is applied here. Only `NodeBackend.write`
+    /// Proposes a change to the leader, and waits until this node has applied it. Only `NodeBackend.write`
     /// calls this directly, once the change has passed its guards.
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.

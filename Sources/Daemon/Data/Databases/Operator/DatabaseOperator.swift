@@ -12,7 +12,7 @@ internal import ResourceAPI
 internal import ResourcePlan
 package import Store
 
-/// Looks after the secrets, the resource, the placement and the deletion of each database.
+/// Manages the secrets, the resource, the placement and the deletion of each database.
 ///
 /// The key is the database's name. Its resource and its secrets are named after it, and so are the states that earlier
 /// databases left behind, so no two runs change the same object.
