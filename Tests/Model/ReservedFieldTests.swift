@@ -12,7 +12,6 @@ import Testing
     private static let mount = #""type": "bind", "source": "/a", "target": "/a""#
     private static let fields: [(name: String, json: String)] =
         [
-            ("grant", #""grant": {"kind": "token", "name": "a", "role": "admin"}"#),
             ("routes", #""routes": [{"address": "a.example", "spec": {"app": "web"}}]"#),
             ("depends_on.required", #""depends_on": [{"service": "db", "condition": "started", "required": false}]"#),
             ("mounts.propagation", #""mounts": [{\#(mount), "propagation": "rshared"}]"#),
@@ -38,17 +37,17 @@ import Testing
         }
     }
 
-    @Test func `no app, job or container of a pod can bring a grant`() throws {
-        let forged = try service(Self.fields[0].json)
+    @Test func `no app, job or container of a pod can set a reserved field`() throws {
+        let reserved = try service(Self.fields[0].json)
         var pod = ServiceSpec(name: "main", image: "a")
-        pod.pod = PodSpec(containers: [PodContainer(role: .sidecar, spec: forged)])
+        pod.pod = PodSpec(containers: [PodContainer(role: .sidecar, spec: reserved)])
         #expect(pod.level == .level7)
-        for spec in [forged, pod] {
+        for spec in [reserved, pod] {
             let problem = #expect(throws: Problem.self) {
                 try Validation.app(AppSpec(key: ObjectKey(name: "x"), services: [spec]))
             }
-            #expect(problem?.detail.hasSuffix("grant: can be set only by the cluster") == true)
+            #expect(problem?.detail.hasSuffix("routes: is not supported by this version") == true)
         }
-        #expect(throws: Problem.self) { try Validation.job(JobSpec(service: forged), named: "web") }
+        #expect(throws: Problem.self) { try Validation.job(JobSpec(service: reserved), named: "web") }
     }
 }

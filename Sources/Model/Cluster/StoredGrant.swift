@@ -2,7 +2,7 @@
 
 /// The rights with which stored work runs later: those of the caller who stored it.
 ///
-/// Only the daemon may set one. Validation rejects a grant in a request.
+/// Only the daemon creates one. It is no part of a spec or a rule, so a request cannot bring one.
 public struct StoredGrant: Hashable, Codable, Sendable {
     /// The kind and name of the caller, as the audit log shows them.
     public var kind: String
@@ -16,11 +16,19 @@ public struct StoredGrant: Hashable, Codable, Sendable {
     public var token: String?
     /// The identity provider or trust rule that must remain; nil unless the caller used single sign-on.
     public var login: String?
+    /// The settings of that provider or rule that admitted the caller. Only single sign-on interprets them.
+    public var terms: [String]?
 
     public init(kind: String, name: String, role: APIRole, namespace: String? = nil) {
         self.kind = kind
         self.name = name
         self.role = role
         self.namespace = namespace
+    }
+
+    /// Whether this grant reaches a namespace or has a permission that the other does not.
+    public func exceeds(_ other: StoredGrant) -> Bool {
+        if let limit = other.namespace, namespace != limit { return true }
+        return !Set(other.without ?? []).isSubset(of: without ?? [])
     }
 }

@@ -4,7 +4,7 @@ extension ServiceSpec {
     /// The JSON names of the fields of feature level 7 that are set, in any container of the service.
     var level7Fields: [String] {
         var fields: [(name: String, isSet: Bool)] = [
-            ("grant", grant != nil), ("routes", routes != nil),
+            ("routes", routes != nil),
             ("depends_on.required", dependsOn?.contains { $0.required != nil } == true),
             ("mounts.propagation", mounts.contains { $0.propagation != nil }),
             ("mounts.no_copy", mounts.contains { $0.noCopy != nil }),
@@ -31,7 +31,6 @@ extension ServiceSpec {
     ///
     /// They are declared ahead of their features, because a new field in this module recompiles the whole product. A feature
     /// that honours a field removes it here, and adds its rules, its check of privileges and its entry in `AppSchema`.
-    /// `grant` stays: the daemon sets it after validation.
     var reservedFields: [String] { level7Fields }
 }
 
@@ -42,7 +41,7 @@ extension Validation {
         for name in names {
             faults.add(
                 path.isEmpty ? name : "\(path).\(name)",
-                name.hasSuffix("grant") ? "can be set only by the cluster" : "is not supported by this version",
+                "is not supported by this version",
                 hint: "remove the field")
         }
         return names.isEmpty

@@ -15,7 +15,7 @@ public struct AppSpec: Hashable, Codable, Sendable {
 /// One service of an app: what every replica of it is.
 ///
 /// A task is replaced when anything here changes but `replicas`, `endpointMode`, `aliases`, `discovery`, `dependsOn`, `networks`,
-/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal`, `automation`, `routes`, `grant` and ports in
+/// `confined`, `update`, `rollback`, `beforeRelease`, `balance`, `reloadSignal`, `automation`, `routes` and ports in
 /// ingress mode (`taskFields`).
 public struct ServiceSpec: Hashable, Codable, Sendable {
     public var name: String
@@ -94,8 +94,6 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var standalone: StandaloneSpec?
     /// The web routes that belong to the release; nil for none. See `reservedFields`.
     public var routes: [DeclaredRoute]?
-    /// The rights of its hooks, schedules and declarations. See `reservedFields`.
-    public var grant: StoredGrant?
 
     public init(
         name: String,
@@ -196,7 +194,6 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         copy.automation = nil
         copy.balance = nil
         copy.routes = nil
-        copy.grant = nil
         return copy
     }
 
@@ -276,7 +273,6 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         pod = try c.decodeIfPresent(PodSpec.self, forKey: .pod)
         standalone = try c.decodeIfPresent(StandaloneSpec.self, forKey: .standalone)
         routes = try c.decodeIfPresent([DeclaredRoute].self, forKey: .routes)
-        grant = try c.decodeIfPresent(StoredGrant.self, forKey: .grant)
     }
 }
 

@@ -27,6 +27,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case scanFailed = "scan_failed"
     case scanOutdated = "scan_outdated"
     case declarationFailed = "declaration_failed"
+    case grantEnded = "grant_ended"
 
     /// When there is an alert.
     public var meaning: String {
@@ -48,7 +49,8 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
         case .backupFailed: "the last backup of a volume failed"
         case .backupOverdue: "the backup of a volume has not started or finished on time"
         case .backupStopped: "a volume was deleted and created again, and its backup schedule is suspended"
-        case .volumeLost: "the node of a volume is down or was removed"
+        case .volumeLost: "the node of a volume is down or was removed, or a cluster restore left it without data"
+        case .grantEnded: "the user who stored a schedule, backup or other work has lost the permissions for it"
         case .standbyStale: "the standby copy of a volume is overdue, or cannot take over"
         case .secretStale: "a secret cannot be refreshed from its external store"
         case .sourceFailed: "an app cannot be deployed from its git repository"

@@ -57,6 +57,7 @@ package final class NodeBackend: Sendable {
     let sharedReads = SharedReads()
     let operators = Mutex<[any ServiceOperator]>([])
     package let standbys = StandbyReports()
+    package let grants = Grants()
     package let log: Logger
     /// For reads of a few rows.
     let reader: StateReader

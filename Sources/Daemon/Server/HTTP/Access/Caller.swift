@@ -23,6 +23,8 @@ package struct Caller: Hashable, Sendable {
     package var standing: TokenRotation.Standing = .valid
     /// Set for a token that single sign-on issued.
     package var session: TokenSession?
+    /// Set when stored work acts. Work that it stores in turn ends with the same grant.
+    package var grant: StoredGrant?
 
     package init(
         kind: Kind, name: String, token: String? = nil, role: APIRole, namespace: String? = nil,
