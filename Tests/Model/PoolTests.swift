@@ -30,6 +30,27 @@ import Testing
         #expect(pool.count == capacity)
     }
 
+    @Test func `one namespace gets the unreserved part of a limit, and many leave some for the next`() {
+        let limit = SharedLimit(unreserved: 1_000, total: 10_000)
+        var amounts: [Int] = []
+        for _ in 0..<40 {
+            let others: Int = amounts.reduce(0, +)
+            var own = 0
+            while limit.allows(own: own, used: others + own) { own += 1 }
+            amounts.append(own)
+        }
+        #expect(amounts.prefix(3) == [1_000, 818, 743])
+        #expect(amounts.allSatisfy { $0 >= 20 })
+    }
+
+    @Test func `a namespace without a slot gets one while any is free`() {
+        let limit = SharedLimit(unreserved: 2, total: 4)
+        #expect(limit.allowsAnother(for: "a", among: ["a"]))
+        #expect(!limit.allowsAnother(for: "a", among: ["a", "a"]))
+        #expect(limit.allowsAnother(for: "c", among: ["a", "a", "b"]))
+        #expect(!limit.allowsAnother(for: "d", among: ["a", "a", "b", "c"]))
+    }
+
     @Test func `a flood evicts only its own items, oldest first`() {
         var pool = EvictingPool<Int>(capacity: 4)
         #expect(pool.add(0, of: "quiet") == nil)

@@ -48,6 +48,34 @@ import Testing
                 expiresAt: fixture.now + 86_400_000))
     }
 
+    // MARK: Limits of the cluster
+
+    @Test(arguments: [FeatureLevel.level6, .level7])
+    func `five full namespaces leave secrets for a sixth from level 7`(level: FeatureLevel) throws {
+        let fixture = try fixture(level: level)
+        func secret(_ number: Int, in namespace: String) -> Change {
+            .putSecret(PutSecret(secret: ObjectKey(namespace: namespace, name: "s\(number)"), sealedData: "AA=="))
+        }
+        try fixture.apply((0..<1_000).map { secret($0, in: "team\($0 % 5)") })
+        #expect((try fixture.refusal(secret(0, in: "sixth")) == nil) == (level == .level7))
+        #expect(try fixture.refusal(secret(0, in: "team0")) == nil, "an update adds no secret")
+    }
+
+    @Test func `a namespace that fills the ended alerts leaves those of another`() throws {
+        let fixture = try fixture()
+        func end(_ names: [String], in namespace: String) throws {
+            let alerts = names.map {
+                Alert(rule: "app_short", kind: "app", namespace: namespace, name: $0, message: "")
+            }
+            try fixture.apply(.changeAlerts(ChangeAlerts(present: alerts)))
+            try fixture.apply(.changeAlerts(ChangeAlerts(over: alerts.map(\.id))))
+        }
+        try end(["web"], in: "quiet")
+        try end((0..<250).map { "app\($0)" }, in: "busy")
+        let kept: [String] = try fixture.state.read { try $0.alerts() }.map(\.alert.namespace)
+        #expect(kept.count == 201 && kept.contains("quiet"))
+    }
+
     // MARK: Tasks
 
     @Test(arguments: [FeatureLevel.level5, .level6])

@@ -163,10 +163,14 @@ public struct ProbeRequest: Hashable, Sendable {
     public var address: IPv4Address
     public var question: Question
     public var timeoutMilliseconds: Int64
+    /// The check counts against this namespace's share of the node.
+    public var namespace: String
 
     public init(
-        container: ContainerID, pid: Int32, address: IPv4Address, question: Question, timeoutMilliseconds: Int64
+        container: ContainerID, pid: Int32, address: IPv4Address, question: Question, timeoutMilliseconds: Int64,
+        namespace: String = ""
     ) {
+        self.namespace = namespace
         self.container = container
         self.pid = pid
         self.address = address

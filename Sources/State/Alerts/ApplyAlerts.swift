@@ -45,6 +45,15 @@ extension Applier {
         for id in change.over {
             try db.run("UPDATE alerts SET ended_at = ? WHERE id = ? AND ended_at IS NULL", [now.milliseconds, id])
         }
+        if level >= .level7 {
+            let history = SharedHistory(
+                rows: "alerts WHERE ended_at IS NOT NULL", order: ("ended_at", "id"), kept: Self.endedAlertsKept)
+            try history.trim(db) { row, _ in
+                try db.run("DELETE FROM alerts WHERE id = ?", [row.text("id")])
+                try db.run("DELETE FROM notify_alerts WHERE alert = ?", [row.text("id")])
+            }
+            return .done(.changed)
+        }
         try db.run(
             """
             DELETE FROM alerts WHERE id IN (

@@ -170,7 +170,7 @@ extension Applier {
         var endedApps: Set<ObjectKey> = []
         for report in change.reports {
             guard let task = try taskHead(report.task), try !isOfEarlierRun(report) else { continue }
-            if let exit = report.exit { try recordExit(exit) }
+            if let exit = report.exit { try recordExit(exit, in: task.app.namespace) }
             if keepsHealth, let incident = report.incident, try recordIncident(incident, of: report.task) {
                 try happened(
                     .task, ObjectKey(namespace: task.app.namespace, name: report.task.raw),

@@ -5,7 +5,7 @@ public import Model
 public struct TokenSession: Hashable, Codable, Sendable {
     /// The tokens of sessions, by their IDs.
     public static let records: RecordType<String, APITokenRow> = RecordType(
-        "oidc_session", coding: .snakeCase, level: .level6)
+        "oidc_session", coding: .snakeCase, level: .level6, limits: RecordLimits(perCluster: 20_000))
     /// The records that allow logins, without their values. Single sign-on reads those as a provider or as trust rules.
     public static let sources: RecordType<String, NoValue> = RecordType("oidc_source", coding: .exact, level: .level6)
 

@@ -4,7 +4,6 @@ internal import Model
 
 // Secrets, and configs that containers have as files. Kept from feature level 5 on.
 extension Applier {
-    static let secretsMax = 1_000
     /// Of each, beside those that are used: for going back to an earlier release.
     static let fileVersionsKept = 10
 
@@ -24,7 +23,8 @@ extension Applier {
         if isNew {
             let count = try db.row("SELECT count(DISTINCT namespace || '/' || name) AS n FROM secret_versions")?
                 .integer("n")
-            guard (count ?? 0) < Self.secretsMax else {
+            let names = "(SELECT DISTINCT namespace, name FROM secret_versions) WHERE 1"
+            guard try allowsAnother(.secrets, used: count ?? 0, in: key.namespace, rows: names) else {
                 return .refused(
                     Problem(
                         .conflict,

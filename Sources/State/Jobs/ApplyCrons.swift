@@ -4,8 +4,6 @@ internal import Model
 
 // Schedules, each of whose times makes one job at most. Kept from feature level 5 on.
 extension Applier {
-    static let cronsMax = 5_000
-
     private func unknownCron(_ key: ObjectKey) -> Problem {
         Problem(
             .notFound, "no schedule `\(key)`",
@@ -19,7 +17,7 @@ extension Applier {
         if let problem = try refusal(ofEver: change.spec, in: key.namespace) { return .refused(problem) }
         let isNew = try StateView(db: db).cron(key) == nil
         let count = try db.row("SELECT count(*) AS n FROM crons")?.integer("n") ?? 0
-        if isNew, count >= Self.cronsMax {
+        if isNew, try !allowsAnother(.crons, used: count, in: key.namespace, rows: "crons WHERE 1") {
             return .refused(
                 Problem(
                     .conflict,
@@ -141,7 +139,7 @@ extension Applier {
                 was: "\(change.at) had passed too long ago when the cluster could start it")
         }
         let waiting = try waitingJobCount()
-        if waiting >= Self.jobsWaitingMax {
+        if try !allowsAnotherJob(in: key.namespace, waiting: waiting) {
             omission = worded(
                 "the job queue was full at \(change.at) (\(waiting) jobs)",
                 was: "\(waiting) jobs waited already at \(change.at)")

@@ -5,7 +5,6 @@ internal import Raft
 
 // Jobs, from the queue to their end. Kept from feature level 5 on.
 extension Applier {
-    static let jobsWaitingMax = 10_000
     /// Ended ones, of one name and of all.
     static let jobsKeptByName = 20
     static let jobsKept = 2_000
@@ -46,6 +45,10 @@ extension Applier {
         return try enqueue(change, follows: nil, scheduledAt: nil)
     }
 
+    func allowsAnotherJob(in namespace: String, waiting: Int) throws -> Bool {
+        try allowsAnother(.queuedJobs, used: waiting, in: namespace, rows: "jobs WHERE state = 'queued'")
+    }
+
     func waitingJobCount() throws -> Int {
         try db.row("SELECT count(*) AS n FROM jobs WHERE state = 'queued'")?.integer("n") ?? 0
     }
@@ -57,7 +60,7 @@ extension Applier {
         _ change: PutJob, follows: String?, scheduledAt: Timestamp?, isLeftOut: Bool = false
     ) throws -> Applied.Outcome {
         let waiting = isLeftOut ? 0 : try waitingJobCount()
-        guard waiting < Self.jobsWaitingMax else {
+        guard try allowsAnotherJob(in: change.namespace, waiting: waiting) else {
             return .refused(
                 Problem(
                     .busy, worded("the job queue is full (\(waiting) jobs)", was: "\(waiting) jobs wait already"),
@@ -274,6 +277,7 @@ extension Applier {
     }
 
     private func forgetOldJobs(_ namespace: String, _ name: String) throws {
+        let isShared: Bool = try StateMachine.level(db) >= .level7
         // By their ends, as one that took long is the news. Each part reads an index and no job: thousands wait beside them.
         let old = try db.rows(
             """
@@ -286,13 +290,18 @@ extension Applier {
                 ORDER BY ended_at DESC, sequence DESC LIMIT -1 OFFSET ?5)
             UNION SELECT namespace, id FROM (
                 SELECT namespace, id FROM jobs WHERE ended_at IS NOT NULL
-                ORDER BY ended_at DESC, sequence DESC LIMIT -1 OFFSET ?6)
+                ORDER BY ended_at DESC, sequence DESC LIMIT ?7 OFFSET ?6)
             ORDER BY namespace, id
             """,
             [
                 namespace, name, Self.jobsKeptByName, (now + -Self.newJobsMilliseconds).milliseconds,
-                Self.newJobsKeptByName, Self.jobsKept,
+                Self.newJobsKeptByName, Self.jobsKept, isShared ? 0 : -1,
             ])
         for row in old { try remove(ObjectKey(namespace: row.text("namespace"), name: row.text("id"))) }
+        guard isShared else { return }
+        let history = SharedHistory(
+            rows: "jobs WHERE ended_at IS NOT NULL", order: ("ended_at", "sequence"), columns: ["id"],
+            kept: Self.jobsKept)
+        try history.trim(db) { row, _ in try remove(ObjectKey(namespace: row.text("namespace"), name: row.text("id"))) }
     }
 }

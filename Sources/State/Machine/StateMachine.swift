@@ -39,7 +39,7 @@ public final class StateMachine: Sendable {
             try db.execute(
                 sql: "PRAGMA foreign_keys = ON; PRAGMA cache_size = -\(kibibytes); PRAGMA secure_delete = OFF")
         }
-        configuration.maximumReaderCount = 4
+        configuration.maximumReaderCount = Self.readersMax
         // Who answers names while no daemon runs may be reading it.
         configuration.busyMode = .timeout(5)
         if let path {

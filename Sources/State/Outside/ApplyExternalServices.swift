@@ -4,8 +4,6 @@ internal import Model
 
 // Names that lead out of the cluster. Kept from feature level 5 on.
 extension Applier {
-    static let externalServicesMax = 1_000
-
     func putExternalService(_ change: PutExternalService) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
@@ -39,7 +37,9 @@ extension Applier {
         if known?.place == change.place { return .done(.unchanged) }
         if known == nil {
             let count = try db.row("SELECT count(*) AS n FROM external_services")?.integer("n") ?? 0
-            guard count < Self.externalServicesMax else {
+            guard
+                try allowsAnother(.externalServices, used: count, in: key.namespace, rows: "external_services WHERE 1")
+            else {
                 return .refused(
                     Problem(
                         .conflict,

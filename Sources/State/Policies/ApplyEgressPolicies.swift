@@ -23,7 +23,8 @@ extension Applier {
         }
         let others = try StateView(db: db).networkPolicies(namespace: key.namespace)
         guard !others.contains(where: { $0.key == key }) else { return .refused(Self.otherPolicy(key)) }
-        guard policies.count < Self.networkPoliciesMax else {
+        let own: Int = policies.count { $0.key.namespace == key.namespace }
+        guard try allowsAnother(.egressPolicies, used: policies.count, own: { own }) else {
             return .refused(
                 Problem(
                     .conflict,
@@ -48,7 +49,7 @@ extension Applier {
         let closed = try StateView(db: db).egressClosedNamespaces()
         guard closed.contains(namespace) != denies else { return .done(.unchanged) }
         if denies {
-            guard closed.count < Self.networkPoliciesMax else {
+            guard closed.count < Self.closedNamespacesMax else {
                 return .refused(Self.tooManyClosed(closed.count, flag: " --egress"))
             }
             try db.run("INSERT INTO egress_closed_namespaces VALUES (?, ?)", [namespace, version])

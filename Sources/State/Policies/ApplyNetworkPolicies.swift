@@ -5,7 +5,7 @@ internal import Model
 
 // Who may call whom. Kept from feature level 5 on. Policies stay when their app goes: it is guarded when it comes back.
 extension Applier {
-    static let networkPoliciesMax = 1_000
+    static let closedNamespacesMax = 1_000
 
     func putNetworkPolicy(_ change: PutNetworkPolicy) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
@@ -19,7 +19,8 @@ extension Applier {
         guard !others.contains(where: { $0.key == change.policy }) else {
             return .refused(Self.otherPolicy(change.policy))
         }
-        guard policies.count < Self.networkPoliciesMax else {
+        let own: Int = policies.count { $0.key.namespace == change.policy.namespace }
+        guard try allowsAnother(.networkPolicies, used: policies.count, own: { own }) else {
             return .refused(
                 Problem(
                     .conflict,
@@ -69,7 +70,7 @@ extension Applier {
         if change.denies {
             let closed = try StateView(db: db).closedNamespaces()
             if closed.contains(change.namespace) { return .done(.unchanged) }
-            guard closed.count < Self.networkPoliciesMax else { return .refused(Self.tooManyClosed(closed.count)) }
+            guard closed.count < Self.closedNamespacesMax else { return .refused(Self.tooManyClosed(closed.count)) }
             try db.run("INSERT INTO closed_namespaces VALUES (?, ?)", [change.namespace, version])
         } else {
             try db.run("DELETE FROM closed_namespaces WHERE namespace = ?", [change.namespace])

@@ -1,10 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import GRDB
 
+/// Limits how many of the state's readers one caller holds.
+public protocol ReaderShare: Sendable {
+    /// Waits until the caller may have another reader.
+    func use<Value: Sendable>(_ read: @Sendable () async throws -> Value) async throws -> Value
+}
+
 extension StateMachine {
+    /// Reads that run at the same time.
+    public static let readersMax: Int = 8
+
+    /// Set while a task works for a caller who has a share of the readers.
+    @TaskLocal public static var readerShare: (any ReaderShare)?
+
     /// Reads on a reader's thread, for callers that must not block.
     public func read<Value: Sendable>(_ body: @escaping @Sendable (StateView) throws -> Value) async throws -> Value {
-        try await database.read { db in try body(StateView(db: db)) }
+        let read: @Sendable () async throws -> Value = { [database] in
+            try await database.read { db in try body(StateView(db: db)) }
+        }
+        guard let share = Self.readerShare else { return try await read() }
+        return try await share.use(read)
     }
 
     /// Reads the file of a state that another process may be using, and changes nothing in it.

@@ -16,17 +16,22 @@ extension Applier {
         let hint = "delete those that you no longer need"
         for group in groups {
             guard let added = growth[group], added > 0, let limit = limits[group.kind] else { continue }
-            let (kind, kept) = (group.kind, change.keepNewest[group.kind] ?? .max)
-            if kept > limit.perNamespace,
-                try recordCount("kind = ? AND namespace IS ?", [kind, group.namespace]) + added > limit.perNamespace
-            {
+            let kind: String = group.kind
+            // Retention bounds such a kind.
+            guard change.keepNewest[kind] == nil else { continue }
+            let own: Int = try recordCount("kind = ? AND namespace IS ?", [kind, group.namespace])
+            if own + added > limit.perNamespace {
                 let place = group.namespace.map { " in namespace `\($0)`" } ?? ""
                 return Problem(.conflict, "limit of \(limit.perNamespace) \(kind) records reached\(place)", hint: hint)
             }
             let total = growth.reduce(0) { $0 + ($1.key.kind == kind ? $1.value : 0) }
-            if total > 0, kept > limit.perCluster, try recordCount("kind = ?", [kind]) + total > limit.perCluster {
+            guard total > 0 else { continue }
+            let shared = SharedLimit(unreserved: limit.perCluster / 2, total: limit.perCluster)
+            if !shared.allows(added, own: own, used: try recordCount("kind = ?", [kind]) + total - added) {
                 return Problem(
-                    .conflict, "limit of \(limit.perCluster) \(kind) records reached in the cluster", hint: hint)
+                    .conflict,
+                    "the cluster is near its limit of \(limit.perCluster) \(kind) records, and the rest is reserved for "
+                        + "namespaces that have few", hint: hint)
             }
         }
         return nil

@@ -34,7 +34,7 @@ extension Applier {
             if let key = ServiceRoles.records.key(of: item.id) { touched.apps.insert(key.object) }
         }
         for (kind, count) in change.keepNewest.sorted(by: { $0.key < $1.key }) {
-            try deleteRecords(where: "kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?", [kind, max(0, count)])
+            try keepNewestRecords(max(0, count), of: kind, at: level)
         }
         if change.items.contains(where: { $0.kind == TokenSession.records.kind }) { try updateTenants() }
         return .done(added.isEmpty ? .changed : .created)

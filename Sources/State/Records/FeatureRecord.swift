@@ -40,6 +40,12 @@ public struct ChangeRecords: Hashable, Codable, Sendable {
 
         public var id: RecordID { RecordID(kind: kind, name: name) }
 
+        /// For a key without a namespace: counts the record against the limits of a namespace or of another owner.
+        public func counted(in namespace: String?) -> Item {
+            var item: Item = self
+            item.label?.namespace = namespace
+            return item
+        }
     }
 
     /// A condition on records that the command does not write, but that its author has read.

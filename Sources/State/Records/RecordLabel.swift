@@ -77,7 +77,7 @@ extension FeatureRecordTable {
                 ALTER TABLE feature_records ADD COLUMN namespace TEXT;
                 ALTER TABLE feature_records ADD COLUMN owner TEXT;
                 ALTER TABLE feature_records ADD COLUMN format INTEGER NOT NULL DEFAULT 1;
-                CREATE INDEX feature_records_by_namespace ON feature_records (kind, namespace);
+                CREATE INDEX feature_records_by_namespace ON feature_records (kind, namespace, version);
                 CREATE INDEX feature_records_by_owner ON feature_records (owner) WHERE owner IS NOT NULL;
                 """)
         for id in try db.rows("SELECT kind, name FROM feature_records ORDER BY kind, name").map(RecordID.init) {
@@ -87,6 +87,7 @@ extension FeatureRecordTable {
                 "UPDATE feature_records SET namespace = ?, owner = ? WHERE kind = ? AND name = ?",
                 [label.namespace, label.owner, id.kind, id.name])
         }
+        try RecordHorizon.addForLevel6(db)
     }
 }
 

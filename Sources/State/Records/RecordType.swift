@@ -84,8 +84,10 @@ public struct RecordType<Key: RecordKey, Value: Sendable>: Sendable {
 public struct RecordLimits: Hashable, Codable, Sendable {
     /// The records without a namespace count as one namespace.
     public var perNamespace: Int
+    /// Half of it is reserved for namespaces that have few records: see `SharedLimit`.
     public var perCluster: Int
-    /// Each write deletes all but this many of the most recently written records, across all namespaces.
+    /// Replaces the other limits. Each write deletes all but this many of the most recently written records. From level 7,
+    /// each namespace also keeps its newest ones: see `SharedHistory`.
     public var keepNewest: Int?
 
     public init(perNamespace: Int = 5000, perCluster: Int = 50_000, keepNewest: Int? = nil) {

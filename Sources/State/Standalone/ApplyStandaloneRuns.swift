@@ -123,7 +123,8 @@ extension Applier {
         // After an exit of its own, the process is gone. The node cleans up the rest also when the row is gone.
         guard task.status.state.isTerminal || task.goal == .run && own.removesAtExit == true else { return }
         if let container = task.status.container {
-            try recordExit(ContainerExit(container: container, code: task.status.exitCode ?? 255, at: now))
+            try recordExit(
+                ContainerExit(container: container, code: task.status.exitCode ?? 255, at: now), in: key.namespace)
         }
         try db.run("UPDATE tasks SET pid = NULL WHERE id = ?", [task.id.raw])
         try db.run("DELETE FROM paused_tasks WHERE task = ?", [task.id.raw])

@@ -47,10 +47,11 @@ extension StateView {
 
 extension Applier {
     /// The first report of an exit counts.
-    func recordExit(_ exit: ContainerExit) throws {
+    func recordExit(_ exit: ContainerExit, in namespace: String) throws {
         guard try StateView(db: db).version(ContainerExit.records, exit.container) == nil else { return }
         var exit = exit
         exit.failure = exit.failure?.withoutCause
-        _ = try changeRecords(ChangeRecords([try ContainerExit.records.put(exit.container, exit)]))
+        _ = try changeRecords(
+            ChangeRecords([try ContainerExit.records.put(exit.container, exit).counted(in: namespace)]))
     }
 }

@@ -92,6 +92,16 @@ extension Applier {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return }
         // From level 6 on the timeline gets no more audit records, and keeps those that it has.
+        if level >= .level7 {
+            let history = SharedHistory(
+                rows: "timeline WHERE actor IS NULL", order: ("log_index", "sub"), kept: timelineKept)
+            try history.trim(db) { row, _ in
+                try db.run(
+                    "DELETE FROM timeline WHERE log_index = ? AND sub = ?",
+                    [row.integer("log_index"), row.integer("sub")])
+            }
+            return try AuditTable.trim(db)
+        }
         try db.run(
             """
             DELETE FROM timeline WHERE (?2 OR actor IS NULL) AND log_index <= (

@@ -5,9 +5,6 @@ internal import Model
 /// Volumes on their way to another node. At every moment `volumes.node` names the one node that has them whole, and tasks run
 /// with them there and nowhere else. Kept from feature level 5 on.
 extension Applier {
-    /// At the same time, in the whole cluster.
-    static let volumeMovesMax = 16
-
     func beginVolumeMove(_ change: BeginVolumeMove) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
@@ -45,13 +42,15 @@ extension Applier {
                         was: "volume `\(change.volumes.first ?? "")` is on node `\(target.name)` already"),
                     hint: "hivemind volume ls"))
         }
-        guard try view.volumeMoves().count(where: { !$0.phase.isOver }) < Self.volumeMovesMax else {
+        let moving: [String?] = try view.volumeMoves().filter { !$0.phase.isOver }.map { $0.keys.first?.namespace }
+        let own: Int = moving.count { $0 == keys.first?.namespace }
+        guard try allowsAnother(.volumeMoves, used: moving.count, own: { own }) else {
             return .refused(
                 Problem(
                     .busy,
                     worded(
-                        "limit of \(Self.volumeMovesMax) concurrent volume moves reached",
-                        was: "\(Self.volumeMovesMax) moves are under way"),
+                        "limit of \(moving.count) concurrent volume moves reached",
+                        was: "\(ClusterLimit.volumeMoves.limit.unreserved) moves are under way"),
                     hint: worded("wait for a move to finish", was: "wait until one of them is over")))
         }
         for key in keys {

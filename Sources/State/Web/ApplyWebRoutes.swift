@@ -5,9 +5,6 @@ internal import Model
 
 // Web routes and their certificates. Kept from feature level 5 on.
 extension Applier {
-    static let webRoutesMax = 10_000
-    /// A request for a domain and path of theirs is compared with each, one after the other.
-    static let headerRoutesMax = 500
     /// Certificates of domains that have no route now.
     static let restingCertificatesMax = 200
 
@@ -45,13 +42,15 @@ extension Applier {
         if let known, known.spec == change.spec { return .done(.unchanged) }
         if known == nil {
             let count = try db.row("SELECT count(*) AS n FROM web_routes")?.integer("n") ?? 0
-            guard count < Self.webRoutesMax else {
+            guard try allowsAnother(.routes, used: count, in: change.namespace, rows: "web_routes WHERE 1") else {
                 return .refused(
                     Problem(
                         .conflict, worded("limit of \(count) routes reached", was: "there are \(count) routes already"),
                         hint: worded("delete a route: hivemind route rm", was: "take some away: hivemind route rm")))
             }
-            if address.match != nil, let problem = try refusalOfHeaders() { return .refused(problem) }
+            if address.match != nil, let problem = try refusalOfHeaders(in: change.namespace) {
+                return .refused(problem)
+            }
         }
         try db.run(
             """
@@ -72,9 +71,10 @@ extension Applier {
         return .done(known == nil ? .created : .changed)
     }
 
-    private func refusalOfHeaders() throws -> Problem? {
-        let count = try db.row("SELECT count(*) AS n FROM web_routes WHERE instr(path, '#') > 0")?.integer("n") ?? 0
-        guard count >= Self.headerRoutesMax else { return nil }
+    private func refusalOfHeaders(in namespace: String) throws -> Problem? {
+        let rows = "web_routes WHERE instr(path, '#') > 0"
+        let count = try db.row("SELECT count(*) AS n FROM \(rows)")?.integer("n") ?? 0
+        if try allowsAnother(.headerRoutes, used: count, in: namespace, rows: rows) { return nil }
         return Problem(
             .conflict,
             worded(

@@ -5,7 +5,6 @@ internal import Model
 
 /// Files of models: one volume gets them from their hub, the others from that one. Kept from feature level 5 on.
 extension Applier {
-    static let weightsMax = 1_000
     /// All replicas of a service at most.
     static let placesMax = 100
 
@@ -18,11 +17,14 @@ extension Applier {
     private func put(_ change: PutWeights) throws -> Applied.Outcome {
         let (key, view) = (change.weights, StateView(db: db))
         if let known = try view.weights(key) { return try retry(known, change) }
-        guard try db.rows("SELECT name FROM weights").count < Self.weightsMax else {
+        let count = try db.rows("SELECT name FROM weights").count
+        guard try allowsAnother(.models, used: count, in: key.namespace, rows: "weights WHERE 1") else {
             return .refused(
                 Problem(
                     .conflict,
-                    worded("limit of \(Self.weightsMax) models reached", was: "there are \(Self.weightsMax) models"),
+                    worded(
+                        "limit of \(count) models reached",
+                        was: "there are \(ClusterLimit.models.limit.unreserved) models"),
                     hint: worded("delete unused models: hivemind model prune", was: "remove some: hivemind model prune")
                 ))
         }

@@ -77,7 +77,7 @@ import Testing
         #expect(try fixture.refusal(change(try tight.put(key("d"), ""), tight.delete(key("b")))) == nil)
         #expect(try fixture.refusal(change(try tight.put(key("a", in: "other"), ""))) == nil)
         let full = try fixture.refusal(change(try tight.put(key("b", in: "other"), "")))
-        #expect(full?.detail == "limit of 4 note records reached in the cluster")
+        #expect(full?.detail.hasPrefix("the cluster is near its limit of 4 note records") == true)
         #expect(try fixture.state.read { try $0.list(tight, in: "team") }.map(\.key.name) == ["a", "c", "d"])
     }
 
@@ -93,6 +93,56 @@ import Testing
         let input = StateMachine.Input(index: UInt64(fixture.log.count) + 1, term: 1, command: command)
         #expect(try fixture.state.apply([input]).touched.keys(recent).map(\.name) == ["a", "b", "c", "d"])
         #expect(try fixture.state.read { try $0.keys(recent) }.map(\.name) == ["c", "d"])
+    }
+
+    @Test func `namespaces with many records leave the reserve to one with few`() throws {
+        let fixture = try cluster(at: .level7)
+        let notes = Self.type(limits: RecordLimits(perNamespace: 25, perCluster: 100))
+        func fill(_ namespace: String) throws -> Int {
+            var count = 0
+            while try fixture.refusal(change(try notes.put(key("n\(count)", in: namespace), ""))) == nil { count += 1 }
+            return count
+        }
+        #expect(try ["a", "b", "c", "d", "e"].map(fill) == [25, 25, 4, 4, 3])
+    }
+
+    @Test(arguments: [FeatureLevel.level6, .level7])
+    func `a busy namespace displaces the history of another only below level 7`(level: FeatureLevel) throws {
+        let fixture = try cluster(at: level)
+        let history = Self.type(limits: RecordLimits(keepNewest: 20))
+        let start = UInt64(fixture.log.count)
+        try fixture.apply(change(try history.put(key("a", in: "quiet"), "")))
+        try fixture.apply(try (1...50).map { change(try history.put(key("n\($0)"), "")) })
+        func hasDropped(_ namespace: String?, after index: UInt64) throws -> Bool {
+            try fixture.state.read { try $0.hasDropped(history, in: namespace, after: index) }
+        }
+        #expect(try fixture.state.read { try $0.list(history, in: "team").count } == 20)
+        #expect(try fixture.state.read { try $0.list(history, in: "quiet").count } == (level == .level7 ? 1 : 0))
+        #expect(try hasDropped("quiet", after: start) == (level == .level6))
+        for namespace in ["team", nil] {
+            #expect(try hasDropped(namespace, after: start + 30))
+            #expect(try !hasDropped(namespace, after: start + 31))
+        }
+    }
+
+    @Test func `a history stays bounded with any number of namespaces, and reports what it has dropped`() throws {
+        let fixture = try cluster(at: .level7)
+        let history = Self.type(limits: RecordLimits(keepNewest: 10))
+        let start = UInt64(fixture.log.count)
+        try fixture.apply(try (1...120).map { change(try history.put(key("a", in: "team\($0)"), "")) })
+        #expect(try fixture.state.read { try $0.span(history).count } == 100)
+        #expect(try fixture.state.read { try $0.hasDropped(history, in: "team1", after: start) })
+        #expect(try fixture.state.read { try !$0.hasDropped(history, in: "team21", after: start + 20) })
+    }
+
+    @Test func `changes that level 6 has dropped stay dropped for a watch at level 7`() throws {
+        let fixture = try cluster(at: .level6)
+        let changes = Self.type("resource_change", limits: RecordLimits(keepNewest: 1000))
+        let first = try fixture.apply(change(try changes.put(key("first"), ""))).version
+        try fixture.apply(.changeRecords(ChangeRecords(try (1...1000).map { try changes.put(key("n\($0)"), "") })))
+        try fixture.rise()
+        #expect(try fixture.state.read { try $0.hasDropped(changes, in: "team", after: first - 1) })
+        #expect(try fixture.state.read { try !$0.hasDropped(changes, in: "team", after: first) })
     }
 
     @Test func `an unreadable or newer record fails its own key and not the list`() throws {

@@ -20,11 +20,10 @@ package enum ResourceRecords {
                 return .object(members)
             }, decode: { (try Resource($0["object"] ?? .null), $0["applied"]) }),
         level: .level6)
-    static let changesKept: Int = 1000
     /// The history that watches follow, of all kinds together.
     static let changes: RecordType<ResourceChangeKey, JSONValue> = RecordType(
-        "resource_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: changesKept))
-    /// The content of a large change, whose record in `changes` is empty. Few are kept, so the history stays below 32 MiB.
+        "resource_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 1000))
+    /// The content of a large change, whose record in `changes` is empty. Few are kept, to save space.
     static let largeChanges: RecordType<ResourceChangeKey, JSONValue> = RecordType(
         "resource_large_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 64))
     static let apps: RecordType<ObjectKey, OwnedApp> = RecordType("resource_app", coding: .snakeCase, level: .level6)

@@ -60,7 +60,7 @@ package struct ResourceWatch: Sendable {
             hint: "list the resources again, and watch from the index of that list")
         compacted.currentIndex = applied
         // An index beyond the state comes from another cluster, or from before a restore.
-        guard index <= applied, span.count < ResourceRecords.changesKept || index + 1 >= span.oldest else {
+        guard index <= applied, try !view.hasDropped(ResourceRecords.changes, in: namespace, after: index) else {
             throw compacted
         }
         var changes: [(key: ResourceChangeKey, version: UInt64)] = []

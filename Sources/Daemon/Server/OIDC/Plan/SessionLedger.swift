@@ -5,7 +5,8 @@ package import Store
 /// The sessions and the used OIDC tokens of a cluster. It plans the commands that add and prune them.
 package struct SessionLedger: Sendable {
     /// The used OIDC tokens, by their digests.
-    static let usedTokens: RecordType<String, Used> = RecordType("oidc_used", coding: .snakeCase, level: .level6)
+    static let usedTokens: RecordType<String, Used> = RecordType(
+        "oidc_used", coding: .snakeCase, level: .level6, limits: TokenSession.records.limits)
     /// A used token is remembered this long after its expiry, for nodes whose clock is behind.
     package static let marginMilliseconds: Int64 = 600_000
     /// A person's next login ends the oldest session.
@@ -67,9 +68,11 @@ package struct SessionLedger: Sendable {
         }
         var row: APITokenRow = token
         row.session = session
-        var items: [ChangeRecords.Item] = [try TokenSession.records.put(row.id, row, if: .absent)]
+        // The colon keeps it apart from the names of namespaces.
+        let share: String = "login:\(session.owner)"
+        var items: [ChangeRecords.Item] = [try TokenSession.records.put(row.id, row, if: .absent).counted(in: share)]
         let entry = Used(owner: session.owner, until: validUntil + Self.marginMilliseconds)
-        for digest in digests { items.append(try Self.usedTokens.put(digest, entry, if: .absent)) }
+        for digest in digests { items.append(try Self.usedTokens.put(digest, entry, if: .absent).counted(in: share)) }
         if isPerson {
             for old in own.dropLast(Self.sessionsMaxPerPerson - 1) { items.append(TokenSession.records.delete(old.id)) }
         }

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Model
+
+/// Notes the version of the newest record that retention has deleted, so that a reader knows whether it has missed one.
+///
+/// The note is a record with that version. Its name is `KIND/NAMESPACE`, or `KIND/*` for all namespaces.
+enum RecordHorizon {
+    static let kind: String = "horizon"
+
+    static func name(_ kind: String, _ namespace: String?) -> String { "\(kind)/\(namespace ?? "")" }
+
+    static func set(_ db: Database, _ name: String, version: Int, at time: Int64) throws {
+        try db.run(
+            "INSERT OR REPLACE INTO feature_records VALUES (?, ?, ?, ?, NULL, '{}', NULL, NULL, 1)",
+            [kind, name, version, time])
+    }
+
+    /// Part of the migration to level 7. Level 6 has deleted the oldest changes of custom resources without a note.
+    static func addForLevel6(_ db: Database) throws {
+        let sql = "SELECT count(*) AS n, min(version) AS oldest FROM feature_records WHERE kind = 'resource_change'"
+        guard let row = try db.row(sql), row.integer("n") >= 1000 else { return }
+        try set(db, name("resource_change", "*"), version: row.integer("oldest") - 1, at: 0)
+    }
+}
+
+extension Applier {
+    func keepNewestRecords(_ count: Int, of kind: String, at level: FeatureLevel) throws {
+        guard level >= .level7 else {
+            return try deleteRecords(where: "kind = ? ORDER BY version DESC, name LIMIT -1 OFFSET ?", [kind, count])
+        }
+        let history = SharedHistory(
+            rows: "feature_records WHERE kind = ?", arguments: [kind], order: ("version", "name"), kept: count)
+        try history.trim(db) { row, isOldest in
+            try deleteRecord(RecordID(kind: kind, name: row.text("name")))
+            let version: Int = row.integer("version")
+            if isOldest {
+                // The note for all namespaces replaces the older ones, which bounds their number.
+                try db.run(
+                    "DELETE FROM feature_records WHERE kind = ?1 AND name >= ?2 AND name < ?2 || '~' AND version <= ?3",
+                    [RecordHorizon.kind, RecordHorizon.name(kind, nil), version])
+            }
+            let name: String = RecordHorizon.name(kind, isOldest ? "*" : row.optionalText("namespace"))
+            try RecordHorizon.set(db, name, version: version, at: now.milliseconds)
+        }
+    }
+}
+
+extension StateView {
+    /// Whether retention may have deleted a record that was written after the index.
+    /// - Parameter namespace: nil for all.
+    public func hasDropped<Key, Value>(_ type: RecordType<Key, Value>, in namespace: String?, after index: UInt64)
+        throws -> Bool
+    {
+        guard try StateMachine.level(db) >= .level7 else {
+            let span = try recordSpan(type.kind)
+            return span.count >= type.limits.keepNewest ?? .max && index + 1 < span.oldest
+        }
+        let names: [String] = [namespace, "*"].map { RecordHorizon.name(type.kind, $0) }
+        return try recordVersions(RecordHorizon.kind, prefix: RecordHorizon.name(type.kind, nil), after: index)
+            .contains { namespace == nil || names.contains($0.name) }
+    }
+}
