@@ -2,11 +2,15 @@
 
 /// The one HTTP client: for registries and for the daemon's unix socket.
 ///
-/// Transfers run on threads of their own, at most `transfersMax` at once (the rest queue); a worker keeps its
+/// Transfers run on threads of their own, at most `transfersMax` at once for one `share` (the rest queue). A worker keeps its
 /// connections for the next request and ends after ten idle seconds. libcurl is opened by the first request.
 /// Cancelling the calling task aborts the transfer at once.
 public struct HTTPClient: Sendable {
+    /// The namespace or caller on whose behalf the task sends requests. Its slow requests do not delay those of others.
+    @TaskLocal public static var share: String?
+
     private let workers: TransferWorkers
+    private var ownShare: String?
 
     /// - Parameters:
     ///   - caBundle: PEM file; nil takes `SSL_CERT_FILE` or the system's.
@@ -30,6 +34,13 @@ public struct HTTPClient: Sendable {
         return HTTPClient(settings)
     }
 
+    /// The same client, whose requests count against this share whichever task sends them.
+    public func counted(in share: String) -> HTTPClient {
+        var client: HTTPClient = self
+        client.ownShare = share
+        return client
+    }
+
     /// Opens libcurl beside whatever the caller does next, which saves a short process some 10 ms before its first request.
     ///
     /// The process has to end by `_exit` then: `exit` would take down libraries that may be half set up.
@@ -48,7 +59,7 @@ public struct HTTPClient: Sendable {
     public func stream(_ request: HTTPRequest) async throws(HTTPError) -> HTTPStream {
         let transfer = Transfer(request)
         let guardian = TransferGuard(transfer)
-        workers.submit(transfer)
+        workers.submit(transfer, for: ownShare ?? Self.share ?? "")
         let head = try await transfer.waitForHead()
         return HTTPStream(
             status: head.status, headers: head.headers, url: head.url, body: HTTPBody(guardian: guardian))

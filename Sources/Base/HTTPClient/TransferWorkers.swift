@@ -17,34 +17,32 @@ struct TransferSettings: Sendable {
 /// connections, and ends after `idleMilliseconds`.
 final class TransferWorkers: Sendable {
     private struct State {
-        var pending: [Transfer] = []
-        var workers = 0
+        var queue: TransferQueue<Transfer>
+        /// These have a slot, and wait for a thread.
+        var ready: [(share: String, item: Transfer)] = []
         nonisolated(unsafe) var idle: [UnsafeMutableRawPointer] = []
     }
 
-    private static let pendingMax = 1024
     private static let idleMilliseconds: Int32 = 10_000
 
     let settings: TransferSettings
-    private let workersMax: Int
-    private let state = Mutex(State())
+    private let state: Mutex<State>
 
     init(settings: TransferSettings, workersMax: Int) {
         self.settings = settings
-        self.workersMax = max(1, workersMax)
+        state = Mutex(State(queue: TransferQueue(slots: workersMax)))
     }
 
-    func submit(_ transfer: Transfer) {
+    func submit(_ transfer: Transfer, for share: String) {
         enum Step { case done, full, startWorker }
         let step = state.withLock { state -> Step in
-            guard state.pending.count < Self.pendingMax else { return .full }
-            state.pending.append(transfer)
+            guard state.queue.add(transfer, for: share) else { return .full }
+            guard let next = state.queue.start() else { return .done }
+            state.ready.append(next)
             if let multi = state.idle.popLast() {
                 _ = hm_multi_wakeup(multi)
                 return .done
             }
-            guard state.workers < workersMax else { return .done }
-            state.workers += 1
             return .startWorker
         }
         switch step {
@@ -53,7 +51,8 @@ final class TransferWorkers: Sendable {
             transfer.finish(
                 .failure(
                     HTTPError(
-                        code: .timeout, message: "too many pending requests (the limit is \(Self.pendingMax))",
+                        code: .timeout,
+                        message: "too many pending requests (the limit is \(TransferQueue<Transfer>.waitingMax))",
                         hint: "try again when some requests have finished")))
         case .startWorker: startWorker()
         }
@@ -98,38 +97,44 @@ final class TransferWorkers: Sendable {
             hm_easy_cleanup(easy)
             hm_multi_cleanup(multi)
         }
-        while let transfer = takeNext(multi) {
-            Exchange(transfer: transfer, settings: settings).run(easy: easy, multi: multi)
+        var finished: String?
+        while let next = takeNext(multi, after: finished) {
+            Exchange(transfer: next.item, settings: settings).run(easy: easy, multi: multi)
+            finished = next.share
         }
     }
 
-    /// The next transfer, or nil when none came for the idle time (the worker is then counted out).
-    private func takeNext(_ multi: UnsafeMutableRawPointer) -> Transfer? {
+    /// The next transfer, or nil when none came for the idle time.
+    /// - Parameter finished: the share of the transfer that this worker has just ended.
+    private func takeNext(_ multi: UnsafeMutableRawPointer, after finished: String?) -> (share: String, item: Transfer)?
+    {
         nonisolated(unsafe) let multi = multi
         let deadline = ContinuousClock.now + .milliseconds(Int64(Self.idleMilliseconds))
+        if let finished { state.withLock { $0.queue.finish(finished) } }
         while true {
             let isOver = ContinuousClock.now >= deadline
-            let (next, isOut) = state.withLock { state -> (Transfer?, Bool) in
+            let next = state.withLock { state -> (share: String, item: Transfer)? in
                 state.idle.removeAll { $0 == multi }
-                if !state.pending.isEmpty { return (state.pending.removeFirst(), false) }
-                if isOver {
-                    state.workers -= 1
-                    return (nil, true)
-                }
-                state.idle.append(multi)
-                return (nil, false)
+                // Each ready transfer has a thread on its way, so this one takes the slot that it has freed.
+                if let next = state.queue.start() { return next }
+                if !state.ready.isEmpty { return state.ready.removeFirst() }
+                if !isOver { state.idle.append(multi) }
+                return nil
             }
-            if next != nil || isOut { return next }
+            if next != nil || isOver { return next }
             _ = hm_multi_poll(multi, Self.idleMilliseconds)
         }
     }
 
     private func failAll(_ error: HTTPError) {
-        let pending = state.withLock { state in
-            defer { state.pending = [] }
-            state.workers -= 1
-            return state.pending
+        let failed = state.withLock { state -> [Transfer] in
+            var failed: [Transfer] = []
+            while let next = state.ready.popLast() ?? state.queue.start() {
+                state.queue.finish(next.share)
+                failed.append(next.item)
+            }
+            return failed
         }
-        for transfer in pending { transfer.finish(.failure(error)) }
+        for transfer in failed { transfer.finish(.failure(error)) }
     }
 }
