@@ -110,6 +110,24 @@ import Testing
         #expect(try job(long, fixture)?.state == .completed, "the last to end is known, however old")
     }
 
+    @Test func `the finished jobs of a busy namespace do not displace those of another`() throws {
+        let fixture = try fixture()
+        let quiet = try run("quiet", fixture)
+        try end(quiet, .completed, fixture)
+        let first: Int = fixture.log.count + 1
+        let names: [String] = (0..<2_010).map { "n\($0 % 3)" }
+        try fixture.apply(names.map { .putJob(PutJob(namespace: "busy", name: $0, spec: Self.spec())) })
+        try fixture.apply(
+            names.enumerated().map { offset, name in
+                .endJob(EndJob(job: ObjectKey(namespace: "busy", name: "\(name)-\(first + offset)"), state: .completed))
+            })
+        let kept: [Int] = try Set(names).map { name in
+            try fixture.state.read { try $0.jobs(namespace: "busy", name: name) }.count
+        }
+        #expect(kept.reduce(0, +) == 2_000)
+        #expect(try job(quiet, fixture)?.state == .completed)
+    }
+
     @Test func `a full queue says so, and a time of a schedule that meets it is left out and told`() throws {
         let fixture = try fixture()
         let key = try put(.skip, fixture),

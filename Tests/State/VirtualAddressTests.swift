@@ -5,6 +5,21 @@ import Store
 import Testing
 
 @Suite struct VirtualAddressTests {
+    @Test func `a namespace with a quota leaves addresses for the others`() throws {
+        let fixture = try StateFixture(withNode: false), range = try #require(IPv4Subnet("10.51.0.0/24"))
+        let ranges = AddressRanges(containers: AddressRanges.standard.containers, virtual: range)
+        try fixture.apply(.initializeCluster(InitializeCluster(clusterID: "c", ranges: ranges)))
+        try fixture.rise()
+        func deploy(_ name: String, in namespace: String) throws -> Problem? {
+            try fixture.apply(.putQuota(PutQuota(namespace: namespace, limits: NamespaceQuota(apps: 1_000))))
+            let spec = AppSpec(key: ObjectKey(namespace: namespace, name: name), services: [StateFixture.service(name)])
+            return try fixture.refusal(.putApp(PutApp(spec: spec)))
+        }
+        let accepted: Int = try (0..<256).count { try deploy("a\($0)", in: "team") == nil }
+        #expect((180...192).contains(accepted))
+        #expect(try deploy("web", in: "shop") == nil)
+    }
+
     /// Released versions give `AddressPool.next` all rows. Members of a mixed cluster must choose the same addresses.
     @Test(arguments: UInt64(1)...3)
     func `services get the addresses that a search of the whole pool gives`(seed: UInt64) throws {

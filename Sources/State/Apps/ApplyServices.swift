@@ -23,7 +23,8 @@ extension Applier {
     ) throws -> Problem? {
         var vip = previous?.vip
         if vip == nil, spec.standalone == nil {
-            guard let address = try takeVirtualAddress(owner: "service/\(key.namespace)/\(key.name)/\(spec.name)")
+            guard try allowsAnotherVirtualAddress(in: key.namespace),
+                let address = try takeVirtualAddress(owner: "service/\(key.namespace)/\(key.name)/\(spec.name)")
             else {
                 return Problem(
                     .conflict,

@@ -167,6 +167,12 @@ extension StateView {
                 .map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("id")) })
     }
 
+    public func namespaces(runningJobsAtLeast count: Int) throws -> Set<String> {
+        guard try StateMachine.level(db) >= .level5 else { return [] }
+        let sql = "SELECT namespace FROM jobs WHERE state = 'running' GROUP BY namespace HAVING count(*) >= ?"
+        return Set(try db.rows(sql, [count]).map { $0.text("namespace") })
+    }
+
     public func runningJobCount() throws -> Int {
         guard try StateMachine.level(db) >= .level5 else { return 0 }
         return try db.row("SELECT count(*) AS n FROM jobs WHERE state = 'running'")?.integer("n") ?? 0

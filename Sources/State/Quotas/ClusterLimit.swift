@@ -31,6 +31,21 @@ extension Applier {
         return try StateMachine.level(db) >= .level7 && kind.limit.allows(own: try own(), used: used)
     }
 
+    /// From level 7, a namespace with a quota or a tenant cannot use up the last quarter of the virtual addresses.
+    func allowsAnotherVirtualAddress(in namespace: String) throws -> Bool {
+        guard try StateMachine.level(db) >= .level7, try StateView(db: db).hasStorageLimits(namespace) else {
+            return true
+        }
+        let total: Int = AddressPool.virtualOffsets(of: try StateMachine.meta(db).ranges.virtual).count
+        let sql = """
+            SELECT count(*) AS used, coalesce(sum(instr(owner, ?) = 1), 0) AS own FROM addresses
+            WHERE kind = 'vip' AND released_at IS NULL
+            """
+        guard let row = try db.row(sql, ["service/\(namespace)/"]) else { return true }
+        return SharedLimit(unreserved: total - total / 4, total: total).allows(
+            own: row.integer("own"), used: row.integer("used"))
+    }
+
     /// - Parameter rows: a table and a condition, such as `jobs WHERE state = 'queued'`.
     func allowsAnother(_ kind: ClusterLimit, used: Int, in namespace: String, rows: String) throws -> Bool {
         try allowsAnother(kind, used: used) {

@@ -310,6 +310,18 @@ import Testing
         try ground.state.read { try JobQueue.next($0, nodes: try $0.nodes(), now: ground.now) }
     }
 
+    @Test func `a namespace starts two jobs while the long jobs of another use every slot`() throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        let spec = JobSpec(service: ServiceSpec(name: "work", image: "work:1", restart: .no))
+        for namespace in Array(repeating: "team", count: 20) + Array(repeating: "shop", count: 5) {
+            try ground.apply(.putJob(PutJob(namespace: namespace, name: "a", spec: spec)))
+        }
+        for _ in 0..<6 { for change in try queue(ground).changes { try ground.apply(change) } }
+        let running: [String] = try ground.state.read { try $0.runningJobs() }.keys.map(\.namespace)
+        #expect(running.count { $0 == "team" } == 8 && running.count { $0 == "shop" } == 2)
+    }
+
     @Test func `a schedule is waited for, and of many times that passed only the last is made up for`() throws {
         var ground = try Ground(nodes: 1)
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))

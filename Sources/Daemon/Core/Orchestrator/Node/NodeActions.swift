@@ -171,7 +171,7 @@ extension NodeReconciler {
                     local.row.id,
                     ProbeRequest(
                         container: local.container, pid: started.pid, address: local.reachedAt,
-                        question: question, timeoutMilliseconds: timeout)))
+                        question: question, timeoutMilliseconds: timeout, namespace: local.row.app.namespace)))
         }
     }
 

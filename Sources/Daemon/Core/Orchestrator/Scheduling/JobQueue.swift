@@ -17,6 +17,10 @@ public enum JobQueue {
 
     /// Jobs at the same time, for each node that takes tasks.
     public static let runningPerNode = 8
+    /// While all slots are in use, a namespace may still run this many jobs, so the long jobs of others do not block it.
+    static let reservedPerNamespace: Int = 2
+    /// The jobs that run beyond the slots, in all.
+    static let reservedMax: Int = 32
     /// More wait for the next step.
     static let changesMax = 50
     /// Apps may make room without anything happening to a job.
@@ -43,8 +47,9 @@ public enum JobQueue {
         let free = most - (try state.runningJobCount() - stuck.count)
         if free > 0, let first = stuck.first, stuck.count >= min(most, changesMax) {
             step.stuckPriority = first.priority
-        } else if free > 0 {
-            let (jobs, isHeldBack) = try nextJobs(state, limit: min(free, changesMax))
+        } else if free > -reservedMax {
+            let busy: Set<String> = free > 0 ? [] : try state.namespaces(runningJobsAtLeast: reservedPerNamespace)
+            let (jobs, isHeldBack) = try nextJobs(state, limit: min(max(free, 1), changesMax), without: busy)
             step.changes += jobs.map { .startJob(JobChange(job: $0)) }
             if isHeldBack {
                 let look = now + quotaMilliseconds
@@ -58,14 +63,16 @@ public enum JobQueue {
     /// that a large one gets its turn; other namespaces go on. Only one that has no room even alone, as a quota became smaller since,
     /// is left where it is.
     /// - Returns: also whether some wait for room.
-    private static func nextJobs(_ state: StateView, limit: Int) throws -> (jobs: [ObjectKey], isHeldBack: Bool) {
+    private static func nextJobs(_ state: StateView, limit: Int, without busy: Set<String> = []) throws -> (
+        jobs: [ObjectKey], isHeldBack: Bool
+    ) {
         let quotas = Dictionary(try state.quotas().map { ($0.namespace, $0.limits) }, uniquingKeysWith: { $1 })
-        guard !quotas.isEmpty else { return (try state.nextJobs(limit: limit), false) }
+        guard !quotas.isEmpty else { return (try state.nextJobs(limit: limit, without: busy), false) }
         var chosen: [ObjectKey] = [], closed: Set<String> = [], uses: [String: NamespaceUse] = [:]
         var stuck: Set<ObjectKey> = []
         while chosen.count < limit {
             let known = closed.count + stuck.count
-            for key in try state.nextJobs(limit: limit + stuck.count, without: closed)
+            for key in try state.nextJobs(limit: limit + stuck.count, without: closed.union(busy))
             where !chosen.contains(key) && !stuck.contains(key) {
                 guard chosen.count < limit else { break }
                 let namespace = key.namespace
