@@ -14,6 +14,7 @@ let targets: [Target] = [
     c("CICUData", "Base/CICUData"),
     c("CAllocator", "Executables/CAllocator"),
     c("CProfiler", "Daemon/Monitoring/CProfiler", links: ["dl"]),
+    c("CLauncher", "Daemon/Core/Support/Runner/CLauncher"),
     c("CSocketMount", "Daemon/Server/Docker/CSocketMount"),
     .systemLibrary(name: "CNetlink", path: "Sources/Network/CNetlink", pkgConfig: "libnl-route-3.0"),
     .systemLibrary(name: "CNftables", path: "Sources/Network/CNftables", pkgConfig: "libnftables"),
@@ -63,7 +64,7 @@ let targets: [Target] = [
     // The daemon's core.
     module(
         "DaemonSupport", "Daemon/Core/Support", [.loose],
-        uses: "APIModel ContainerNetwork Store Logging NIOCore NIOPosix NIOSSL NIOTLS ServiceLifecycle"),
+        uses: "APIModel CLauncher ContainerNetwork Store Logging NIOCore NIOPosix NIOSSL NIOTLS ServiceLifecycle"),
     module("Orchestrator", "Daemon/Core/Orchestrator", [.optimized], uses: "Store"),
     module(
         "Replication", "Daemon/Core/Replication", [.optimized, .loose],

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import DaemonSupport
@@ -72,7 +73,7 @@ struct Hivemindd: AsyncParsableCommand {
 
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
-    QueryProcess.serveIfChild()
+    CallerInput(.daemon).serveIfChild()
     Watchdog.serveIfChild()
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))
     fflush(nil)

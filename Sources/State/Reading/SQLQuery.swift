@@ -27,9 +27,17 @@ extension StateMachine {
     }
 
     /// The same for the state file at `path`, within `queryMemoryBytesMax`. That limit applies to all of SQLite in this process.
-    public static func query(_ sql: String, withSecrets: Bool, at path: String) throws -> QueryView {
+    /// - Parameter whenOpen: runs when the files are open, before SQLite sees the query.
+    public static func query(_ sql: String, withSecrets: Bool, at path: String, whenOpen: () -> Void = {}) throws
+        -> QueryView
+    {
         sqlite3_hard_heap_limit64(Int64(queryMemoryBytesMax))
-        return try openForQuery(path).read { try checkedAnswer(sql, withSecrets: withSecrets, $0) }
+        return try openForQuery(path).read { db in
+            // The first read opens the write-ahead log.
+            _ = try Int.fetchOne(db, sql: "PRAGMA schema_version")
+            whenOpen()
+            return try checkedAnswer(sql, withSecrets: withSecrets, db)
+        }
     }
 
     public static var queryTimeout: Problem {

@@ -53,6 +53,15 @@ import Testing
         #expect((matching + others).filter { Branches.matches("feature/ab", $0) } == matching)
     }
 
+    @Test func `a partial listing knows the branch of HEAD, and takes no other for the only one`() {
+        let commit = String(repeating: "a", count: 40)
+        let head = Branches(listing: "ref: refs/heads/trunk\tHEAD\n\(commit)\tHEAD\n", isComplete: false)
+        #expect(head.defaultBranch == "trunk" && head.commits == ["trunk": commit])
+        let line = "\(commit)\trefs/heads/feature\n"
+        #expect(Branches(listing: line, isComplete: false).defaultBranch == nil)
+        #expect(Branches(listing: line).defaultBranch == "feature")
+    }
+
     @Test func `previews are limited, and similar branches get different names`() throws {
         var source = Self.source()
         let names = ["main", "A/b", "a-b", "_", String(repeating: "b-", count: 99)] + (1...9).map { "x\($0)" }

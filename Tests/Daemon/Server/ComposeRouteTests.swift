@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import DaemonSupport
 import Dispatch
 import HTTPAPI
 import Model
@@ -25,25 +26,27 @@ import Testing
         }
     }
 
-    @Test func `a node reads a few files at a time`() async throws {
+    @Test func `a namespace waits for its own file checks, and another does not`() async throws {
         let begun = Mutex(0), end = DispatchSemaphore(value: 0)
-        let desk = ComposeDesk { _, _ in
-            begun.withLock { $0 += 1 }
-            end.wait()
-            return ComposeCheckView(findings: [])
+        let readers = FileReaders(
+            compose: { _, _ in
+                begun.withLock { $0 += 1 }
+                end.wait()
+                return ComposeCheckView(findings: [])
+            }, model: { _ in ServedModelReport(model: "", items: []) })
+        let input = CallerInput(readers), request = ComposeCheckRequest(text: "")
+        func share(_ namespace: String, token: String) -> String {
+            Caller(kind: .token, name: token, token: token, role: .operator, namespace: namespace).share
         }
-        let request = ComposeCheckRequest(text: "")
-        func tenant(_ namespace: String) -> Caller {
-            Caller(kind: .token, name: "", token: namespace, role: .operator, namespace: namespace)
-        }
-        let (blue, green) = (tenant("blue"), tenant("green"))
-        async let first = desk.check(request, volumes: [], for: blue)
+        let (blue, alsoBlue, green) = (share("blue", token: "a"), share("blue", token: "b"), share("green", token: "c"))
+        #expect(blue == alsoBlue && blue != green)
+        async let first = input.check(request, volumes: [], for: blue)
         #expect(await eventually { begun.withLock { $0 == 1 } })
-        await #expect(throws: Problem.self) { try await desk.check(request, volumes: [], for: blue) }
-        async let second = desk.check(request, volumes: [], for: green)
-        #expect(await eventually { begun.withLock { $0 == 2 } }, "another namespace has its own share")
+        async let second = input.check(request, volumes: [], for: alsoBlue)
+        async let other = input.check(request, volumes: [], for: green)
+        #expect(await eventually { begun.withLock { $0 == 2 } })
         for _ in 1...3 { end.signal() }
-        _ = try await (first, second)
-        #expect(try await desk.check(request, volumes: [], for: blue).findings.isEmpty, "there is room again")
+        _ = try await (first, second, other)
+        #expect(begun.withLock { $0 } == 3)
     }
 }

@@ -46,13 +46,12 @@ package final class NodeBackend: Sendable {
     let logTargetDesk: LogTargetDesk
     package let page = PageSessions()
     let pageListener: PageListener
-    let composeDesk: ComposeDesk
+    let callerInput: CallerInput
     let jobProgress: JobProgressBoard
     let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
     let hubRefreshes: DurationHistogram = DurationHistogram(
         "hivemind_hub_refresh", of: "model hub refreshes on this node", bounds: [0.1, 0.5, 1, 2.5, 5, 10, 30, 60],
         labels: ["result=\"completed\"", "result=\"failed\""])
-    let readModel: ServedModelReader
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
     let operators = Mutex<[any ServiceOperator]>([])
@@ -99,9 +98,8 @@ package final class NodeBackend: Sendable {
         self.notifier = notifier
         self.logTargetDesk = logTargetDesk
         self.pageListener = pageListener
-        composeDesk = ComposeDesk(readers.compose)
+        callerInput = CallerInput(readers)
         self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
-        readModel = readers.model
         self.log = log
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import DaemonSupport
 internal import FoundationEssentials
 package import Model
 
@@ -216,7 +217,7 @@ enum HubAnswers {
     private static func read<Value: Decodable>(
         _ type: Value.Type, _ body: [UInt8], from hub: HubAddress
     ) throws(HubFault) -> Value {
-        do { return try JSON.decode(type, from: Data(body)) } catch {
+        do { return try JSON.decodeForeign(type, from: body) } catch {
             throw HubFault(
                 kind: .wrong, message: "`\(hub.host)` did not return a valid model hub response",
                 hint: "check that the hub implements the Hugging Face API and that no login page intercepts the "

@@ -68,6 +68,12 @@ package final class CallerPool: Sendable {
 }
 
 extension Caller {
+    /// The name under which `FairSlots` counts this caller's work. Each request of an administrator has its own.
+    package var share: String {
+        guard case .user(let group, _) = poolClient else { return "administrator \(UInt64.random(in: 0 ... .max))" }
+        return namespace ?? group
+    }
+
     var poolClient: SharedPool.Client {
         if role == .admin, namespace == nil { return .administrator }
         let member = "\(kind.rawValue) \(session?.owner ?? token ?? name)"

@@ -20,7 +20,7 @@ package struct JSONReply<Value: Encodable>: Sendable {
     }
 
     /// For the types that have a faster encoder of their own.
-    package static func encoded(_ json: [UInt8], index: UInt64, version: UInt64? = nil) -> Self {
+    package static func encoded(_ json: [UInt8], index: UInt64?, version: UInt64? = nil) -> Self {
         var reply = APIReply(.ok, index: index)
         reply.headers[.contentType] = "application/json"
         if let version { reply.headers[.eTag] = "\"\(version)\"" }

@@ -127,14 +127,19 @@ struct CommitRun: Sendable {
 
     /// - Returns: the last lines that the CLI printed.
     private func serveAndRun(_ job: CommitJob) async throws -> [String] {
+        // The CLI owns the job's directory, so the server keeps its files in another.
+        try await workspace.withDirectory("serve \(app)") { try await serveAndRun(job, serverDirectory: $0) }
+    }
+
+    private func serveAndRun(_ job: CommitJob, serverDirectory: String) async throws -> [String] {
         try Workspace.write(try exactJSON(job), to: job.jobFile)
         try Workspace.write(CommitJob.builderToken, to: job.builderTokenFile)
-        try ensureDirectory("\(job.directory)/spool", mode: 0o700)
+        try ensureDirectory("\(serverDirectory)/spool", mode: 0o700)
         var log: Logger = backend.log
         log.logLevel = max(log.logLevel, .warning)
         let (listening, signal) = AsyncStream.makeStream(of: Void.self)
         let server = APIServer(
-            socketPath: job.socket, dataDirectory: job.directory, routes: routesForThisTerm(), node: backend,
+            socketPath: job.socket, dataDirectory: serverDirectory, routes: routesForThisTerm(), node: backend,
             logger: log,
             authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
             onListening: { signal.finish() })
@@ -168,32 +173,43 @@ struct CommitRun: Sendable {
         let daemon: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let program: String = "/" + (daemon.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
         let limit: Int64 = source.settings.deployTimeoutMilliseconds
-        var process = ChildProcess(in: job.directory, inheriting: Self.builderVariables)
+        let buildsOnNode: Bool = job.buildMemoryBytes != nil
+        var limits = RunLimits(
+            time: .milliseconds(limit), memoryBytes: 512 << 20, diskBytes: 4 << 30, outputBytes: 32 << 20, processes: 32
+        )
+        if buildsOnNode { (limits.memoryBytes, limits.diskBytes, limits.processes) = (8 << 30, 64 << 30, 4_096) }
+        var process = RunnerJob([program, CommitJob.verb, job.jobFile], in: job.directory, limits: limits)
+        (process.isTrusted, process.logsOutput) = (buildsOnNode, true)
+        for name in buildsOnNode ? Self.builderVariables : [] {
+            process.environment[name] = ProcessInfo.processInfo.environment[name]
+        }
         process.environment["HIVEMIND_SOCKET"] = job.socket
         process.environment["HIVEMIND_NAMESPACE"] = app.namespace
-        process.secrets = Self.values(in: job.env)
-        let outcome: ChildProcess.Outcome
-        do { outcome = try await process.run([program, CommitJob.verb, job.jobFile], milliseconds: limit) } catch let
-            killed as ChildProcess.Killed
+        let secrets: [Secret] = Self.values(in: job.env)
+        let outcome: RunOutcome
+        do { outcome = try await Runner.git.run(process, for: source.key.namespace) } catch let killed as RunLimitError
         {
+            if killed.limit == .freeSpace { throw SourceFailure.diskFull }
             var failure: SourceFailure =
-                killed.cause == .output
-                ? SourceFailure("the build printed more than 32 MiB", hint: "make the build print less")
-                : SourceFailure(
+                killed.limit == .time
+                ? SourceFailure(
                     "the build and the deploy did not finish within \(DurationText.text(milliseconds: limit))",
                     hint: "fix the step that hangs, or raise --deploy-timeout")
+                : SourceFailure(
+                    killed.message(about: "the deploy of the commit"),
+                    hint: "make the Compose file and the files that it uses smaller")
             // A rollout continues without the CLI, so the next attempt finds its result.
             let isRollingOut: Bool = try await backend.state.read { try $0.rollout(app: app)?.state == .running }
-            (failure.log, failure.permanent) = (killed.log, !isRollingOut || deployment.failure?.commit == job.commit)
+            failure.log = lastLines(30, of: killed.log, hiding: secrets)
+            failure.permanent = !isRollingOut || deployment.failure?.commit == job.commit
             throw failure
         }
-        if outcome.status == 0 { return outcome.lastLines(100) }
+        if outcome.status == 0 { return lastLines(100, of: outcome.log, hiding: secrets) }
         var failure: SourceFailure =
-            try FileManager.default.contents(atPath: job.failureFile).map {
-                try JSON.decodeExact(SourceFailure.self, from: $0)
-            }
+            try Workspace.read(job.failureFile).map { try JSON.decodeExact(SourceFailure.self, from: $0) }
             ?? SourceFailure("`\(program)` exited with code \(outcome.status)")
-        (failure.message, failure.log) = (Secret.hide(process.secrets, in: failure.message), outcome.lastLines(30))
+        failure.message = Secret.hide(secrets, in: failure.message)
+        failure.log = lastLines(30, of: outcome.log, hiding: secrets)
         throw failure
     }
 

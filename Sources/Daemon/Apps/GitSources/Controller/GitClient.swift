@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import BaseText
+internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -10,6 +12,18 @@ struct GitClient: Sendable {
     private static let bytesMax: Int = 1 << 30
     private static let filesMax: Int = 200_000
     private static let historyDepth: Int = 100
+    /// The branches that match the patterns for previews.
+    private static let branchesMax: Int = 5_000
+    /// The directory holds the download and the files of the commit.
+    private static let limits = RunLimits(
+        time: .seconds(60), memoryBytes: 1 << 30, diskBytes: 3 << 30, outputBytes: 1 << 20, processes: 32)
+    /// Adds up the output of `git ls-tree`, which is too long for the daemon to read. It stops above `filesMax`.
+    private static let measuringProgram: String = """
+        { git "$@" || echo failed; } | awk '
+            $1 == "failed" { failed = 1; exit }
+            { bytes += $4; if ($1 == 160000) modules++; if (NR > \(filesMax)) exit }
+            END { if (failed) exit 1; printf "%d %.0f %d", NR, bytes, modules }'
+        """
     private static let tooLarge = SourceFailure(
         "the repository is too large: a commit may have 1 GiB and 200,000 files",
         hint: "remove large files, or deploy from a smaller repository", permanent: true)
@@ -18,7 +32,10 @@ struct GitClient: Sendable {
 
     private let url: GitURL
     private let nodeName: String
-    private var process: ChildProcess
+    private let namespace: String
+    private let directory: String
+    private var environment: [String: String] = [:]
+    private var secrets: [Secret] = []
     private var options: [String] = [
         "gc.auto=0", "maintenance.auto=false", "pack.threads=1", "core.bigFileThreshold=32m",
     ]
@@ -28,8 +45,9 @@ struct GitClient: Sendable {
         let settings: SourceSettings = source.settings
         url = try settings.url()
         nodeName = store.backend.identity.name
-        process = ChildProcess(in: directory)
-        process.environment.merge([
+        namespace = source.key.namespace
+        self.directory = directory
+        environment.merge([
             "GIT_CONFIG_NOSYSTEM": "1", "GIT_TERMINAL_PROMPT": "0", "GIT_DIR": "\(directory)/clone",
             "GIT_ALLOW_PROTOCOL": "\(url.scheme.rawValue):https",
         ]) { $1 }
@@ -37,18 +55,22 @@ struct GitClient: Sendable {
             // The repository usually belongs to the user who pushes. With `--no-local`, only `git upload-pack` reads
             // it, which runs none of its hooks. That program does not get the options of `-c`.
             try Workspace.write("[safe]\ndirectory = *\n", to: "\(directory)/gitconfig")
-            process.environment["GIT_CONFIG_GLOBAL"] = "\(directory)/gitconfig"
-            process.environment["GIT_NO_LAZY_FETCH"] = "1"
+            environment["GIT_CONFIG_GLOBAL"] = "\(directory)/gitconfig"
+            environment["GIT_NO_LAZY_FETCH"] = "1"
         }
-        if let ca: String = settings.ca { try Workspace.write(ca, to: "\(directory)/ca") }
-        process.environment["GIT_SSL_CAINFO"] =
-            settings.ca == nil ? process.environment["SSL_CERT_FILE"] : "\(directory)/ca"
+        // Git gets a copy of the daemon's certificates, because it may not be allowed to read their file.
+        let trusted: String? =
+            [.https, .http].contains(url.scheme) ? ProcessInfo.processInfo.environment["SSL_CERT_FILE"] : nil
+        if let ca: String = settings.ca ?? trusted.flatMap(Self.certificates) {
+            try Workspace.write(ca, to: "\(directory)/ca")
+            environment["GIT_SSL_CAINFO"] = "\(directory)/ca"
+        }
         guard let name: String = settings.credentials else { return }
         let secret: String = try await store.text(ofSecret: name, of: source).text
         if url.scheme == .ssh {
             try Workspace.write(secret + "\n", to: "\(directory)/key")
             try Workspace.write(settings.knownHosts ?? "", to: "\(directory)/known_hosts")
-            process.environment["GIT_SSH_COMMAND"] = [
+            environment["GIT_SSH_COMMAND"] = [
                 "ssh -F /dev/null -i key", "IdentitiesOnly=yes", "BatchMode=yes", "UserKnownHostsFile=known_hosts",
                 "GlobalKnownHostsFile=/dev/null", "UpdateHostKeys=no", "LogLevel=ERROR", "ConnectTimeout=25",
                 "ServerAliveInterval=20",
@@ -62,23 +84,60 @@ struct GitClient: Sendable {
                 hint: "a private key needs an ssh URL")
         }
         let parts: [Substring] = secret.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
-        process.secrets = [Secret(String(parts[parts.count - 1]))]
-        process.environment["GIT_USER"] = parts.count == 2 ? String(parts[0]) : "x-access-token"
-        process.environment["GIT_PASSWORD"] = process.secrets[0].text
+        secrets = [Secret(String(parts[parts.count - 1]))]
+        environment["GIT_USER"] = parts.count == 2 ? String(parts[0]) : "x-access-token"
+        environment["GIT_PASSWORD"] = secrets[0].text
         // Limited to the origin, so that a redirect to another server gets no credentials.
         options.append("credential.\(url.origin).helper=\(Self.credentialProgram)")
     }
 
-    /// The host key that ssh has accepted.
-    var knownHosts: String? {
-        FileManager.default.contents(atPath: "\(process.directory)/known_hosts").map {
-            String(decoding: $0, as: UTF8.self)
-        }
+    /// The file may also contain a private key, which is left out.
+    private static func certificates(at path: String) -> String? {
+        guard let data: Data = FileManager.default.contents(atPath: path) else { return nil }
+        var isKey: Bool = false
+        return String(decoding: data, as: UTF8.self).splitBytes(at: "\n").filter { line in
+            if line.hasBytePrefix("-----BEGIN") { isKey = line.containsBytes("KEY") }
+            return !isKey
+        }.joined(separator: "\n") + "\n"
     }
 
-    func branches() async throws -> Branches {
-        Branches(
-            listing: try await git(["ls-remote", "--symref", "--", url.text, "HEAD", "refs/heads/*"], seconds: 30).text)
+    /// The host key that ssh has accepted.
+    var knownHosts: String? { Workspace.read("\(directory)/known_hosts").map { String(decoding: $0, as: UTF8.self) } }
+
+    /// Lists the branches that a source needs. Git skips the others, so their number costs the daemon nothing.
+    func branches(of source: Source) async throws -> Branches {
+        let production: String? = source.production.branch
+        let previews: [String] = source.settings.previewDomain == nil ? [] : source.settings.previewBranches ?? ["*"]
+        let wanted: [String] = [production, "main", "master"].compactMap(\.self) + previews
+        guard let found: Branches = try await list(wanted, countMax: previews.isEmpty ? 100 : Self.branchesMax) else {
+            throw SourceFailure(
+                previews.isEmpty
+                    ? "the repository has too many references whose names end like those of its branches"
+                    : "more than \(Self.branchesMax) branches match the patterns for previews",
+                hint: "delete old branches, or choose fewer for previews with --preview-branch")
+        }
+        if found.defaultBranch != nil || production.flatMap({ found.commits[$0] }) != nil { return found }
+        // The only branch of a repository is its default branch, whatever its name.
+        return try await list(["*"], countMax: 100) ?? found
+    }
+
+    /// - Returns: nil if more than `countMax` branches match.
+    private func list(_ patterns: [String], countMax: Int) async throws -> Branches? {
+        var limits: RunLimits = Self.limits
+        // A line has a commit and a name of at most 250 bytes.
+        (limits.time, limits.memoryBytes, limits.outputBytes) = (.seconds(30), 512 << 20, countMax * 330)
+        let arguments: [String] =
+            ["ls-remote", "--symref", "--", url.text, "HEAD"] + patterns.map { "refs/heads/\($0)" }
+        let outcome: RunOutcome
+        do { outcome = try await run(["git"], arguments, limits) } catch let error as RunLimitError {
+            if error.limit == .output { return nil }
+            throw failure(error)
+        }
+        return await Thread.value {
+            // HEAD has two lines.
+            guard outcome.text.splitBytes(at: "\n").count <= countMax + 2 else { return nil }
+            return Branches(listing: outcome.text, isComplete: patterns.contains("*"))
+        }
     }
 
     /// Downloads the newest commit of a branch.
@@ -106,56 +165,80 @@ struct GitClient: Sendable {
     /// Measures the commit first, because a small download can unpack to any size.
     /// - Returns: whether the commit has submodules, which stay empty.
     func checkOut(_ commit: String, to path: String) async throws -> Bool {
-        let entries: [Substring] = try await git(["ls-tree", "-r", "-t", "-l", "--abbrev=4", commit]).text.split(
-            separator: "\n", maxSplits: Self.filesMax)
-        let bytes: Int = entries.reduce(0) { (sum: Int, entry: Substring) -> Int in
-            sum + min(Self.bytesMax + 1, Int(entry.prefix { $0 != "\t" }.split(separator: " ").last ?? "") ?? 0)
-        }
-        guard entries.count <= Self.filesMax, bytes <= Self.bytesMax else { throw Self.tooLarge }
+        let sums: [Int] = try await git(
+            ["ls-tree", "-r", "-t", "-l", "--abbrev=4", commit], through: ["sh", "-c", Self.measuringProgram, "sh"]
+        ).text.split(separator: " ").map { Int($0) ?? .max }
+        guard sums.count == 3, sums[0] <= Self.filesMax, sums[1] <= Self.bytesMax else { throw Self.tooLarge }
         try FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
         try await git(["--work-tree=\(path)", "read-tree", "-u", "--reset", commit], seconds: 300)
-        return entries.contains { $0.hasPrefix("160000") }
+        return sums[2] > 0
     }
 
     /// A note if the branch no longer contains the commit that was deployed before.
     func forcePushNote(from old: String, to new: String, branch: String) async throws -> String? {
         if try await git(["cat-file", "commit", new]).text.contains("\nparent \(old)\n") { return nil }
-        if FileManager.default.fileExists(atPath: "\(process.directory)/clone/shallow") {
+        if FileManager.default.fileExists(atPath: "\(directory)/clone/shallow") {
             try await git(
                 [
                     "fetch", "--quiet", "--keep", "--no-tags", "--depth=\(Self.historyDepth)", "origin",
                     "refs/heads/\(branch)",
                 ], seconds: 30)
         }
-        let history: [Substring] = try await git(["rev-list", new, "--"]).text.split(separator: "\n")
+        let history: [Substring] = try await git(["rev-list", "--max-count=10000", new, "--"]).text.split(
+            separator: "\n")
         if history.contains(old[...]) { return nil }
         let cause: String = history.count < Self.historyDepth ? "a force-push" : "a force-push or a very large push"
         return "\(cause) to branch `\(branch)` replaced commit \(old.prefix(12)) with \(new.prefix(12))"
     }
 
+    /// - Parameter program: gets git's arguments.
     @discardableResult
-    private func git(_ arguments: [String], seconds: Int64 = 60) async throws -> ChildProcess.Outcome {
-        let limits: [String] = ["prlimit", "--core=0", "--fsize=\(Self.bytesMax)", "--data=\(2 * Self.bytesMax)"]
-        let subject: String = url.scheme == .file ? "\(url.text) on node `\(nodeName)`, the leader" : url.text
-        var hint: String =
-            url.scheme == .file
+    private func git(_ arguments: [String], through program: [String] = ["git"], seconds: Int = 60) async throws
+        -> RunOutcome
+    {
+        var limits: RunLimits = Self.limits
+        limits.time = .seconds(seconds)
+        do { return try await run(program, arguments, limits) } catch let error as RunLimitError {
+            throw failure(error)
+        }
+    }
+
+    private var subject: String { url.scheme == .file ? "\(url.text) on node `\(nodeName)`, the leader" : url.text }
+
+    private var usualHint: String {
+        url.scheme == .file
             ? "the repository must be at that path on every node that can lead; otherwise use an ssh or https URL"
             : "check the URL, the server and --credentials; the cluster retries automatically"
-        let outcome: ChildProcess.Outcome
-        do {
-            outcome = try await process.run(
-                limits + ["git"] + options.flatMap { ["-c", $0] } + arguments, milliseconds: seconds * 1_000)
-        } catch let killed as ChildProcess.Killed {
-            if killed.cause == .output { throw Self.tooLarge }
-            throw SourceFailure("cannot read git repository \(subject): timed out after \(seconds) s", hint: hint)
+    }
+
+    private func failure(_ error: RunLimitError) -> SourceFailure {
+        switch error.limit {
+        case .time:
+            SourceFailure(
+                "cannot read git repository \(subject): timed out after \(error.limits.time.components.seconds) s",
+                hint: usualHint)
+        case .freeSpace: .diskFull
+        case .memory, .disk, .output, .processes:
+            SourceFailure(
+                "the repository is too large: \(error.message(about: "git"))", hint: Self.tooLarge.hint, permanent: true
+            )
         }
+    }
+
+    /// - Throws: `RunLimitError`, or a `SourceFailure` if git fails.
+    private func run(_ program: [String], _ arguments: [String], _ limits: RunLimits) async throws -> RunOutcome {
+        var job = RunnerJob(program + options.flatMap { ["-c", $0] } + arguments, in: directory, limits: limits)
+        job.environment.merge(environment) { $1 }
+        // Only an administrator can choose a repository on the node, and it may be in any user's home directory.
+        job.isTrusted = url.scheme == .file
+        let outcome: RunOutcome = try await Runner.git.run(job, for: namespace)
         if outcome.status == 0 { return outcome }
         if outcome.status == 127 {
             throw SourceFailure("git is not installed on the leader", hint: "on every node, run: apt install git")
         }
         // Git ends many errors with two lines of general advice.
-        let lines: [String] = outcome.lastLines(6).filter {
+        let lines: [String] = lastLines(6, of: outcome.log, hiding: secrets).filter {
             !$0.hasPrefix("Please make sure") && !$0.hasPrefix("and the repository")
         }
         var text: String = lines.suffix(3).map { $0.trimmingPrefix("fatal: ") }.joined(separator: "; ")
@@ -165,6 +248,7 @@ struct GitClient: Sendable {
         if url.scheme == .git, let cause: Range<String.Index> = text.ranges(of: "errno=").last {
             text = String(text[cause.upperBound...])
         }
+        var hint: String = usualHint
         if text.hasSuffix("/' not found") {
             hint = "check the URL and --credentials; a static web server needs `git update-server-info` after each push"
         }
@@ -174,4 +258,9 @@ struct GitClient: Sendable {
             "cannot read git repository \(subject): \(text)",
             hint: text.contains("Host key") ? "verify the server's host key, and pass it with --known-hosts" : hint)
     }
+}
+
+extension SourceFailure {
+    static let diskFull = SourceFailure(
+        "the disk of the leader is nearly full", hint: "free disk space with `hivemind system prune`")
 }

@@ -215,7 +215,7 @@ package final class SourceController: Controller {
         do {
             result = try await workspace.withDirectory("check \(source.key)") { directory in
                 let git: GitClient = try await GitClient(source, store, in: directory)
-                let branches: Branches = try await git.branches()
+                let branches: Branches = try await git.branches(of: source)
                 knownHosts = git.knownHosts
                 return .success(branches)
             }

@@ -32,9 +32,23 @@ struct Workspace: Sendable {
         return try result.get()
     }
 
+    /// A child process may have put a link at the path, so this replaces whatever is there.
     static func write(_ text: String, to path: String) throws {
-        try Data(text.utf8).write(to: URL(filePath: path))
-        chmod(path, 0o600)
+        unlink(path)
+        let file: Int32 = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        guard file >= 0 else { throw SourceFailure("cannot create `\(path)`: \(ProgramFault(number: errno))") }
+        defer { close(file) }
+        guard Glibc.write(file, text, text.utf8.count) == text.utf8.count else { throw SourceFailure.diskFull }
+    }
+
+    /// Reads a file that a child process has written. It follows no link, and cuts the file at `bytesMax`.
+    static func read(_ path: String, bytesMax: Int = 1 << 20) -> Data? {
+        let file: Int32 = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        var bytes = [UInt8](repeating: 0, count: max(0, min(bytesMax, Int(lseek(file, 0, SEEK_END)))))
+        let count: Int = pread(file, &bytes, bytes.count, 0)
+        return count < 0 ? nil : Data(bytes[..<count])
     }
 
     /// Removes the files of interrupted work, and unused caches. No work may be running.

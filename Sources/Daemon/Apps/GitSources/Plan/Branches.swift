@@ -6,15 +6,20 @@ internal import Model
 package struct Branches: Hashable, Sendable {
     package var commits: [String: String] = [:]
     private var head: String?
+    private let isComplete: Bool
 
     /// Reads the output of `git ls-remote --symref`, and skips all other lines.
-    package init(listing: String) {
+    /// - Parameter isComplete: false if git was asked only for some branches.
+    package init(listing: String, isComplete: Bool = true) {
+        self.isComplete = isComplete
         let prefix: String = "refs/heads/"
         for line in listing.splitBytes(at: "\n") {
             let fields: [String] = line.splitBytes(at: "\t")
             guard fields.count == 2 else { continue }
             if fields[1] == "HEAD", fields[0].hasPrefix("ref: \(prefix)") {
                 head = String(fields[0].dropFirst("ref: \(prefix)".count))
+            } else if fields[1] == "HEAD", let head, Self.isName(head), Self.isCommit(fields[0]) {
+                commits[head] = fields[0]
             } else if fields[1].hasPrefix(prefix), Self.isCommit(fields[0]) {
                 let name = String(fields[1].dropFirst(prefix.count))
                 if Self.isName(name) { commits[name] = fields[0] }
@@ -24,7 +29,8 @@ package struct Branches: Hashable, Sendable {
 
     /// The HEAD of a new bare repository often names a branch that was never pushed.
     package var defaultBranch: String? {
-        let candidates: [String?] = [head, "main", "master", commits.count == 1 ? commits.keys.first : nil]
+        let only: String? = isComplete && commits.count == 1 ? commits.keys.first : nil
+        let candidates: [String?] = [head, "main", "master", only]
         return candidates.compactMap { $0 }.first { commits[$0] != nil }
     }
 

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
-package import Model
+package import HTTPAPI
+internal import Model
 internal import NodeMetrics
 internal import Store
 
 /// The state as SQL sees it, and numbers for scrapers.
 extension NodeBackend {
-    package func query(_ sql: String, withSecrets: Bool) async throws -> QueryView {
-        try await QueryProcess.query(sql, withSecrets: withSecrets, of: state)
+    /// - Returns: a `QueryView` in JSON.
+    package func query(_ sql: String, for caller: Caller) async throws -> [UInt8] {
+        try await callerInput.query(sql, withSecrets: caller.role == .admin, of: state, for: caller.share)
     }
 
     package func metrics() async -> String {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Sessions
@@ -70,7 +71,7 @@ struct ResticRepository: Sendable {
         // Restic 0.16 writes no summary. If the search fails they count as complete, and a restore of an empty one fails.
         let unsure = all.filter { $0.summary == nil && $0.programVersion != nil }.map(\.id)
         guard !unsure.isEmpty, let list = try? await run(["find", "--json", "--no-lock", "--tag", Self.tag, "*.tar"]),
-            let hits = try? JSON.decode([Hits].self, from: Data(list))
+            let hits = try? JSON.decodeForeign([Hits].self, from: list)
         else { return empty }
         return empty.union(Set(unsure).subtracting(hits.map(\.snapshot)))
     }
@@ -85,7 +86,7 @@ struct ResticRepository: Sendable {
     }
 
     static func snapshots(_ list: [UInt8]) throws -> [Snapshot] {
-        try (JSON.decode([Snapshot]?.self, from: Data(list)) ?? []).sorted { ($0.time, $0.id) < ($1.time, $1.id) }
+        try (JSON.decodeForeign([Snapshot]?.self, from: list) ?? []).sorted { ($0.time, $0.id) < ($1.time, $1.id) }
     }
 
     /// No error for those that are gone already. What nobody else needs of them goes with them.

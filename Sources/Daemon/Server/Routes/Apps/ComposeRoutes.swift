@@ -22,7 +22,8 @@ package enum ComposeRoutes {
                         .payloadTooLarge, "\(what) has \(text.utf8.count) bytes, more than \(bytesMax)",
                         hint: "deploy it from a machine that has the file: hivemind up")
                 }
-                return try .json(try await backend.checkCompose(file, namespace: namespace, for: request.caller))
+                return .encoded(
+                    try await backend.checkCompose(file, namespace: namespace, for: request.caller), index: nil)
             }
         ]
     }

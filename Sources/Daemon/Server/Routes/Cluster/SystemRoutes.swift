@@ -9,17 +9,12 @@ internal import Model
 /// SQL, disks, version and what supervisors and scrapers ask for.
 package enum SystemRoutes {
     package static func routes(_ backend: NodeBackend, version: VersionView) -> [Route] {
-        // One query at a time for each token, and one slot that only administrators get.
-        let queries = CallerPool(of: "SQL queries", capacity: 4)
         let hubStates: SharedAnswers<Int, HubState> = SharedAnswers(countMax: 1)
         return [
             Route(SystemAPI.query, reads: .local) { request in
-                let slot = try await queries.take(for: request.caller, within: .seconds(15))
-                defer { slot.release() }
                 let index = await backend.appliedIndex()
-                let answer = try await backend.query(
-                    try request.json(for: SystemAPI.query).sql, withSecrets: request.caller.role == .admin)
-                return try .json(answer, index: index)
+                let answer = try await backend.query(try request.json(for: SystemAPI.query).sql, for: request.caller)
+                return .encoded(answer, index: index)
             },
             Route(SystemAPI.diskUsage, isImageWork: true) { _ in
                 let list = try await backend.diskUse()

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Model
+
+/// The end of a child process's log, safe to store and print.
+func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) -> [String] {
+    Secret.hide(secrets, in: String(decoding: log, as: UTF8.self)).split(whereSeparator: \.isNewline).suffix(count)
+        .map { (line: Substring) -> String in
+            // Buildah names the cause at the end of a long line.
+            let scalars: Substring.UnicodeScalarView = line.unicodeScalars
+            guard scalars.count > 300 else { return oneLine(line, 300) }
+            return oneLine(line, 120) + " ... " + oneLine(Substring(scalars.suffix(175)), 175)
+        }
+}
+
+/// Makes a text from a repository or a server safe to store and print.
+func oneLine(_ text: some StringProtocol, _ length: Int) -> String {
+    String(String.UnicodeScalarView(text.unicodeScalars.prefix(length).map { Validation.isControl($0) ? " " : $0 }))
+}
