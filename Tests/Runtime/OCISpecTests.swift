@@ -3,6 +3,7 @@ import ContainerdAPI
 import FoundationEssentials
 import Glibc
 import Model
+import Programs
 import SwiftProtobuf
 import Testing
 
@@ -292,10 +293,38 @@ struct SeccompProfileTests {
     }
 
     @Test
+    func `no socket rule admits the kernel's crypto API or the hypervisor`() {
+        let rules = SeccompProfile.make(capabilities: Set(Capabilities.known)).syscalls
+        func admits(_ family: UInt64) -> Bool {
+            rules.filter { $0.names.contains("socket") }.contains { rule in
+                (rule.args ?? []).allSatisfy {
+                    $0.op == "SCMP_CMP_LT" ? family < $0.value : ($0.op == "SCMP_CMP_EQ") == (family == $0.value)
+                }
+            }
+        }
+        let denied: [UInt64] = (0...45).filter { !admits($0) }
+        #expect(denied == [38, 40])
+        #expect(!admits(1 << 32 | 38) && !admits(1 << 32 | 40))
+    }
+
+    @Test
     func `names this machine does not know are left out`() {
         #expect(SeccompProfile.isKnown("openat"))
         #expect(!SeccompProfile.isKnown("no_such_call"))
         #expect(SeccompProfile.make(capabilities: [], isKnown: { $0 == "read" }).syscalls[0].names == ["read"])
+    }
+}
+
+struct AppArmorTests {
+    @Test(arguments: [true, false])
+    func `the profile compiles, and pins its ABI where the host has it`(hasABI: Bool) throws {
+        let text: String = AppArmor.text(hasABI: hasABI, daemonLabel: "my daemon (enforce)\n")
+        #expect(text.hasPrefix("abi <abi/3.0>,\n") == hasABI)
+        let lines: [Substring] = text.split(separator: "\n").map { $0.drop { $0 == " " } }
+        #expect(lines.contains("deny network alg,") && lines.contains("signal (receive) peer=\"my daemon\","))
+        let script: String = #"printf %s "$1" | /sbin/apparmor_parser --skip-kernel-load --skip-cache --quiet"#
+        let parser: Int32 = try ProgramStart("/bin/sh", ["-c", script, "sh", text]).begin()
+        #expect(ProgramStart.wait(for: parser) == 0, "the test needs the package apparmor: run scripts/setup test")
     }
 }
 

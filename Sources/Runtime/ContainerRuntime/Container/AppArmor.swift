@@ -28,6 +28,9 @@ enum AppArmor {
         // Made into what the kernel takes once; after that each start only hands it over.
         let folder = "\(directory)/apparmor"
         let path = "\(folder)/\(profile)"
+        let text: String = Self.text(
+            hasABI: access("/etc/apparmor.d/abi/3.0", R_OK) == 0, daemonLabel: HostFacts.text("/proc/self/attr/current")
+        )
         do {
             try TaskFiles.makeDirectories(folder)
             if HostFacts.text(path) != text { try TaskFiles.write(text, to: path) }
@@ -41,13 +44,24 @@ enum AppArmor {
             ? .loaded : .failed("\(parser) rejected the profile; see the daemon's log for its output")
     }
 
-    static let text = """
+    /// - Parameters:
+    ///   - hasABI: whether the host has the file of ABI 3.0. In later ABIs, `network` excludes Unix sockets.
+    ///   - daemonLabel: the daemon's own profile and its mode, such as `hivemindd (enforce)`.
+    static func text(hasABI: Bool, daemonLabel: String?) -> String {
+        let name: Substring = (daemonLabel ?? "").prefix { !"(\"\0\n".contains($0) }
+        let daemon: Substring = name.last == " " ? name.dropLast() : name
+        return (hasABI ? "abi <abi/3.0>,\n" : "") + rules(daemon: daemon.isEmpty ? "unconfined" : String(daemon))
+    }
+
+    private static func rules(daemon: String) -> String {
+        """
         #include <tunables/global>
 
         profile \(profile) flags=(attach_disconnected,mediate_deleted) {
           #include <abstractions/base>
 
           network,
+          deny network alg,
           capability,
           file,
           umount,
@@ -55,13 +69,15 @@ enum AppArmor {
           # The host, and runc where it has a profile of its own, may end processes; containers' own processes each other.
           signal (receive) peer=unconfined,
           signal (receive) peer=runc,
+          signal (receive) peer=crun,
+          signal (receive) peer="\(daemon)",
           signal (send,receive) peer=\(profile),
           ptrace (trace,read,tracedby,readby) peer=\(profile),
 
           deny mount,
 
           deny @{PROC}/* w,
-          deny @{PROC}/{[^1-9],[^1-9][^0-9],[^1-9s][^0-9y][^0-9s],[^1-9][^0-9][^0-9][^0-9/]*}/** w,
+          deny @{PROC}/{[^1-9/],[^1-9/][^0-9/],[^1-9s/][^0-9y/][^0-9s/],[^1-9/][^0-9/][^0-9/][^0-9/]*}/** w,
           deny @{PROC}/sys/[^k]** w,
           deny @{PROC}/sys/kernel/{?,??,[^s][^h][^m]**} w,
           deny @{PROC}/sysrq-trigger rwklx,
@@ -78,4 +94,5 @@ enum AppArmor {
         }
 
         """
+    }
 }

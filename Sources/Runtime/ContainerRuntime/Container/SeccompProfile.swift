@@ -34,10 +34,12 @@ enum SeccompProfile {
                     args: [.init(index: 0, value: namespaceFlags, valueTwo: 0, op: "SCMP_CMP_MASKED_EQ")]))
             rules.append(Rule(names: ["clone3"], action: "SCMP_ACT_ERRNO", errnoRet: 38))
         }
-        // Sockets of every family but AF_VSOCK, which reaches the hypervisor.
-        rules.append(
-            Rule(
-                names: ["socket"], action: "SCMP_ACT_ALLOW", args: [.init(index: 0, value: 40, op: "SCMP_CMP_NE")]))
+        // Every family except AF_ALG (38), whose bugs let a container change cached files, and AF_VSOCK (40), which
+        // reaches the hypervisor. No rule is open upwards: the filter compares 64 bits, and the kernel uses only 32.
+        let families: [OCIDocument.Seccomp.Argument] =
+            [.init(index: 0, value: 38, op: "SCMP_CMP_LT")]
+            + laterFamilies.map { .init(index: 0, value: $0, op: "SCMP_CMP_EQ") }
+        rules += families.map { Rule(names: ["socket"], action: "SCMP_ACT_ALLOW", args: [$0]) }
         return OCIDocument.Seccomp(
             defaultAction: "SCMP_ACT_ERRNO", defaultErrnoRet: 1, architectures: architectures, syscalls: rules)
     }
@@ -60,6 +62,9 @@ enum SeccompProfile {
     private static let namespaceFlags: UInt64 = 0x7E02_0000
     /// Linux, Linux with 16-bit uids, SVr4-like address layouts, and the question what it is.
     private static let personalities: [UInt64] = [0x0, 0x0008, 0x20000, 0x20008, 0xFFFF_FFFF]
+
+    /// The allowed socket families above AF_ALG.
+    private static let laterFamilies: [UInt64] = [39, 41, 42, 43, 44, 45, 46, 47]
 
     private static func list(_ text: String) -> [String] { text.split(whereSeparator: \.isWhitespace).map(String.init) }
 
