@@ -24,6 +24,8 @@ import Testing
             ("repository_owner", "acme", true), ("project_path", "acme/*", true), ("project_id", "7", true),
             ("sub", "repo:*:ref:refs/heads/main", false), ("sub", "repo:*/shop:*", false), ("sub", "repo:acme*", false),
             ("sub", "*:acme/shop:*", false), ("sub", "environment:prod", false), ("ref", "main", false),
+            ("sub", "repo:acme@*/shop@*:*", true), ("sub", "repo:acme@7/*", true), ("sub", "repo:acme*@7/*", false),
+            ("sub", "repo:*@7/*", false),
             ("repository", "*/shop", false), ("namespace_path", "acme*", false),
         ]
         for issuer in ["https://token.actions.githubusercontent.com", "https://gitlab.com/", "https://ci.test"] {
@@ -52,6 +54,31 @@ import Testing
                 Claims(["sub": "s", "groups": groups]), from: provider, namespace: namespace)
             let found: String? = grant.map { "\($0.role.rawValue) \($0.namespace ?? "all")" }
             #expect(found == expected, "\(groups.jsonText)")
+        }
+    }
+
+    @Test func `further scopes keep those that name a person, unless the list has openid`() throws {
+        var provider = OIDCProvider(
+            issuer: "https://login.test", clientId: "c", mappings: [GroupMapping(group: "staff", role: .viewer)])
+        provider.scopes = ["groups"]
+        #expect(try provider.checked().scopes == ["openid", "profile", "email", "groups"])
+        provider.scopes = ["groups", "openid"]
+        #expect(try provider.checked().checked().scopes == ["openid", "groups"])
+    }
+
+    @Test func `a user whose groups are a link or object IDs is told to use app roles`() {
+        let provider = OIDCProvider(
+            issuer: "https://login.test", clientId: "c", mappings: [GroupMapping(group: "staff", role: .viewer)])
+        let cases: [(JSONValue, Bool)] = [
+            (["sub": "s", "_claim_names": ["groups": "src1"]], true), (["sub": "s", "hasgroups": true], true),
+            (["sub": "s", "groups": ["0f2a6c1e-1111-2222-3333-444455556666"]], true), (["sub": "s"], false),
+            (["sub": "s", "groups": ["guests"]], false),
+        ]
+        for (claims, suggestsRoles) in cases {
+            let problem: Problem? = #expect(throws: Problem.self) {
+                try Grant(Claims(claims), from: provider, namespace: nil)
+            }
+            #expect(problem?.hint?.hasSuffix("--groups-claim roles") == suggestsRoles, "\(claims.jsonText)")
         }
     }
 

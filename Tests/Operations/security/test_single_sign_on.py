@@ -252,6 +252,48 @@ class MockProvider(SignOnTest):
         self.assertEqual(log_in(groups="staff")[1]["session"]["name"], "oidc:7")
         self.rejected(log_in(), "HTTP status 503", 502)
 
+    def test_a_request_names_the_client_once(self):
+        self.issuer.discovery["token_endpoint_auth_methods_supported"] = ["client_secret_basic", "client_secret_post"]
+        set_provider(self.first, self.issuer, "--client-secret-stdin", stdin="sesame")
+        self.issuer.reply = {"error": "invalid_client"}
+        self.rejected(https(self.first, "POST", "/v1/oidc/device/token", {"device_code": "a.b"}), "invalid_client")
+        sent = [request for request in self.issuer.requests if request[0] == "/token_endpoint"]
+        self.assertEqual(
+            [(form.get("client_id"), form.get("client_secret"), header) for _, form, header in sent],
+            [(None, None, "Basic " + base64.b64encode(b"hivemind:sesame").decode()), ("hivemind", "sesame", None)],
+        )
+
+    def test_the_device_flow_can_have_its_own_client(self):
+        def sent_client():
+            self.assertEqual(
+                poll(self.first, self.issuer, self.issuer.token(aud="tv", groups="staff", name="a"))[0], 201
+            )
+            _, form, header = [request for request in self.issuer.requests if request[0] == "/token_endpoint"][-1]
+            return form.get("client_id"), header and base64.b64decode(header.split()[1])
+
+        set_provider(self.first, self.issuer, "--client-secret-stdin", "--device-client-id", "tv", stdin="web-secret")
+        self.assertEqual(sent_client(), ("tv", None))
+        self.rejected(poll(self.first, self.issuer, self.issuer.token(groups="staff")), "wrong audience")
+        (file := self.issuer.directory / "secret").write_text("tv-secret\n")
+        set_provider(self.first, self.issuer, "--device-client-id", "tv", "--device-client-secret-file", file)
+        set_provider(self.first, self.issuer, "--device-client-id", "tv", "--ttl", "1h")
+        self.assertEqual(sent_client(), (None, b"tv:tv-secret"))
+        shown = self.first.json("auth", "oidc", "show")
+        self.assertEqual((shown["has_secret"], shown["has_device_secret"]), (True, True))
+        self.assertNotIn("-secret", json.dumps(shown))
+
+    def test_roles_may_come_from_the_users_access_token(self):
+        set_provider(self.first, self.issuer, "--groups-claim", "realm_access.roles")
+
+        def log_in(**changes):
+            claims = {"aud": "account", "azp": "hivemind", "realm_access": {"roles": ["staff"]}} | changes
+            self.issuer.reply = {"id_token": self.issuer.token(), "access_token": self.issuer.token(**claims)}
+            return https(self.first, "POST", "/v1/oidc/device/token", {"device_code": "flow.code"})
+
+        self.assertEqual(log_in()[1]["session"]["role"], "viewer")
+        for changes in [{"sub": "another"}, {"azp": "another"}, {"key": Key(self.issuer.directory, "ES256")}]:
+            self.rejected(log_in(**changes), "in no group", 403)
+
     def test_a_browser_login_needs_its_state_and_nonce(self):
         set_provider(self.first, self.issuer)
 

@@ -9,10 +9,17 @@ package struct OIDCProvider: Hashable, Codable, Sendable {
     package var clientSecret: Secret?
     /// Only in replies.
     package var hasSecret: Bool?
+    /// The client of the CLI's device flow, if the provider needs another one for it. Needs feature level 7.
+    package var deviceClientId: String?
+    /// Like `clientSecret`. The device client never uses the secret of the other client.
+    package var deviceClientSecret: Secret?
+    /// Only in replies.
+    package var hasDeviceSecret: Bool?
     /// PEM of the certificate authorities to trust instead of the system's.
     package var ca: String?
     /// Accepts http:// for other hosts than loopback.
     package var allowHttp: Bool?
+    /// A list without `openid` also gets `openid`, `profile` and `email`.
     package var scopes: [String]?
     /// Nil uses `preferred_username`, `email`, `name` or `sub`, whichever the token has first.
     package var usernameClaim: String?

@@ -53,7 +53,12 @@ struct AuthOIDCSet: AsyncParsableCommand {
     @OptionGroup var source: IssuerOptions
     @Option(help: ArgumentHelp("ID of the client at the provider.", valueName: "id")) var clientId: String
     @Flag(help: "Read the client secret from standard input.") var clientSecretStdin = false
-    @Flag(help: "Remove the stored client secret.") var noClientSecret = false
+    @Flag(help: "Remove the stored client secrets.") var noClientSecret = false
+    @Option(
+        help: ArgumentHelp("ID of the client for `login --sso`, if the provider needs another one.", valueName: "id"))
+    var deviceClientId: String?
+    @Option(help: ArgumentHelp("File with the secret of that client.", valueName: "file"), completion: .file())
+    var deviceClientSecretFile: String?
     @Option(
         help: ArgumentHelp(
             "Give the members of a group a role, optionally in one namespace. Can be repeated.",
@@ -61,7 +66,8 @@ struct AuthOIDCSet: AsyncParsableCommand {
     var group: [String] = []
     @Option(
         help: ArgumentHelp(
-            "Scope to request besides openid. Can be repeated (default profile and email).", valueName: "scope"))
+            "Scope to request besides openid, profile and email. Can be repeated. A list with openid is complete.",
+            valueName: "scope"))
     var scope: [String] = []
     @Option(
         help: ArgumentHelp(
@@ -78,6 +84,13 @@ struct AuthOIDCSet: AsyncParsableCommand {
         let mappings: [GroupMapping] = try group.map { try Self.mapping($0) }
         var provider = OIDCProvider(issuer: source.issuer, clientId: clientId, mappings: mappings)
         provider.clientSecret = try secret(output.terminal)
+        provider.deviceClientId = deviceClientId
+        if let path: String = deviceClientSecretFile {
+            let text: String = try TextFile.text(try output.terminal.readFile(.file(path)), name: path)
+            provider.deviceClientSecret = Secret(text.trimmed)
+        } else if noClientSecret, deviceClientId != nil {
+            provider.deviceClientSecret = Secret("")
+        }
         provider.ca = try source.authorities(output.terminal)
         provider.allowHttp = source.allowHttp ? true : nil
         let scopes: [String] = scope.flatMap { $0.split { $0 == "," || $0 == " " } }.map { String($0) }
@@ -141,6 +154,10 @@ struct AuthOIDCShow: AsyncParsableCommand {
         block.add("Issuer", provider.issuer)
         block.add("Client ID", provider.clientId)
         block.add("Client secret", provider.hasSecret == true ? "stored" : "none")
+        if let client: String = provider.deviceClientId {
+            block.add("Device client ID", client)
+            block.add("Device client secret", provider.hasDeviceSecret == true ? "stored" : "none")
+        }
         block.add("CA", provider.ca == nil ? "system" : "custom")
         block.add("Scopes", provider.scopes?.joined(separator: " "))
         block.add("Username claim", provider.usernameClaim ?? "preferred_username, email, name or sub")

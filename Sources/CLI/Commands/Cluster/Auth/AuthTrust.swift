@@ -24,8 +24,8 @@ struct AuthTrustSet: AsyncParsableCommand {
 
             Example:
               hivemind auth oidc trust set shop --issuer https://token.actions.githubusercontent.com \\
-                --audience hivemind-prod --subject repo:acme/shop:ref:refs/heads/main \\
-                --role operator --namespace shop
+                --audience hivemind-prod --claim repository=acme/shop \\
+                --claim ref=refs/heads/main --role operator --namespace shop
             """, aliases: ["add"])
 
     @Argument(help: "Name of the rule.") var name: String

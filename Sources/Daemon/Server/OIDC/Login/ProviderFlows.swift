@@ -49,6 +49,12 @@ struct ProviderFlows: Sendable {
         discovery = try await logins.settings.issuers.metadata(of: Issuer(stored.settings)).discovery
     }
 
+    private enum Flow { case browser, device }
+
+    private func clientId(_ flow: Flow) -> String {
+        flow == .device ? provider.deviceClientId ?? provider.clientId : provider.clientId
+    }
+
     private var scope: (String, String) { ("scope", (provider.scopes ?? []).joined(separator: " ")) }
 
     // MARK: - Browsers
@@ -67,8 +73,8 @@ struct ProviderFlows: Sendable {
             ("grant_type", "authorization_code"), ("code", code.text), ("redirect_uri", redirect),
             ("code_verifier", flow.verifier),
         ]
-        let reply: JSONValue = try await post(fields, to: "token_endpoint")
-        return try await logIn(reply, nonce: flow.nonce, namespace: namespace)
+        let reply: JSONValue = try await post(fields, to: "token_endpoint", in: .browser)
+        return try await logIn(reply, in: .browser, nonce: flow.nonce, namespace: namespace)
     }
 
     // MARK: - The CLI
@@ -76,7 +82,8 @@ struct ProviderFlows: Sendable {
     func startDevice() async throws -> DeviceLogin {
         // Keycloak demands PKCE here too if the client requires it. Other providers ignore it.
         let flow = FlowSecret()
-        let reply: JSONValue = try await post([scope] + flow.challenge, to: "device_authorization_endpoint")
+        let reply: JSONValue = try await post(
+            [scope] + flow.challenge, to: "device_authorization_endpoint", in: .device)
         try check(reply)
         func link(_ name: String) -> String? {
             reply[name]?.text.flatMap {
@@ -105,17 +112,21 @@ struct ProviderFlows: Sendable {
             ("grant_type", "urn:ietf:params:oauth:grant-type:device_code"), ("device_code", String(parts[1])),
             ("code_verifier", FlowSecret(parts[0]).verifier),
         ]
-        let reply: JSONValue = try await post(fields, to: "token_endpoint")
+        let reply: JSONValue = try await post(fields, to: "token_endpoint", in: .device)
         switch reply["error"]?.text {
         case "authorization_pending": return LoginResult(.pending)
         case "slow_down": return LoginResult(.slowDown)
-        default: return LoginResult(.done, session: try await logIn(reply, nonce: nil, namespace: request.namespace))
+        default:
+            return LoginResult(
+                .done, session: try await logIn(reply, in: .device, nonce: nil, namespace: request.namespace))
         }
     }
 
     // MARK: - Both
 
-    private func logIn(_ reply: JSONValue, nonce: String?, namespace: String?) async throws -> APITokenView {
+    private func logIn(_ reply: JSONValue, in flow: Flow, nonce: String?, namespace: String?) async throws
+        -> APITokenView
+    {
         try check(reply)
         guard let text: String = reply["id_token"]?.text else {
             throw Problem(
@@ -125,11 +136,12 @@ struct ProviderFlows: Sendable {
         let token = try SignedToken(Secret(text))
         var claims: Claims = try await logins.settings.issuers.verify(token, from: issuer)
         let validUntil: Timestamp = try claims.validUntil(issuer: provider.issuer, now: Clock.now())
-        try claims.check(client: provider.clientId, nonce: nonce)
+        try claims.check(client: clientId(flow), nonce: nonce)
         let needed: [String] = [provider.groupsClaim, provider.usernameClaim].compactMap { $0 }
         let accessToken: String? = reply["access_token"]?.text
         if needed.contains(where: { claims.values($0).isEmpty }) {
             claims = try await addingUserInfo(to: claims, accessToken: accessToken)
+            claims = await addingGroups(to: claims, fromAccessToken: accessToken, client: clientId(flow))
         } else if provider.usernameClaim == nil, Grant.nameClaims.flatMap(claims.trustedValues).isEmpty {
             // Only the name is missing, and `sub` can replace it.
             claims = (try? await addingUserInfo(to: claims, accessToken: accessToken)) ?? claims
@@ -160,21 +172,45 @@ struct ProviderFlows: Sendable {
         return Claims(.object(signed.merging(more) { first, _ in first }))
     }
 
+    /// By default, Keycloak puts a user's roles only into the access token. It must be for the same user and client.
+    private func addingGroups(to claims: Claims, fromAccessToken text: String?, client: String) async -> Claims {
+        // Most providers' access tokens are opaque, which is no fault.
+        guard let name: String = provider.groupsClaim, name != "email", claims.values(name).isEmpty, let text,
+            let token: SignedToken = try? SignedToken(Secret(text)),
+            let access: Claims = try? await logins.settings.issuers.verify(token, from: issuer),
+            (try? access.validUntil(issuer: provider.issuer, now: Clock.now())) != nil,
+            access.subject == claims.subject, access.values("azp") == [client],
+            case .object(var members) = claims.json
+        else { return claims }
+        members[name] = .array(access.values(name).map { JSONValue.text($0) })
+        return Claims(.object(members))
+    }
+
     /// Sends a form as the OAuth client.
     /// - Returns: the reply, which may be an OAuth error.
-    private func post(_ given: [(String, String)], to endpoint: String) async throws -> JSONValue {
-        var fields: [(String, String)] = given + [("client_id", provider.clientId)]
-        var request = HTTPRequest(method: "POST", url: try issuer.required(endpoint, in: discovery))
-        let secret: Secret? = try await logins.settings.clientSecret(record)
-        if let secret {
-            let methods: [String] = Claims(discovery).values("token_endpoint_auth_methods_supported")
-            if methods.contains("client_secret_post"), !methods.contains("client_secret_basic") {
-                fields.append(("client_secret", secret.text))
-            } else {
-                let pair: String = "\(percentEncoded(provider.clientId)):\(percentEncoded(secret.text))"
-                request.headers["Authorization"] = "Basic " + Data(pair.utf8).base64EncodedString()
-            }
+    private func post(_ given: [(String, String)], to endpoint: String, in flow: Flow) async throws -> JSONValue {
+        let secrets: ClientSecrets = try await logins.settings.clientSecrets(record)
+        let named: [(String, String)] = given + [("client_id", clientId(flow))]
+        guard let secret: Secret = flow == .device && provider.deviceClientId != nil ? secrets.device : secrets.browser
+        else { return try await send(named, to: endpoint, secret: nil) }
+        // A request names the client either in the header or in the form. Okta rejects one that does both.
+        let methods: [String] = Claims(discovery).values("token_endpoint_auth_methods_supported")
+        let acceptsForm: Bool = methods.contains("client_secret_post")
+        if !acceptsForm || methods.contains("client_secret_basic") {
+            let pair: String = "\(percentEncoded(clientId(flow))):\(percentEncoded(secret.text))"
+            let reply: JSONValue = try await send(given, to: endpoint, secret: secret, basic: pair)
+            // A provider can offer both methods, and accept only the form from this client or at this endpoint.
+            let isRejected: Bool = ["invalid_request", "invalid_client"].contains(reply["error"]?.text ?? "")
+            guard acceptsForm, isRejected else { return reply }
         }
+        return try await send(named + [("client_secret", secret.text)], to: endpoint, secret: secret)
+    }
+
+    private func send(_ fields: [(String, String)], to endpoint: String, secret: Secret?, basic: String? = nil)
+        async throws -> JSONValue
+    {
+        var request = HTTPRequest(method: "POST", url: try issuer.required(endpoint, in: discovery))
+        if let basic { request.headers["Authorization"] = "Basic " + Data(basic.utf8).base64EncodedString() }
         request.headers["Content-Type"] = "application/x-www-form-urlencoded"
         request.body = .bytes(Array(Self.form(fields).utf8))
         let reply: (status: Int, json: JSONValue) = try await logins.settings.issuers.send(request, to: issuer)
@@ -193,7 +229,8 @@ struct ProviderFlows: Sendable {
         let hint: String =
             ["access_denied", "expired_token", "invalid_grant"].contains(code)
             ? "log in again, and approve the request before its code expires"
-            : "ask an admin to check the client's ID, secret, scopes and allowed flows at the provider"
+            : "ask an admin to check the client's ID, secret, scopes and allowed flows at the provider; "
+                + "the CLI's login may need a client of its own (--device-client-id)"
         throw Problem(.unauthenticated, "the identity provider rejected the login: \(Claims.shown(code))", hint: hint)
     }
 

@@ -12,9 +12,32 @@ internal import Store
 
 typealias StoredProvider = StoredRecord<NoKey, OIDCProvider>
 
+/// The secrets of the provider's clients. A public client has none.
+struct ClientSecrets: Equatable, Sendable {
+    let browser: Secret?
+    let device: Secret?
+
+    init(browser: Secret?, device: Secret?) {
+        self.browser = browser?.text.isEmpty == false ? browser : nil
+        self.device = device?.text.isEmpty == false ? device : nil
+    }
+
+    init(joined: Secret?) {
+        let lines: [Secret] = (joined?.text ?? "").split(separator: "\n", omittingEmptySubsequences: false)
+            .map { Secret(String($0)) }
+        self.init(browser: lines.first, device: lines.dropFirst().first)
+    }
+
+    /// One line for each client. Without a device secret, this is the format of feature level 6.
+    var joined: Secret? {
+        guard let device else { return browser }
+        return Secret("\(browser?.text ?? "")\n\(device.text)")
+    }
+}
+
 /// Reads and writes the identity provider and the trust rules.
 struct StoredSettings: Sendable {
-    /// The client secret is the sealed part.
+    /// The client secrets are the sealed part.
     static let providerRecord: RecordType<NoKey, OIDCProvider> = RecordType(
         TokenSession.sources.kind, namePrefix: Grant.providerSource, coding: .snakeCase, level: .level6)
     static let ruleRecords: RecordType<String, TrustRule> = RecordType(
@@ -47,7 +70,7 @@ struct StoredSettings: Sendable {
             throw Self.noProvider
         }
         var settings: OIDCProvider = found.value
-        settings.hasSecret = found.sealed != nil
+        settings.hasSecret = settings.hasSecret ?? (found.sealed != nil)
         return (settings, found)
     }
 
@@ -58,7 +81,7 @@ struct StoredSettings: Sendable {
     /// Stores nothing unless the issuer's discovery document and keys can be read.
     func put(_ wanted: OIDCProvider) async throws -> (settings: OIDCProvider, isNew: Bool) {
         var settings: OIDCProvider = try wanted.checked()
-        try await backend.core.require(.level6)
+        try await backend.core.require(settings.deviceClientId == nil ? .level6 : .level7)
         let issuer = Issuer(settings)
         let discovery: JSONValue = try await issuers.download(issuer).discovery
         for name in ["authorization_endpoint", "token_endpoint"] { _ = try issuer.required(name, in: discovery) }
@@ -66,16 +89,26 @@ struct StoredSettings: Sendable {
         settings.issuer = discovery["issuer"]?.text ?? settings.issuer
         try await catchUp()
         let old: StoredProvider? = try await backend.state.read { try $0.get(Self.providerRecord) }
-        var sealed: String?
-        if let old, old.value.issuer == settings.issuer, old.value.clientId == settings.clientId { sealed = old.sealed }
-        if let secret: Secret = wanted.clientSecret {
-            // A stored secret that cannot be read is replaced.
-            var stored: Secret?
-            if let old, sealed != nil { stored = try? await clientSecret(old) }
-            if stored != secret { sealed = secret.text.isEmpty ? nil : try await backend.seal.seal(secret) }
+        let isSameIssuer: Bool = old?.value.issuer == settings.issuer
+        let keepsBrowser: Bool = isSameIssuer && wanted.clientSecret == nil && old?.value.clientId == settings.clientId
+        let keepsDevice: Bool =
+            isSameIssuer && wanted.deviceClientSecret == nil && settings.deviceClientId != nil
+            && old?.value.deviceClientId == settings.deviceClientId
+        var stored: ClientSecrets?
+        if let old {
+            // A stored secret that cannot be read can still be replaced.
+            do { stored = try await clientSecrets(old) } catch { if keepsBrowser || keepsDevice { throw error } }
+        }
+        let secrets = ClientSecrets(
+            browser: keepsBrowser ? stored?.browser : wanted.clientSecret,
+            device: keepsDevice ? stored?.device : wanted.deviceClientSecret)
+        var sealed: String? = secrets == stored ? old?.sealed : nil
+        if sealed == nil, let joined: Secret = secrets.joined { sealed = try await backend.seal.seal(joined) }
+        if settings.deviceClientId != nil {
+            (settings.hasSecret, settings.hasDeviceSecret) = (secrets.browser != nil, secrets.device != nil)
         }
         try await write(try Self.providerRecord.put(NoKey(), settings, sealed: sealed, over: old), over: old)
-        settings.hasSecret = sealed != nil
+        settings.hasSecret = secrets.browser != nil
         return (settings, old == nil)
     }
 
@@ -108,13 +141,13 @@ struct StoredSettings: Sendable {
         try await backend.write(.changeRecords(ChangeRecords([item])))
     }
 
-    /// Nil for a public client.
-    func clientSecret(_ record: StoredProvider) async throws -> Secret? {
-        guard record.sealed != nil else { return nil }
+    func clientSecrets(_ record: StoredProvider) async throws -> ClientSecrets {
+        guard record.sealed != nil else { return ClientSecrets(joined: nil) }
         do {
-            return try await backend.seal.open(
+            let joined: Secret? = try await backend.seal.open(
                 ClientSecretCall.oidcClientSecret(version: record.version), result: { $0.secret },
                 here: { try ClientSecretCall.open(record, backend.calls) })
+            return ClientSecrets(joined: joined)
         } catch let fault as ClusterSeal.Fault {
             throw Problem(
                 .busy, "cannot decrypt the client secret of the identity provider\(fault.text)",

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 package import FeatureAPI
 package import Model
 
@@ -38,13 +39,11 @@ package struct Grant: Hashable, Sendable {
                 namespace: mapping.namespace, without: nil, ttl: provider.ttl ?? "")
         }
         guard !matching.isEmpty else {
-            let found: String =
-                groups.isEmpty
-                ? "the provider sent no claim \(Claims.shown(claim))"
-                : "the provider sent \(Claims.shown(groups.joined(separator: ", ")))"
+            let cause: (found: String, hint: String) = Self.explain(groups, claim: claim, in: claims)
             throw Problem(
-                .forbidden, "user \(Claims.shown(person)) is in no group that has a role in this cluster: \(found)",
-                hint: "ask an admin to add you to a group, or to map your group with `hivemind auth oidc set`"
+                .forbidden,
+                "user \(Claims.shown(person)) is in no group that has a role in this cluster: \(cause.found)",
+                hint: cause.hint
             ).about(Problem.Subject(kind: Self.actorKind, name: "oidc:" + Claims.line(person)))
         }
         self = try Self.best(of: matching, in: namespace)
@@ -52,7 +51,7 @@ package struct Grant: Hashable, Sendable {
 
     /// The grant of a CI job. Errors repeat only the token's own claims, because any user of the issuer can cause them.
     package init(_ claims: Claims, rules: [TrustRule], namespace: String?) throws(Problem) {
-        let hint: String = "ask an admin to compare the token with `hivemind auth oidc trust ls`"
+        var hint: String = "ask an admin to compare the token with `hivemind auth oidc trust ls`"
         let addressed: [TrustRule] = rules.filter {
             $0.issuer == claims.issuer && Self.contains(claims.values("aud"), $0.audience)
         }
@@ -67,6 +66,9 @@ package struct Grant: Hashable, Sendable {
                 role: rule.role ?? .viewer, namespace: rule.namespace, without: rule.without, ttl: rule.ttl ?? "")
         }
         guard !matching.isEmpty else {
+            if claims.subject.hasPrefix("repo:"), claims.subject.prefix(while: { $0 != "/" }).contains("@") {
+                hint += "; this subject has IDs after the names, so a rule needs them too, or --claim repository=NAME"
+            }
             throw Problem(
                 .forbidden, "no trust rule matches the claims of subject \(Claims.shown(claims.subject))", hint: hint
             ).about(Problem.Subject(kind: Self.actorKind, name: "ci:" + Claims.line(claims.subject)))
@@ -81,6 +83,27 @@ package struct Grant: Hashable, Sendable {
         self.namespace = namespace
         self.without = without
         self.ttl = ttl
+    }
+
+    /// Why none of a person's groups is mapped.
+    private static func explain(_ groups: [String], claim: String, in claims: Claims) -> (found: String, hint: String) {
+        let roles: String = "to use app roles with --groups-claim roles"
+        let usual: String = "ask an admin to add you to a group, or to map your group with `hivemind auth oidc set`"
+        guard groups.isEmpty else {
+            let areIDs: Bool = groups.allSatisfy { $0.split(separator: "-").map(\.count) == [8, 4, 4, 4, 12] }
+            return (
+                "the provider sent \(Claims.shown(groups.joined(separator: ", ")))",
+                areIDs ? "these are object IDs, not names; ask an admin to map a group's ID, or \(roles)" : usual
+            )
+        }
+        // Microsoft Entra ID does this for a user in more than 200 groups.
+        guard claims.json["_claim_names"]?[claim] != nil || claims.values("hasgroups") == ["true"] else {
+            return ("the provider sent no claim \(Claims.shown(claim))", usual)
+        }
+        return (
+            "the user has too many groups for a token, so the provider sent only a link to them",
+            "ask an admin to send only the groups that are assigned to the application, or \(roles)"
+        )
     }
 
     /// A token has one role and one namespace: the highest role, then all namespaces before one, then the first grant.

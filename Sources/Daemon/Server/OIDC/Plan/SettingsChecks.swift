@@ -7,12 +7,19 @@ extension OIDCProvider {
     package func checked() throws(Problem) -> OIDCProvider {
         try SettingsChecks.issuer(issuer, ca: ca, allowHttp: allowHttp == true)
         try SettingsChecks.text(clientId, "the client ID")
-        if let secret: String = clientSecret?.text, !secret.isEmpty {
-            try SettingsChecks.text(secret, "the client secret", bytesMax: 4_096)
+        for secret in [clientSecret, deviceClientSecret] {
+            guard let text: String = secret?.text, !text.isEmpty else { continue }
+            try SettingsChecks.text(text, "the client secret", bytesMax: 4_096)
+        }
+        if let deviceClientId { try SettingsChecks.text(deviceClientId, "the device client ID") }
+        guard deviceClientId != nil || deviceClientSecret == nil else {
+            throw Problem(.badRequest, "the device client has a secret but no ID", hint: "add --device-client-id")
         }
         if let usernameClaim { try SettingsChecks.text(usernameClaim, "the username claim") }
         if let groupsClaim { try SettingsChecks.text(groupsClaim, "the groups claim") }
-        let wanted: [String] = scopes ?? ["profile", "email"]
+        var wanted: [String] = scopes ?? []
+        // Without these scopes a token has no name for the audit log.
+        if !wanted.contains("openid") { wanted = ["profile", "email"].filter { !wanted.contains($0) } + wanted }
         guard wanted.count <= 32, !wanted.contains(where: { $0.contains(" ") }) else {
             throw Problem(.badRequest, "expected at most 32 scopes, each without spaces")
         }
@@ -28,6 +35,7 @@ extension OIDCProvider {
         }
         var result: OIDCProvider = self
         (result.clientSecret, result.hasSecret) = (nil, nil)
+        (result.deviceClientSecret, result.hasDeviceSecret) = (nil, nil)
         result.scopes = ["openid"] + wanted.filter { $0 != "openid" }
         result.groupsClaim = groupsClaim ?? "groups"
         result.ttl = try SettingsChecks.lifetime(ttl ?? "8h", hoursMax: 24)
@@ -65,13 +73,14 @@ extension TrustRule {
         return isKnown && !namesOwner(claim: claim, pattern: pattern)
     }
 
-    /// Whether the pattern has the owner's whole name: `acme*` also matches `acme-other`.
+    /// Whether the pattern has the owner's whole name: `acme*` also matches `acme-other`. In GitHub's subjects,
+    /// `@` and the owner's ID can follow the name.
     private static func namesOwner(claim: String, pattern: String) -> Bool {
         if claim == "sub", let colon: String.Index = pattern.firstIndex(of: ":") {
             let first = String(pattern[..<colon])
             return first != "sub" && namesOwner(claim: first, pattern: String(pattern[colon...].dropFirst()))
         }
-        return ownerClaims.contains(claim) && !pattern.prefix { $0 != "/" && $0 != ":" }.contains("*")
+        return ownerClaims.contains(claim) && !pattern.prefix { !"/:@".contains($0) }.contains("*")
     }
 
     /// The rule as it is stored, with its defaults.
@@ -93,7 +102,7 @@ extension TrustRule {
                 .badRequest,
                 "trust rule `\(name)` has no condition that selects a job, so it would trust every user "
                     + "of the issuer",
-                hint: "add --subject or --claim, for example: --subject repo:acme/shop:ref:refs/heads/main")
+                hint: "add --subject or --claim, for example: --claim repository=acme/shop")
         }
         let isPublic: Bool = Self.publicIssuers.contains(SettingsChecks.withoutSlash(issuer))
         let hasOwner: Bool = selective.contains { claim, pattern in
@@ -105,8 +114,8 @@ extension TrustRule {
             throw Problem(
                 .badRequest,
                 "trust rule `\(name)` does not name an organization, so any user of \(issuer) could match it",
-                hint: "write its full name before any `*`, for example: --subject 'repo:acme/*' for GitHub Actions, "
-                    + "or --claim project_path=acme/shop for GitLab CI")
+                hint: "write its full name before any `*`, for example: --claim 'repository=acme/*' for GitHub "
+                    + "Actions, or --claim project_path=acme/shop for GitLab CI")
         }
         var result: TrustRule = self
         result.name = name

@@ -70,10 +70,12 @@ const pairs = (text, find, example) => text.split('\n').map(line => line.trim())
 
 const editProvider = old => open({
   title: 'Identity provider', action: 'Save', test: 'oidc-form', ready: form => form.issuer.trim() && form.client.trim() && form.groups.trim(),
-  form: { issuer: old.issuer ?? '', client: old.client_id ?? '', secret: '', scopes: old.scopes?.join(' ') ?? '', username: old.username_claim ?? '', claim: old.groups_claim ?? '', ttl: old.ttl ?? '', ca: old.ca ?? '',
+  form: { issuer: old.issuer ?? '', client: old.client_id ?? '', secret: '', device: old.device_client_id ?? '', deviceSecret: '', scopes: old.scopes?.join(' ') ?? '', username: old.username_claim ?? '', claim: old.groups_claim ?? '', ttl: old.ttl ?? '', ca: old.ca ?? '',
     groups: (old.mappings ?? []).map(({ group, role, namespace }) => `${group}=${role}${namespace ? `:${namespace}` : ''}`).join('\n') },
   body: form => [field('Issuer', input(form, 'issuer', { autofocus: true, placeholder: 'https://login.example.com', 'data-test': 'issuer' })), field('Client ID', input(form, 'client', { 'data-test': 'client-id' })),
     field('Client secret', input(form, 'secret', { type: 'password', placeholder: old.has_secret ? 'unchanged' : 'none' })),
+    field('Device client ID', input(form, 'device', { placeholder: 'optional' }), 'Only if the provider needs another client for the login of the CLI.'),
+    field('Device client secret', input(form, 'deviceSecret', { type: 'password', placeholder: old.has_device_secret ? 'unchanged' : 'none' })),
     field('Groups', area(form, 'groups', { rows: 3, placeholder: 'platform=admin\nshop-team=operator:shop', 'data-test': 'groups' }), 'One `GROUP=ROLE` or `GROUP=ROLE:NAMESPACE` per line. A change ends the current sessions.'),
     field('Scopes', input(form, 'scopes', { placeholder: 'openid profile email' })), field('Username claim', input(form, 'username', { placeholder: 'preferred_username' })), field('Groups claim', input(form, 'claim', { placeholder: 'groups' })),
     field('Session lifetime', input(form, 'ttl', { placeholder: '8h' })), field('CA certificate', area(form, 'ca', { rows: 2, placeholder: 'optional, in PEM format' }))],
@@ -81,6 +83,7 @@ const editProvider = old => open({
     const mappings = pairs(form.groups, line => line.lastIndexOf('='), 'shop-team=operator:shop').map(([group, grant]) => ({ group, role: grant.split(':')[0], namespace: grant.includes(':') ? grant.slice(grant.indexOf(':') + 1) : undefined }));
     const issuer = form.issuer.trim();
     await ask('PUT', '/v1/oidc/provider', { body: { issuer, client_id: form.client.trim(), client_secret: optional(form.secret), mappings, scopes: optional(form.scopes)?.split(/[\s,]+/), username_claim: optional(form.username),
+      device_client_id: optional(form.device), device_client_secret: optional(form.deviceSecret),
       groups_claim: optional(form.claim), ttl: optional(form.ttl), ca: form.ca.trim() ? form.ca : undefined, allow_http: issuer === old.issuer ? old.allow_http : undefined } });
     renew('sso');
   },
@@ -90,7 +93,7 @@ const addRule = () => open({
   title: 'Add trust rule', action: 'Add', test: 'trust-form', form: { name: '', issuer: '', audience: '', conditions: '', role: 'viewer', namespace: '', ttl: '' }, ready: form => ['name', 'issuer', 'audience', 'conditions'].every(name => form[name].trim()),
   body: form => [field('Name', input(form, 'name', { autofocus: true, 'data-test': 'name' })), field('Issuer', input(form, 'issuer', { placeholder: 'https://token.actions.githubusercontent.com', 'data-test': 'issuer' })),
     field('Audience', input(form, 'audience', { placeholder: 'hivemind-prod', 'data-test': 'audience' })),
-    field('Conditions', area(form, 'conditions', { rows: 3, placeholder: 'sub=repo:acme/shop:ref:refs/heads/main', 'data-test': 'conditions' }), 'One `CLAIM=PATTERN` per line. All must match, and `*` matches any text.'),
+    field('Conditions', area(form, 'conditions', { rows: 3, placeholder: 'repository=acme/shop\nref=refs/heads/main', 'data-test': 'conditions' }), 'One `CLAIM=PATTERN` per line. All must match, and `*` matches any text.'),
     field('Role', choice(form, 'role', ['viewer', 'operator', 'admin'].map(role => [role, role]))), field('Namespace', input(form, 'namespace', { placeholder: 'all' })), field('Token lifetime', input(form, 'ttl', { placeholder: '15m' }))],
   submit: async form => {
     const name = form.name.trim(), conditions = pairs(form.conditions, line => line.indexOf('='), 'ref=main'), { sub: subject, ...claims } = Object.fromEntries(conditions);
