@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`app source` with real git servers and simulated containers. slow_source.py has builds, failover and the other cases."""
 
+import base64
 import hmac
 import json
 
@@ -70,12 +71,19 @@ class Sources(SourceTest):
         # The body names the old commit, as a replayed webhook would.
         valid = {
             "X-Hub-Signature-256": f"sha256={signature}",
+            "X-Hub-Signature": f"sha256={signature}",
             "X-Gitea-Signature": signature,
             "X-Gitlab-Token": "s3cret",
         }
         for name, value in valid.items():
             self.assertEqual(self.one.http("POST", path, body, {name: value})[0], 202)
         self.deployed(second)
+        # GitLab's signing token.
+        self.one.cli("secret", "set", "hook", stdin="whsec_" + base64.b64encode(b"k" * 32).decode())
+        code = base64.b64encode(hmac.digest(b"k" * 32, f"7.1700000000.{body}".encode(), "sha256")).decode()
+        headers = {"webhook-id": "7", "webhook-timestamp": "1700000000", "webhook-signature": f"v1,old v1,{code}"}
+        self.assertEqual(self.one.http("POST", path, body, headers)[0], 202)
+        self.assertEqual(self.one.http("POST", path, body, headers | {"webhook-id": "8"})[0], 401)
 
     def test_bad_settings_and_dry_runs_store_nothing(self):
         for flag in ("--git=--version", "--git=file://a", "--branch=--all", "--path=../x", "--interval=0s"):

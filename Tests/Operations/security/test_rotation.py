@@ -178,6 +178,13 @@ class Secrets(NodeTest):
         self.assertTrue(self.one.api("PUT", f"/v1/secrets/{name}", {"data": value}).get("unchanged"))
         self.assertNotIn("source", self.info(name))
 
+    def test_every_request_to_vault_names_the_namespace(self):
+        self.store.put_vault("hcp", pw="first")
+        self.link_vault("hcp", "--vault-namespace", "admin/shop")
+        self.assertEqual({request["headers"]["X-Vault-Namespace"] for request in self.store.requests}, {"admin/shop"})
+        self.assertGreater(self.store.count("/v1/auth/token/renew-self"), 0)
+        self.link("hcp", "--url", self.store.url, "--vault-namespace", "admin", code=2)
+
     def test_a_refresh_gives_apps_a_new_value_and_ignores_the_same_one(self):
         self.store.token = "hvs.sesame"
         self.store.put_vault("db", pw="first", user="anna")

@@ -5,7 +5,10 @@ package import Model
 package struct ScannerSettings: Hashable, Codable, Sendable {
     /// The namespace of the scanner's jobs and volumes.
     package static let namespace: String = "hivemind-scan"
-    package static let defaultImage: String = "ghcr.io/aquasecurity/trivy:0.70.0"
+    package static let defaultTag: String = "ghcr.io/aquasecurity/trivy:0.70.0"
+    /// A tag can be moved to a malicious image, and the scanner receives private images.
+    package static let defaultImage: String =
+        defaultTag + "@sha256:be1190afcb28352bfddc4ddeb71470835d16462af68d310f9f4bca710961a41e"
 
     /// An image with `trivy` and `sh`.
     package var image: String?
@@ -39,11 +42,18 @@ package struct ScannerSettings: Hashable, Codable, Sendable {
 
     package var isOffline: Bool { databaseVolume != nil || database?.hasPrefix("/") == true }
 
+    /// Version 0.3.0 stored the default without its digest. An offline scanner has no network, and its image may have
+    /// been imported under that tag.
+    package var pinnedImage: String {
+        guard let image, image != Self.defaultTag || isOffline else { return Self.defaultImage }
+        return image
+    }
+
     /// The settings with their defaults filled in.
     /// - Throws: `badRequest` for the first invalid setting.
     package func validated() throws(Problem) -> ScannerSettings {
         var full: ScannerSettings = self
-        full.image = image ?? Self.defaultImage
+        full.image = pinnedImage
         full.maxDatabaseAge = maxDatabaseAge ?? "7d"
         full.timeout = timeout ?? "10m"
         full.alertOn = alertOn ?? .high

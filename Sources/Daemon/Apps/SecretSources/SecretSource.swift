@@ -82,6 +82,7 @@ struct SecretSource: Codable, Sendable {
             ("path", request.path, kind != .url, kind != .url, 1_024),
             ("field", request.field, kind == .vault, true, 256),
             ("region", request.region, kind == .aws, kind == .aws, 64),
+            ("vault_namespace", request.vaultNamespace, false, kind == .vault, 512),
             ("credentials", request.credentials?.text, kind != .url, true, 16_384),
             ("ca", request.ca, false, true, 65_536),
         ]
@@ -106,6 +107,9 @@ struct SecretSource: Codable, Sendable {
         guard (request.region ?? "").allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }) else {
             throw invalid("`region` must be an AWS region such as eu-west-1")
         }
+        guard isVisibleASCII(request.vaultNamespace ?? "") else {
+            throw invalid("`vault_namespace` must be a Vault namespace such as admin/shop")
+        }
         let token: [Substring] = words(request.credentials)
         guard kind == .aws || request.credentials == nil || (token.count == 1 && isVisibleASCII(token[0])) else {
             throw invalid("`credentials` must be one token without spaces")
@@ -113,7 +117,9 @@ struct SecretSource: Codable, Sendable {
     }
 
     private static func checkedURL(_ request: SecretSourceRequest) throws(Problem) -> String {
-        var url: String = request.url ?? "https://secretsmanager.\(request.region ?? "").amazonaws.com"
+        let region: String = request.region ?? ""
+        let domain: String = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
+        var url: String = request.url ?? "https://secretsmanager.\(region).\(domain)"
         let host: String = authority(of: url)
         guard url.hasPrefix("https://") || url.hasPrefix("http://"), isVisibleASCII(url), !host.isEmpty,
             !url.contains("#"), !host.contains("\\")

@@ -67,6 +67,7 @@ struct StoreClient: Sendable {
     private func vault(_ method: String, _ path: String) async throws -> HTTPResponse {
         var request = HTTPRequest(method: method, url: "\(source.url)/v1/\(percentEncoded(path, keeping: "/"))")
         request.headers["X-Vault-Token"] = source.token
+        request.headers["X-Vault-Namespace"] = source.request.vaultNamespace
         if method == "POST" { request.body = .bytes(Array("{}".utf8)) }
         return try await send(request)
     }
@@ -142,7 +143,8 @@ struct StoreClient: Sendable {
         switch response.status {
         case 200: return response.body
         case 401, 403:
-            throw fault("denied access", hint: "check that the credentials are valid and may read the secret")
+            let more: String = source.request.kind == .vault ? "; HCP Vault needs --vault-namespace admin" : ""
+            throw fault("denied access", hint: "check that the credentials are valid and may read the secret" + more)
         case 404: throw absent
         case 300..<400: throw fault("returned a redirect, which is not followed", hint: "use the final address")
         default: throw fault("returned HTTP status \(response.status)", .busy, hint: "check the store's own log")

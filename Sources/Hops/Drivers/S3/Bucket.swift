@@ -49,7 +49,9 @@ public struct Bucket: Sendable {
         // Amazon's certificates do not cover a bucket name that has dots.
         let isInHost = endpoint == nil && !name.containsBytes(".")
         let url = try ServiceURL(
-            parsing: endpoint ?? "https://\(isInHost ? name + "." : "")s3.\(region).amazonaws.com", of: "S3 endpoint")
+            parsing: endpoint
+                ?? "https://\(isInHost ? name + "." : "")s3.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")",
+            of: "S3 endpoint")
         guard ["http", "https"].contains(url.scheme), url.user == nil, url.password == nil, url.path.isEmpty,
             url.parameters.isEmpty
         else { throw HopsError(.invalid, "invalid S3 endpoint", hint: "write https://HOST[:PORT], without a login") }

@@ -35,7 +35,8 @@ struct ImageScannerSet: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultImage)).", valueName: "image"))
+            "Image with `trivy` and `sh` (default: \(ScannerSettings.defaultTag), pinned by its digest).",
+            valueName: "image"))
     var image: String?
     @Option(
         help: ArgumentHelp("Vulnerability database (default: Trivy's public repositories).", valueName: "source"))

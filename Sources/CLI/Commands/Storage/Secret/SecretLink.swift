@@ -36,6 +36,8 @@ struct SecretLink: AsyncParsableCommand {
     var field: String?
     @Option(help: ArgumentHelp("URL of the Vault server (VAULT_ADDR), or another AWS endpoint.", valueName: "url"))
     var storeAddress: String?
+    @Option(help: ArgumentHelp("Namespace in Vault (VAULT_NAMESPACE); admin in HCP Vault.", valueName: "name"))
+    var vaultNamespace: String?
     @Option(help: ArgumentHelp("AWS region (AWS_REGION).", valueName: "name"))
     var region: String?
     @Option(
@@ -101,6 +103,8 @@ struct SecretLink: AsyncParsableCommand {
         default:
             throw CLIError.usage("specify one store", hint: "use exactly one of --vault, --aws and --url")
         }
+        let namespace: String? = terminal.setting("VAULT_NAMESPACE") ?? terminal.setting("BAO_NAMESPACE")
+        request.vaultNamespace = vaultNamespace ?? (vault == nil ? nil : namespace)
         request.field = field
         request.refresh = refresh
         request.credentials = try credentialsFile.map { Secret(try text(of: $0)) }

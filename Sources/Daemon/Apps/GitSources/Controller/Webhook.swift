@@ -34,14 +34,21 @@ struct Webhook: Codable, Sendable {
     private let signature: String?
     /// GitLab sends the secret itself.
     private let token: Secret?
+    /// GitLab's signing token follows the Standard Webhooks specification. It signs this text and then the body.
+    private let signedPrefix: String?
+    /// Signatures of the form `v1,BASE64`, separated by spaces.
+    private let standardSignatures: String?
 
     init(_ request: APIRequest) throws {
         func header(_ name: String) -> String? { HTTPField.Name(name).flatMap { request.headers[$0] } }
         app = try request.key("app")
         body = SecretBytes(Array(request.body.readableBytesView))
-        let headers: [String] = ["X-Hub-Signature-256", "X-Forgejo-Signature", "X-Gitea-Signature"].compactMap(header)
-        signature = headers.first.map { String($0.trimmingPrefix("sha256=")) }
+        // The last is Bitbucket's. GitHub also sends it, with SHA-1.
+        let names: [String] = ["X-Hub-Signature-256", "X-Forgejo-Signature", "X-Gitea-Signature", "X-Hub-Signature"]
+        signature = names.compactMap(header).first.map { String($0.trimmingPrefix("sha256=")) }
         token = header("X-Gitlab-Token").map { Secret($0) }
+        signedPrefix = header("webhook-id").map { "\($0).\(header("webhook-timestamp") ?? "")." }
+        standardSignatures = header("webhook-signature")
     }
 
     /// Passes it to the leader, which can decrypt the secret.
@@ -80,7 +87,16 @@ struct Webhook: Codable, Sendable {
 
     private func isSigned(with secret: [UInt8]) -> Bool {
         guard !secret.isEmpty else { return false }
-        if let token { return ConstantTime.isEqual(Array(token.text.utf8), secret) }
+        if let token, ConstantTime.isEqual(Array(token.text.utf8), secret) { return true }
+        if let signedPrefix, let standardSignatures {
+            let text: String = String(decoding: secret, as: UTF8.self)
+            let key: Data? = text.hasPrefix("whsec_") ? Data(base64Encoded: String(text.dropFirst(6))) : Data(secret)
+            guard let key, !key.isEmpty else { return false }
+            let signed = Data(Array(signedPrefix.utf8) + body.bytes)
+            let code = Data(Array(HMAC<SHA256>.authenticationCode(for: signed, using: SymmetricKey(data: key))))
+            let expected: [UInt8] = Array("v1,\(code.base64EncodedString())".utf8)
+            return standardSignatures.split(separator: " ").contains { ConstantTime.isEqual(Array($0.utf8), expected) }
+        }
         let code = HMAC<SHA256>.authenticationCode(for: Data(body.bytes), using: SymmetricKey(data: Data(secret)))
         return ConstantTime.isEqual(Hexadecimal.bytes(signature?.lowercased() ?? "") ?? [], Array(code))
     }

@@ -21,7 +21,7 @@ struct TrivyJob: Sendable {
     var hasCache: Bool { volume != nil && !settings.isOffline }
 
     func spec(image: String) -> JobSpec {
-        var service: ServiceSpec = ServiceSpec(name: Self.name, image: settings.image ?? ScannerSettings.defaultImage)
+        var service: ServiceSpec = ServiceSpec(name: Self.name, image: settings.pinnedImage)
         service.entrypoint = ["sh", "-c"]
         service.command = ["until [ -s /scan/exit ]; do sleep 1; done; cat /scan/log; exit $(cat /scan/exit)"]
         service.environment = environment

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+import Admission
+import FeatureAPI
+import HTTPAPI
+import Model
+import Testing
+
+@testable import SecretSources
+
+@Suite struct OutsideServiceTests {
+    @Test func `the default scanner is pinned by its digest, also in settings that name only its tag`() throws {
+        var settings = ScannerSettings()
+        #expect(try settings.validated().image?.hasPrefix(ScannerSettings.defaultTag + "@sha256:") == true)
+        settings.image = ScannerSettings.defaultTag
+        #expect(settings.pinnedImage == ScannerSettings.defaultImage)
+        settings.database = "volume:trivy-db"
+        #expect(settings.pinnedImage == ScannerSettings.defaultTag)
+    }
+
+    @Test func `the AWS regions of China have their own domain`() throws {
+        for (region, domain) in [("eu-west-1", "amazonaws.com"), ("cn-north-1", "amazonaws.com.cn")] {
+            var request = SecretSourceRequest(kind: .aws, path: "db")
+            (request.region, request.credentials) = (region, Secret("id\nkey"))
+            let source = try SecretSource(request, by: Caller(kind: .socket, name: "root", role: .admin))
+            #expect(source.url == "https://secretsmanager.\(region).\(domain)")
+        }
+    }
+}
