@@ -45,7 +45,7 @@ public enum EngineSettings {
         return candidates.first(where: Files.isExecutable) ?? resolved
     }
 
-    static func timeoutSeconds() throws -> Int64 {
+    public static func timeoutSeconds() throws -> Int64 {
         let text = environmentValue("HOPS_QUERY_TIMEOUT") ?? "6h"
         guard let seconds = try? parseSeconds(text), seconds > 0 else {
             throw HopsError(.invalid, "invalid HOPS_QUERY_TIMEOUT `\(text)`", hint: "write it as 90s, 15m or 2h")
@@ -55,7 +55,12 @@ public enum EngineSettings {
 
     /// HOPS_MEMORY_LIMIT, or half of the available memory: DuckDB does not count all that it allocates.
     static func memoryBytes() throws -> Int64 {
-        guard let text = environmentValue("HOPS_MEMORY_LIMIT") else { return max(availableBytes / 2, 64 << 20) }
+        try bytes(in: "HOPS_MEMORY_LIMIT") ?? max(availableBytes / 2, 64 << 20)
+    }
+
+    /// The size in an environment variable. Nil if it is not set.
+    public static func bytes(in variable: String) throws -> Int64? {
+        guard let text = environmentValue(variable) else { return nil }
         let digits = text.prefix { $0.isNumber || $0 == "." }
         let unit = String(text.dropFirst(digits.count)).trimmed.lowercased()
         var factors: [String: Double] = ["": 1, "b": 1]
@@ -64,7 +69,7 @@ public enum EngineSettings {
             for suffix in ["", "i", "ib"] { factors[prefix + suffix] = Double(1 << shift) }
         }
         guard let number = Double(digits), let factor = factors[unit], (1e6...1e15).contains(number * factor) else {
-            throw HopsError(.invalid, "invalid HOPS_MEMORY_LIMIT `\(text)`", hint: "write it as 512MB or 4GiB")
+            throw HopsError(.invalid, "invalid \(variable) `\(text)`", hint: "write it as 512MB or 4GiB")
         }
         return Int64(number * factor)
     }

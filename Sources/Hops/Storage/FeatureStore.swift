@@ -12,6 +12,10 @@ public struct StoreExtensions: Sendable {
     public var externalRows: (@Sendable (FeatureGroup, _ limit: Int?, StoreContext) throws -> String)?
     /// Whether the store runs in its user's own process. Only then may a request name files of this machine.
     public var isLocal = false
+    /// Whether users' Python functions run in a sandbox, unless the store is local.
+    public var confinesPython = true
+    /// The server's data and key files. The sandbox does not start if it would expose one of them.
+    public var privatePaths: [String] = []
 
     public init() {}
 }
@@ -86,6 +90,8 @@ public final class FeatureStore: Sendable {
     }
 
     public var isLocal: Bool { extensions.isLocal }
+    public var confinesPython: Bool { extensions.confinesPython && !isLocal }
+    public var privatePaths: [String] { extensions.privatePaths + [directory] }
 
     /// Validates the name of a project. Unlike other names it may contain hyphens, as a namespace may.
     public static func projectName(_ text: String?) throws -> String {

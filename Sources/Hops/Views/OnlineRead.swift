@@ -64,7 +64,8 @@ private struct OnlineLookup: Sendable {
         cells = columns.map { cell($0.source) }
         self.names = columns.map(\.name)
         transformer = try view.transformations.online(
-            fields: columns.map(\.field), statistics: store.statistics(of: view, datasetVersion: request.tdVersion))
+            fields: columns.map(\.field), statistics: store.statistics(of: view, datasetVersion: request.tdVersion),
+            in: store)
         // A group that adds nothing is skipped, so a group of keys and labels does not have to be online.
         var needed = Set(cells.map(\.table))
         for (index, step) in plan.steps.enumerated().reversed() where step.kind == .inner || needed.contains(index + 1)

@@ -3,10 +3,11 @@
 
 Each line on descriptor 4 is a JSON request with a `verb`:
 
+    confine  runs `confine` of sandbox.py, which is `source`, with `settings` (first, on a server)
     inspect  describes the @udf functions of `source`
     load     keeps the function that `call` describes under `key`
     rows     applies the function `key` to `rows` (online)
-    file     applies the function `key` to the JSON lines of `input`, and writes `output` (offline)
+    file     applies the function `key` to the JSON lines on descriptor `input`, and writes to `output` (offline)
 
 The reply on descriptor 5 has `result` or `error`. An empty line before it reports progress and renews the deadline.
 """
@@ -309,7 +310,7 @@ class Call:
         if count != len(self.function.outputs):
             raise UserError(f"it returned {count} outputs, but @udf declares {len(self.function.outputs)}")
 
-    def transform_file(self, source: str, target: str) -> None:
+    def transform_file(self, source: int, target: int) -> None:
         with open(source, "rb") as reader, open(target, "w", encoding="utf-8") as writer:
             while lines := reader.readlines(BATCH_BYTES):
                 self.report_progress()
@@ -328,6 +329,10 @@ def failure(error: BaseException) -> dict[str, Any]:
         lines, message = [error.lineno], f"{type(error).__name__}: {error.msg}"
     elif isinstance(error, ImportError):
         hint = f"install the package for `{sys.executable}`, or set HOPS_PYTHON to a Python that has it"
+    elif "sandbox" in sys.modules and isinstance(error, MemoryError):
+        hint = "use less memory, or start the server with a higher HOPS_UDF_MEMORY, such as 8GiB"
+    elif "sandbox" in sys.modules and isinstance(error, OSError):
+        hint = "on a server, a function cannot use files, the network or child processes"
     elif "Series" in message:
         hint = 'the function receives pandas columns; for single values, add mode="python" to @udf'
     elif "NoneType" in message:
@@ -352,7 +357,11 @@ class Session:
     def answer(self, request: dict[str, Any]) -> Any:
         if request["verb"] == "inspect":
             return [function.describe() for function in load_functions(request["source"])]
-        if request["verb"] == "load":
+        if request["verb"] == "confine":
+            sandbox = sys.modules["sandbox"] = types.ModuleType("sandbox")
+            exec(request["source"], vars(sandbox))
+            sandbox.confine(**request["settings"])
+        elif request["verb"] == "load":
             self.calls[request["key"]] = Call(request["call"], self.report_progress)
         elif request["verb"] == "file":
             self.calls[request["key"]].transform_file(request["input"], request["output"])

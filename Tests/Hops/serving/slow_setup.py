@@ -36,6 +36,8 @@ class SetupOnThreeNodes(ClusterTest):
         self.create_group()
         self.insert("g", [{"id": 1, "x": 1.5}])
         self.hops("transformation", "create", "--code", FUNCTION)
+        for code in ["open('/run/secrets/hops-write')", "open('/proc/1/environ')", "import socket; socket.socket()"]:
+            self.assertIn("PermissionError", self.fails("transformation", "create", "--code", code))
         self.hops("fv", "create", "v", "--feature-group", "g", "--transform", "doubled:x")
         expected = [{"id": 1, "doubled_x_": 3.0}]
         self.assertEqual(self.json("fv", "read", "v"), expected)

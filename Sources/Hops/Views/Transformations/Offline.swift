@@ -78,10 +78,10 @@ extension [Transformation] {
                     + "TO \(file.input.sqlText) (FORMAT json)")
         }
         try context.engine.run(statements.joined(separator: ";\n"))
-        let python = try PythonProcess()
+        let python = try PythonProcess(PythonSandbox(context.store), transfers: files)
         var tables = [Engine.parquet([saved])]
-        for (call, file) in zip(calls, files) {
-            try call.run(from: file.input, to: file.output, in: python)
+        for (index, (call, file)) in zip(calls, files).enumerated() {
+            try call.run(transfer: index, in: python)
             let types = call.transformation.outputs().map { "\($0.name.sqlName): \($0.type.sql.sqlText)" }
             tables.append(
                 "read_json(\(file.output.sqlText), format = 'newline_delimited', hive_partitioning = false, "

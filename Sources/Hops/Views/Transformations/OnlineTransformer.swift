@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsModel
+public import HopsStorage
 
 /// Transforms rows of the online store without the engine. Threads can share it.
 public struct OnlineTransformer: Sendable {
     fileprivate enum Step {
         case builtIn(input: Int, @Sendable (Value) -> [Value])
-        case python(inputs: [Int], PythonCall)
+        case python(inputs: [Int], PythonCall, PythonSandbox?)
     }
 
     /// The columns of the result.
@@ -22,9 +23,9 @@ public struct OnlineTransformer: Sendable {
             switch step {
             case .builtIn(let input, let evaluate):
                 for index in rows.indices { rows[index] += evaluate(rows[index][input]) }
-            case .python(let inputs, let call):
+            case .python(let inputs, let call, let sandbox):
                 let arguments = rows.map { row in inputs.map { row[$0] } }
-                let results = try PythonPool.shared.withProcess { try call.run(rows: arguments, in: $0) }
+                let results = try PythonPool.shared.withProcess(sandbox) { try call.run(rows: arguments, in: $0) }
                 for index in rows.indices { rows[index] += results[index] }
             }
         }
@@ -33,7 +34,9 @@ public struct OnlineTransformer: Sendable {
 }
 
 extension [Transformation] {
-    public func online(fields: [Field], statistics: TransformationStatistics) throws -> OnlineTransformer {
+    public func online(fields: [Field], statistics: TransformationStatistics, in store: FeatureStore) throws
+        -> OnlineTransformer
+    {
         var (names, steps) = (fields.map(\.name), [OnlineTransformer.Step]())
         for item in applicable(to: fields) {
             let (inputs, outputs) = (item.inputs.compactMap(names.firstIndex), item.outputs(statistics))
@@ -41,7 +44,7 @@ extension [Transformation] {
                 steps.append(
                     .builtIn(input: inputs[0], formula.evaluator(from: item.features[0].type, to: outputs[0].type)))
             } else {
-                steps.append(.python(inputs: inputs, try PythonCall(item, statistics)))
+                steps.append(.python(inputs: inputs, try PythonCall(item, statistics), PythonSandbox(store)))
             }
             names += outputs.map(\.name)
         }

@@ -23,8 +23,10 @@ struct PythonCall: Sendable {
     }
 
     /// Transforms a file of JSON lines.
-    func run(from input: String, to output: String, in python: PythonProcess) throws {
-        _ = try send("file", [.init("input", .text(input)), .init("output", .text(output))], to: python)
+    /// - Parameter transfer: the position of the files among those that the process was started with.
+    func run(transfer: Int, in python: PythonProcess) throws {
+        let (input, output) = PythonProcess.descriptors(ofTransfer: transfer)
+        _ = try send("file", [.init("input", Value(Int(input))), .init("output", Value(Int(output)))], to: python)
     }
 
     /// - Returns: the outputs for each row.

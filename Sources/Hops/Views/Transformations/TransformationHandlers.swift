@@ -57,7 +57,7 @@ private func create(_ request: CreateFunctionsRequest, _ context: StoreContext) 
     guard request.sourceCode.utf8.count <= CreateFunctionsRequest.sourceBytesMax else {
         throw HopsError(.invalid, "the source code is larger than 256 KiB")
     }
-    let found = try PythonProcess().request(
+    let found = try PythonProcess(PythonSandbox(context.store)).request(
         "inspect", [.init("source", .text(request.sourceCode))], subject: "loading the source code")
     let functions = try (found.list ?? []).map { description in
         let rest: [Value.Member] = [
@@ -65,7 +65,12 @@ private func create(_ request: CreateFunctionsRequest, _ context: StoreContext) 
             .init("created", try Value(encoding: Timestamp(microseconds: 0))),
             .init("sourceCode", .text(request.sourceCode)),
         ]
-        var function: TransformationFunction = try Value.object(rest + (description.members ?? [])).decode()
+        // The reply comes from a process that has run the user's code.
+        let described = (description.members ?? []).filter { member in !rest.contains { $0.name == member.name } }
+        var function: TransformationFunction = try Value.object(rest + described).decode()
+        guard function.mode != .builtIn, !function.inputs.isEmpty, !function.outputTypes.isEmpty else {
+            throw HopsError(.invalid, "loading the source code returned an invalid function")
+        }
         function.name = try Name.normalized(function.name, of: "function")
         guard BuiltIn(rawValue: function.name) == nil else {
             throw HopsError(.conflict, "`\(function.name)` is a built-in function", hint: "choose another name")

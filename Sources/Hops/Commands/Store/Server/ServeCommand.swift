@@ -33,6 +33,8 @@ public struct ServeCommand<Features: ServedFeatures & SendableMetatype>: Parsabl
     @Option(help: .init("Maximum size of an upload, in MiB.", valueName: "n")) var uploadLimit: Int64 = 32768
     @Option(help: .init("Time that running jobs get to finish after SIGTERM.", valueName: "duration"))
     var stopTimeout = "5m"
+    @Flag(help: "Run Python functions with the server's own permissions (HOPS_PYTHON_SANDBOX=off).")
+    var noPythonSandbox = false
     @OptionGroup var global: GlobalOptions
 
     public init() {}
@@ -61,7 +63,10 @@ public struct ServeCommand<Features: ServedFeatures & SendableMetatype>: Parsabl
             try? writer.write("\(Timestamp.now) \(line.printable)\n")
             try? writer.flush()
         }
-        try Features.serve(global, settings: settings, stopSeconds: parseSeconds(stopTimeout)) { server in
+        try Features.serve(
+            global, settings: settings, stopSeconds: parseSeconds(stopTimeout), keyFiles: readKeyFile + writeKeyFile,
+            confinesPython: !noPythonSandbox
+        ) { server in
             if let localPort { _ = try server.listen(on: ListenAddress(parsing: "\(localPort)"), keys: APIKeys()) }
             try global.output.announce("the feature store", at: server.listen(on: address, keys: keys))
         }

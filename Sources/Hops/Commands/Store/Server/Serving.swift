@@ -19,9 +19,12 @@ public protocol ServedFeatures {
 
 extension ServedFeatures {
     /// Runs a server for the store or host of `global` until SIGTERM or SIGINT.
-    /// - Parameter listen: opens the listeners.
+    /// - Parameters:
+    ///   - keyFiles: Python functions must not be able to read them.
+    ///   - listen: opens the listeners.
     static func serve(
-        _ global: GlobalOptions, settings: StoreServer.Settings, stopSeconds: Int64,
+        _ global: GlobalOptions, settings: StoreServer.Settings, stopSeconds: Int64, keyFiles: [String] = [],
+        confinesPython: Bool = true,
         listen: (StoreServer) throws -> Void
     ) throws {
         // Threads inherit the mask, so only `sigwait` sees these signals.
@@ -36,6 +39,14 @@ extension ServedFeatures {
         settings.replicatedKinds = replicatedKinds
         let temporary = "\(environmentValue("TMPDIR") ?? "/tmp")/hops-replica-\(Files.randomName())"
         defer { Files.remove(temporary) }
+        var extensions: StoreExtensions = Self.extensions
+        extensions.confinesPython = confinesPython && environmentValue("HOPS_PYTHON_SANDBOX") != "off"
+        if !extensions.confinesPython {
+            Output.warn("Python functions run without a sandbox, so a write key can run code as this user")
+        }
+        let variables: [String] = ["HOPS_ONLINE_PASSWORD_FILE", "HOPS_FILE_ROOT", "HIVEMIND_TOKEN_FILE"]
+        extensions.privatePaths = keyFiles + variables.compactMap(environmentValue)
+        if let home = try? Settings.directory() { extensions.privatePaths.append(home + "/config") }
         let backend: any StoreBackend
         switch chosen.location {
         case .directory(let root): backend = try DirectoryBackend(root: root, extensions: extensions)
