@@ -63,6 +63,7 @@ extension RouteTable {
             NetworkRoutes.routes(backend),
             RealtimeRoutes.extending(EventRoutes.routes(backend), backend),
             TokenRoutes.routes(backend),
+            GrantRoutes.routes(backend),
             OIDCRoutes.routes(backend),
             RegistryRoutes.routes(backend),
             SessionRoutes.routes(backend),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import APIModel
+internal import Backend
 internal import ClusterMembership
 public import DaemonSupport
 internal import DockerWriting
@@ -120,7 +121,9 @@ public enum DaemonMain {
             let core = try CoreOwner(
                 node: identity.id, member: identity.member, state: state,
                 dataDirectory: configuration.dataDirectory, hasLog: identity.hasLog, mayObserve: mayObserve,
-                seed: generator.next(), minHealthy: configuration.minHealthy, logBegun: { try identity.logBegun() },
+                seed: generator.next(), minHealthy: configuration.minHealthy,
+                scheduleGuard: { try Grants.withIssuers().denial(ofSchedule: $0, in: $1) },
+                logBegun: { try identity.logBegun() },
                 log: log)
             if core.isObserver { try identity.observes() } else { try identity.logBegun() }
             return (state, core)

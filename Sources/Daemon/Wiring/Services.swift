@@ -168,7 +168,8 @@ struct Services {
             webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress, volumes: volumes,
             seal: seal, acts: acts, notifier: notifier,
             logTargetDesk: logTargetDesk, history: history,
-            pageListener: pageListener, readers: readers, minHealthy: configuration.minHealthy, log: log)
+            pageListener: pageListener, readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
+            log: log)
         let routes = RouteTable.all(backend, version: Self.version)
         pageListener.serve(routes, node: backend)
         let disk = NodeDisk(
@@ -221,6 +222,7 @@ struct Services {
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
+                    { _, _ in try await backend.grantAlerts() },
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
             ResourceCollector(backend: backend),
@@ -229,6 +231,7 @@ struct Services {
             ModelWatcher(backend: backend),
             WeightsUseRecorder(backend: backend),
             SessionKeeper(backend: backend),
+            GrantSweeper(core: core),
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
@@ -255,7 +258,8 @@ struct Services {
             restorer,
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,
-                places: BackupPlaces(seal: seal), log: log),
+                places: BackupPlaces(seal: seal), log: log,
+                permit: { try await backend.permit(running: CoreWork($0.volume, .backup($0.rule))) }),
             WeightsKeeper(
                 node: identity.id, core: core, state: state, seal: seal, calls: calls, volumes: effects.volumes,
                 desk: weights, log: log),

@@ -32,6 +32,27 @@ extension StateView {
         return found
     }
 
+    /// The services of the releases that an unfinished rollout is between, or whose tasks are kept for a quick rollback.
+    /// They may still run, and can return without a deploy.
+    public func unsettledServices(namespace: String?) throws -> [(app: ObjectKey, service: ServiceSpec)] {
+        let kept = "EXISTS (SELECT 1 FROM quiet_generations q WHERE q.namespace = a.namespace AND q.app = a.name)"
+        let isKept = try StateMachine.level(db) >= .level5 ? kept : "0"
+        return try db.rows(
+            """
+            SELECT a.namespace, a.name, e.services FROM apps a CROSS JOIN rollouts r CROSS JOIN releases e
+            WHERE a.namespace = coalesce(?, a.namespace)
+                AND r.id = (
+                    SELECT o.id FROM rollouts o WHERE o.namespace = a.namespace AND o.app = a.name
+                    ORDER BY o.sequence DESC LIMIT 1)
+                AND (r.state = 'running' OR \(isKept))
+                AND e.namespace = a.namespace AND e.app = a.name AND e.release IN (r.release, r.previous_release)
+            """, [namespace]
+        ).flatMap { row in
+            let app = ObjectKey(namespace: row.text("namespace"), name: row.text("name"))
+            return try ReleaseService.all(row.text("services")).map { (app: app, service: $0.spec) }
+        }
+    }
+
     public func declaredCrons(namespace: String? = nil) throws -> [CronRow] {
         try declaredRows(in: "crons", by: "name", namespace).map(CronRow.init)
             .filter { $0.spec.declaringService != nil }

@@ -132,7 +132,7 @@ extension Applier {
         }
         let job = "\(key.name)-\(index)"
         let open = try openRuns(of: key)
-        var omission: String?
+        var omission: String? = change.denial
         if change.isLate {
             omission = worded(
                 "the run scheduled for \(change.at) missed its start deadline",

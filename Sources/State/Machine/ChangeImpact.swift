@@ -13,14 +13,31 @@ package struct ChangeImpact: Sendable {
     package enum Access: Sendable {
         case deployApp(ObjectKey, files: [ReleaseFile])
         case rollBackApp(ObjectKey)
+        /// Any other change of how an app is deployed, such as a promotion, a rename or a new size.
+        case changeApp(ObjectKey)
         case runCommand(in: ObjectKey)
+        /// Removes an autoscaling rule, or replaces it with one without a command.
+        case replaceAutoscaler(ObjectKey)
         case runJob(name: String)
         case putSchedule(ObjectKey)
         case delete(ObjectKey, isSchedule: Bool)
         case writeFile(FileKind, name: String)
         case renameVolume(ObjectKey, to: String)
         case deleteVolume(ObjectKey)
+        case moveVolumes([String])
+        case changeBackups(ObjectKey)
         case installModel(volumes: [String])
+    }
+
+    /// The work that a change stores for later, and that needs its caller's grant.
+    package enum Work: Sendable {
+        /// The hooks and declarations of the deployed services.
+        case deployment(ObjectKey)
+        case schedule(ObjectKey, job: ServiceSpec)
+        case autoscale(ObjectKey, service: String, command: [String])
+        case backup(ObjectKey, VolumeBackupRule)
+        /// Existing work gets another name, and keeps its grant.
+        case rename
     }
 
     /// The work that a change starts or installs.
@@ -59,6 +76,7 @@ package struct ChangeImpact: Sendable {
     package var access: Access?
     package var start: Start?
     package var operation: Operation?
+    package var work: Work?
     var growth: Growth?
     /// The kinds of stored objects that the change can add to.
     var stores: [StoredKind] = []
@@ -85,21 +103,25 @@ extension Change {
             ChangeImpact(
                 namespace: body.spec.key.namespace, deployment: .services(body.spec.services),
                 access: .deployApp(body.spec.key, files: body.files ?? []), start: .deployment,
-                operation: .deploy(body.spec), growth: .direct,
+                operation: .deploy(body.spec), work: .deployment(body.spec.key), growth: .direct,
                 stores: body.files == nil ? [.specBytes] : [.configs, .configBytes, .secrets, .secretBytes, .specBytes])
         case .rollBackApp(let body):
             ChangeImpact(
                 namespace: body.app.namespace, deployment: .release(body.release, of: body.app),
                 access: .rollBackApp(body.app), start: .deployment,
-                operation: .rollBack(body.app, release: body.release), growth: .direct)
+                operation: .rollBack(body.app, release: body.release), work: .deployment(body.app), growth: .direct)
         case .deleteApp(let body):
             ChangeImpact(namespace: body.app.namespace, access: .delete(body.app, isSchedule: false))
-        case .renameApp(let body): ChangeImpact(namespace: body.app.namespace, operation: .renameApp(body.app))
+        case .renameApp(let body):
+            ChangeImpact(
+                namespace: body.app.namespace, access: .changeApp(body.app), operation: .renameApp(body.app),
+                work: .rename)
         case .startApp(let body): ChangeImpact(namespace: body.app.namespace, start: .app(body.app))
         case .restartApp(let body): ChangeImpact(namespace: body.app.namespace, start: .app(body.app), growth: .overlap)
         case .guideRollout(let body):
             ChangeImpact(
                 namespace: body.app.namespace,
+                access: body.step == .take(.abort) ? .rollBackApp(body.app) : .changeApp(body.app),
                 start: body.step == .take(.promote) || body.step == .take(.resume) ? .app(body.app) : nil,
                 growth: body.step == .take(.pause) ? .overlap : nil)
         case .changeService(let body):
@@ -114,13 +136,16 @@ extension Change {
                 operation: .scale(body.app, service: body.service, replicas: body.replicas), growth: .direct)
         case .putAutoscaler(let body):
             body.rule == nil
-                ? ChangeImpact()
+                ? ChangeImpact(namespace: body.app.namespace, access: .replaceAutoscaler(body.app))
                 : ChangeImpact(
-                    namespace: body.app.namespace, access: body.rule?.command == nil ? nil : .runCommand(in: body.app),
-                    start: .service(body.service, of: body.app), operation: .autoscale(body.app, service: body.service))
+                    namespace: body.app.namespace,
+                    access: body.rule?.command == nil ? .replaceAutoscaler(body.app) : .runCommand(in: body.app),
+                    start: .service(body.service, of: body.app), operation: .autoscale(body.app, service: body.service),
+                    work: body.rule?.command.map { .autoscale(body.app, service: body.service, command: $0) })
         case .changeServiceSize(let body):
             ChangeImpact(
-                namespace: body.app.namespace, start: body.replacesTasks ? .service(body.service, of: body.app) : nil,
+                namespace: body.app.namespace, access: .changeApp(body.app),
+                start: body.replacesTasks ? .service(body.service, of: body.app) : nil,
                 growth: .direct)
 
         case .putJob(let body):
@@ -133,9 +158,12 @@ extension Change {
         case .putCron(let body):
             ChangeImpact(
                 namespace: body.cron.namespace, deployment: .services([body.spec.service]),
-                access: .putSchedule(body.cron), start: .deployment, stores: [.schedules, .specBytes])
+                access: .putSchedule(body.cron), start: .deployment, work: .schedule(body.cron, job: body.spec.service),
+                stores: [.schedules, .specBytes])
         case .setCron(let body):
-            ChangeImpact(namespace: body.cron.namespace, start: body.paused ? nil : .schedule(body.cron))
+            ChangeImpact(
+                namespace: body.cron.namespace, access: .putSchedule(body.cron),
+                start: body.paused ? nil : .schedule(body.cron))
         case .deleteCron(let body):
             ChangeImpact(namespace: body.cron.namespace, access: .delete(body.cron, isSchedule: true))
 
@@ -154,9 +182,13 @@ extension Change {
         case .renameVolume(let body):
             ChangeImpact(
                 namespace: body.volume.namespace, access: .renameVolume(body.volume, to: body.name),
-                operation: .renameVolume(body.volume, to: body.name))
+                operation: .renameVolume(body.volume, to: body.name), work: body.isDone == true ? nil : .rename)
         case .deleteVolume(let body): ChangeImpact(namespace: body.volume.namespace, access: .deleteVolume(body.volume))
-        case .putVolumeBackup(let body): ChangeImpact(namespace: body.volume.namespace, stores: [.schedules])
+        case .putVolumeBackup(let body):
+            ChangeImpact(
+                namespace: body.volume.namespace, access: .changeBackups(body.volume),
+                work: body.rule.map { .backup(body.volume, $0) }, stores: [.schedules])
+        case .beginVolumeMove(let body): ChangeImpact(namespace: body.namespace, access: .moveVolumes(body.volumes))
         case .putWeights(let body):
             ChangeImpact(
                 namespace: body.weights.namespace, access: .installModel(volumes: body.places.map(\.volume)),
@@ -178,7 +210,7 @@ extension Change {
         // These have quota checks of their own: see `applyWithinQuota` and `refusal(ofQueueingIn:)`.
         case .stageFile, .restoreVolume, .fireCron: ChangeImpact()
         // The route checks the caller's role. These start nothing and add nothing that a quota counts.
-        case .stopApp, .pauseTasks, .moveTasks, .endJob, .deleteConfig, .beginVolumeMove, .stepVolumeMove,
+        case .stopApp, .pauseTasks, .moveTasks, .endJob, .deleteConfig, .stepVolumeMove,
             .putBackupPlace, .putVolumeProof, .changeWeights, .removeWebRoute, .removeNetworkPolicy, .setNetworkDefault,
             .changeEgress(.setDefault), .changeTenantPolicy(.remove), .changeTenantPolicy(.setIngressDefault),
             .changeTenantPolicy(.setEgressDefault), .removeExternalService, .putRegistryLogin, .removeRegistryLogin,

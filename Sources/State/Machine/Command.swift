@@ -145,7 +145,8 @@ public enum Change: Hashable, Sendable {
         case .putCron(let body): max(.level5, body.spec.service.level)
         case .putNetworkPolicy(let body) where body.spec.from.contains(.allNamespaces): .level6
         case .changeEgress(.put(_, let spec)) where spec.to.contains(where: { $0.place == .allNamespaces }): .level6
-        case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .fireCron, .recordActs: .level5
+        case .fireCron(let body): body.denial == nil ? .level5 : .level7
+        case .startJob, .endJob, .removeJob, .setCron, .deleteCron, .recordActs: .level5
         case .changeAlerts, .answerAlert, .switchAlertRule, .putNotifyTarget, .removeNotifyTarget: .level5
         case .putWebRoute(let body): body.spec.level
         case .removeWebRoute, .putAutoscaler: .level5

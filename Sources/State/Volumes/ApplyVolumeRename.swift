@@ -37,6 +37,7 @@ extension Applier {
             try dropBackupTargets(of: new)
             try forgetOldCopy(old)
             try moveRecords(ofVolume: old, to: new)
+            try copyGrants([.backup], from: old, to: new)
         }
         for table in Self.tablesOfVolumes + (level >= .level6 ? ["further_volume_backups"] : []) {
             try db.run(

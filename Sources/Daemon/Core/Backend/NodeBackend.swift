@@ -56,7 +56,7 @@ package final class NodeBackend: Sendable {
     let sharedReads = SharedReads()
     let operators = Mutex<[any ServiceOperator]>([])
     package let standbys = StandbyReports()
-    package let grants = Grants()
+    package let grants: Grants
     package let log: Logger
     /// For reads of a few rows.
     let reader: StateReader
@@ -75,9 +75,10 @@ package final class NodeBackend: Sendable {
         webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
         volumes: NodeVolumes,
         seal: ClusterSeal, acts: ActRecorder, notifier: Notifier, logTargetDesk: LogTargetDesk, history: MetricStore,
-        pageListener: PageListener, readers: FileReaders, minHealthy: Duration, log: Logger
+        pageListener: PageListener, readers: FileReaders, grants: Grants, minHealthy: Duration, log: Logger
     ) {
         self.minHealthy = minHealthy
+        self.grants = grants
         self.state = state
         reader = StateReader(state)
         self.core = core
@@ -138,6 +139,7 @@ package final class NodeBackend: Sendable {
         if let operation = change.impact.operation {
             for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
         }
+        try await storeGrants(for: change, as: authority)
         if let run = DryRun.current { throw try await tried(change, run) }
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }

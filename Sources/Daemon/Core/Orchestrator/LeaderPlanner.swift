@@ -36,6 +36,7 @@ struct LeaderPlanner {
     private var ledSince: Timestamp?
     /// So long the tasks of a new release must have been well before it counts.
     var minHealthyMilliseconds = Rollout.minHealthyMillisecondsStandard
+    var scheduleGuard: JobQueue.ScheduleGuard?
 
     /// To be looked at.
     private var dirtyApps: Set<ObjectKey> = []
@@ -282,8 +283,8 @@ struct LeaderPlanner {
         hasNewJobs = false
         let nodes = try self.nodes ?? state.read { try $0.nodes() }
         self.nodes = nodes
-        let unplaced = unplacedJobs
-        let step = try state.read { try JobQueue.next($0, nodes: nodes, now: now, unplaced: unplaced) }
+        let (unplaced, denial) = (unplacedJobs, scheduleGuard)
+        let step = try state.read { try JobQueue.next($0, nodes: nodes, now: now, unplaced: unplaced, denial: denial) }
         queueWake = step.wakeAt
         var changes = step.changes
         if let priority = step.stuckPriority {

@@ -22,10 +22,12 @@ package struct VolumeBackupMaker: Service {
     package let volumes: any VolumeDriver
     package let places: BackupPlaces
     package let log: Logger
+    /// Throws if the grant of a schedule does not allow its backup now.
+    private let permit: @Sendable (VolumeBackupRow) async throws -> Void
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver,
-        places: BackupPlaces, log: Logger
+        places: BackupPlaces, log: Logger, permit: @escaping @Sendable (VolumeBackupRow) async throws -> Void
     ) {
         self.node = node
         self.core = core
@@ -34,6 +36,7 @@ package struct VolumeBackupMaker: Service {
         self.volumes = volumes
         self.places = places
         self.log = log
+        self.permit = permit
     }
 
     package func run() async throws {
@@ -93,7 +96,8 @@ package struct VolumeBackupMaker: Service {
         do {
             guard let own = try await state.read({ try $0.node(node) }) else { return }
             let run = VolumeBackupRun(
-                node: own, state: state, runtime: runtime, volumes: volumes, places: places, log: log)
+                node: own, state: state, runtime: runtime, volumes: volumes, places: places, log: log,
+                permit: { try await permit(row) })
             let outcome = try await run.make(row.volume, row.rule.order, at: at)
             end.reason = outcome.reason
             let sorted = VolumeBackupPlan.sort(row.files, new: outcome.file, keep: row.rule.keep)

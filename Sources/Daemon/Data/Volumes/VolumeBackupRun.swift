@@ -20,6 +20,8 @@ struct VolumeBackupRun: Sendable {
     let volumes: any VolumeDriver
     let places: BackupPlaces
     let log: Logger
+    /// Throws if the backup must stop. A slow hook or target can stretch a run over a deploy, so it is called repeatedly.
+    var permit: @Sendable () async throws -> Void = {}
 
     /// - Parameters:
     ///   - time: it counts for.
@@ -28,6 +30,7 @@ struct VolumeBackupRun: Sendable {
     func make(
         _ key: ObjectKey, _ order: VolumeBackupOrder, at time: Timestamp, count: @Sendable (Int) -> Void = { _ in }
     ) async throws -> VolumeBackupOutcome {
+        try await permit()
         // One that is too large to be measured in time is tried.
         let size = try? await volumes.usedBytes(key)
         if !VolumeBackupOrder.isSealed(order.directory) { try await checkRoom(for: key, size, in: order.directory) }
@@ -37,6 +40,7 @@ struct VolumeBackupRun: Sendable {
         var fault: Reason?
         do {
             let user = order.before == nil && order.after == nil ? nil : try await self.user(of: key)
+            try await permit()
             do {
                 if let before = order.before, let user { try await run(before, in: user) }
                 result = .success(try await copy(key, to: file, count: count))
@@ -89,6 +93,7 @@ struct VolumeBackupRun: Sendable {
         var fault: Problem?
         for _ in 0..<Self.tries {
             try await file.restart()
+            try await permit()
             let session = try await VolumeReading(node: node.id, state: state, runtime: runtime, volumes: volumes)
                 .open(key, .read)
             let result: Result<Written, any Error>
@@ -111,8 +116,13 @@ struct VolumeBackupRun: Sendable {
         _ session: any ContainerSession, to file: any BackupTarget, count: @Sendable (Int) -> Void
     ) async throws -> Written {
         var (bytes, text, hash) = (Int64(0), "", SHA256())
+        var permittedAt = ContinuousClock.now
         while let output = try await session.read() {
             try Task.checkCancellation()
+            if ContinuousClock.now - permittedAt > .seconds(2) {
+                try await permit()
+                permittedAt = .now
+            }
             switch output {
             case .output(let piece):
                 try await file.write(piece)

@@ -6,7 +6,10 @@ package struct AuthCommand: ParsableCommand {
 
     package static let configuration = CommandConfiguration(
         commandName: "auth", abstract: "Manage API tokens and single sign-on, and check permissions.",
-        subcommands: [AuthTokenCommand.self, AuthOIDCCommand.self, AuthCanI.self, AuthWhoAmI.self, AuthLogout.self])
+        subcommands: [
+            AuthTokenCommand.self, AuthOIDCCommand.self, AuthGrantCommand.self, AuthCanI.self, AuthWhoAmI.self,
+            AuthLogout.self,
+        ])
 }
 
 struct AuthTokenCommand: ParsableCommand {

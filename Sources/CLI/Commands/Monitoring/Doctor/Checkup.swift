@@ -24,6 +24,8 @@ package struct Checkup: Sendable {
         package var items: [Finding]
         /// What this machine cannot do, as long as it is as it is: nothing is to be done.
         package var limits: [String]
+        /// Stored work without a grant. It keeps working, so it does not count as a problem. Nil if there is none.
+        package var fullPermissions: [Finding]?
 
         package init(items: [Finding], limits: [String]) {
             self.items = items
@@ -52,6 +54,7 @@ package struct Checkup: Sendable {
         async let apps = part("apps", apps)
         async let fleet = part("fleet", fleet)
         async let controllers = part("controllers", controllers)
+        async let unlimited = unlimitedWork()
         let looked = await [nodes, network, disks, certificates, apps, fleet, controllers].flatMap(\.self)
         // Where a line sends people to the same command already, an alert adds nothing.
         let open = await alerts.filter { alert in
@@ -67,7 +70,10 @@ package struct Checkup: Sendable {
             let key = $0.about.hasPrefix("app ") ? "\($0)" : $0.problem
             return !limits.contains($0.problem) && seen.insert(key).inserted
         }
-        return Report(items: found, limits: limits)
+        var report = Report(items: found, limits: limits)
+        let work = await unlimited
+        if !work.isEmpty { report.fullPermissions = work }
+        return report
     }
 
     /// What could not be looked at is a finding itself.
@@ -204,6 +210,14 @@ package struct Checkup: Sendable {
             return Finding(
                 about: path.isEmpty ? failure.kind : "\(failure.kind) `\(path)`", problem: failure.explanation.message,
                 remedy: failure.explanation.hint)
+        }
+    }
+
+    private func unlimitedWork() async -> [Finding] {
+        // Nodes before 0.4.0 have no such route, and the other parts report a node that does not answer.
+        let all = (try? await client.call(GrantAPI.list))?.value.items ?? []
+        return all.filter { $0.state == .unlimited }.map {
+            Finding(about: "\($0.kind) `\($0.name)`", problem: $0.reason?.message ?? "", remedy: $0.reason?.hint)
         }
     }
 

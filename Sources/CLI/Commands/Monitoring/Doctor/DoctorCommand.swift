@@ -26,9 +26,11 @@ package struct DoctorCommand: AsyncParsableCommand {
         let table = Table(
             ["WHERE", "WHAT IS WRONG", "WHAT HELPS"],
             findings.map { [Cell($0.about), Cell($0.problem.printable, .bad), Cell($0.remedy?.printable)] })
+        let notes = (report.fullPermissions ?? []).map { "note: \($0.problem); \($0.remedy ?? "")".printable + "\n" }
+            .joined()
         try output.show(json: Array(try JSON.encode(report)), names: findings.map(\.about)) {
-            if findings.isEmpty { return "no problems found\n" }
-            guard $0.width != nil, !$0.isWide else { return table.rendered($0) }
+            if findings.isEmpty { return "no problems found\n" + notes }
+            guard $0.width != nil, !$0.isWide else { return table.rendered($0) + notes }
             let style: Style = $0
             // Two columns of sentences do not fit a terminal.
             return findings.map { finding in
@@ -36,7 +38,7 @@ package struct DoctorCommand: AsyncParsableCommand {
                 block.add("problem", "\(finding.about): \(finding.problem)", .bad)
                 block.add("fix", finding.remedy)
                 return block.rendered(style)
-            }.joined(separator: "\n")
+            }.joined(separator: "\n") + notes
         }
         for limit in report.limits { output.note("limitation of this machine: \(limit.printable)") }
         if !findings.isEmpty { throw ExitCode(1) }

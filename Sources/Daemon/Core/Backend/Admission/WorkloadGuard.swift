@@ -71,18 +71,22 @@ struct Workloads: Sendable {
         var spec: ServiceSpec
     }
 
-    let caller: Caller
+    var caller: Caller
     let items: [Item]
     /// A copy that a returning node kept holds the data of its original.
     private let oldCopies: [OldCopyRow]
+    /// The apps that have an autoscaling command.
+    private let commanded: Set<ObjectKey>
 
     /// - Parameter namespace: nil for all.
     init(_ view: StateView, namespace: String?, caller: Caller) throws {
         self.caller = caller
         oldCopies = try view.oldCopies().filter { $0.volume.namespace == namespace }
+        commanded = Set(try view.autoscalers().filter { $0.rule.command != nil }.map(\.app))
+        let current = try view.services(namespace: namespace).map { (app: $0.app, service: $0.spec) }
         items =
-            try view.services(namespace: namespace).map {
-                Item(text: "app `\($0.app.name)`", key: $0.app, spec: $0.spec)
+            try (current + view.unsettledServices(namespace: namespace)).map {
+                Item(text: "app `\($0.app.name)`", key: $0.app, spec: $0.service)
             }
             + view.comingJobs(namespace: namespace).map {
                 Item(text: $0.text, key: $0.key, isSchedule: $0.isSchedule, spec: $0.spec)
@@ -100,10 +104,14 @@ struct Workloads: Sendable {
         case .rollBackApp(let app):
             try judge(changing: app)
             // A rollback makes the old content of its files the newest, which the next run of a schedule gets.
-            let files = Set(deployed.flatMap(\.fileKeys))
+            // An abort names no release.
+            let services = deployed.isEmpty ? items.filter { $0.key == app && !$0.isSchedule }.map(\.spec) : deployed
+            let files = Set(services.flatMap(\.fileKeys))
             try judge("restore the files of `\(app.name)`") {
                 $0.isSchedule && !files.isDisjoint(with: $0.spec.fileKeys)
             }
+        case .changeApp(let app): try judge(changing: app)
+        case .replaceAutoscaler(let app): if commanded.contains(app) { try judge(changing: app) }
         case .putSchedule(let key): try judge(changing: key, isSchedule: true)
         case .delete(let key, let isSchedule): try judge(deleting: key, isSchedule: isSchedule)
         case .runCommand(let app):
@@ -114,10 +122,19 @@ struct Workloads: Sendable {
         case .renameVolume(let volume, let newName):
             for name in [volume.name, newName] { try judge(volume: name, "rename volume `\(volume)`") }
         case .deleteVolume(let volume): try judge(volume: volume.name, "delete volume `\(volume)`")
+        case .moveVolumes(let volumes):
+            for volume in volumes { try judge(volume: volume, "move volume `\(volume)`") }
+        case .changeBackups(let volume):
+            try Authorization.require(.secret, of: caller, to: "change the backups of volumes")
+            try judge(volume: volume.name, "change the backups of volume `\(volume)`")
         case .installModel(let volumes):
             for volume in volumes { try judge(volume: volume, "install a model into `\(volume)`") }
         }
         for name in deployed.flatMap(\.volumeNames) { try judge(volume: name, "mount volume `\(name)`") }
+        // A declaration replaces a schedule of the same name.
+        for name in deployed.flatMap({ $0.automation?.schedules ?? [] }).map(\.name) {
+            try judge("replace schedule `\(name)`") { $0.isSchedule && $0.key.name == name }
+        }
     }
 
     func judge(writing kind: FileKind, _ name: String) throws(Problem) {

@@ -14,13 +14,12 @@ package final class Grants: Sendable {
         package var end: String?
     }
 
-    private let sources = Mutex<[any StoredWorkSource]>([])
-    private let issuers = Mutex<[any GrantIssuer]>([])
+    private let sources = Mutex<[any StoredWorkSource]>([CoreWorkSource()])
+    private let issuers: [any GrantIssuer]
 
-    package init() {}
+    package init(issuers: [any GrantIssuer]) { self.issuers = issuers }
 
     package func register(_ source: any StoredWorkSource) { sources.withLock { $0.append(source) } }
-    package func register(issuer: any GrantIssuer) { issuers.withLock { $0.append(issuer) } }
 
     package var kinds: [String] { sources.withLock { $0 }.flatMap(\.kinds).sorted() }
 
@@ -99,7 +98,7 @@ package final class Grants: Sendable {
     }
 
     private func issuer(of grant: StoredGrant) -> (any GrantIssuer)? {
-        issuers.withLock { $0 }.first { $0.hasIssued(grant) }
+        issuers.first { $0.hasIssued(grant) }
     }
 
     private static func end(of caller: Caller, in view: StateView) throws -> String? {

@@ -74,6 +74,7 @@ extension NodeBackend {
     > {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let view = try await cron(key)
+        try await permit(running: CoreWork(key, .schedule(view.spec.service)))
         return try await enqueue(
             PutJob(namespace: key.namespace, name: key.name, spec: try change(view.spec), cron: key.name),
             idempotencyKey: idempotencyKey)

@@ -22,6 +22,12 @@ package struct QueueReader: Sendable {
         let answer = QueueAnswer(command, in: "\(app.name)/\(service)")
         guard let task else { return answer.absent(service) }
         do {
+            try await backend.permit(running: CoreWork(app, .autoscale(service: nil, command: command)))
+        } catch {
+            let problem = error as? Problem
+            return .fault(Reason(.stopped, problem?.detail ?? failureText(error), hint: problem?.hint))
+        }
+        do {
             let session = try await backend.openSession(.run(ProgramSpec(command: command)), in: task)
             let reading = await read(session, answer)
             await session.close()

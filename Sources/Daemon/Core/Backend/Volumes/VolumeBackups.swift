@@ -141,6 +141,8 @@ extension NodeBackend {
         let node = try await backupHome(of: key)
         let rule = try await state.read { try $0.volumeBackup(of: key, to: asked.directory)?.rule }
         var order = VolumeBackupPlan.order(asked, among: rule)
+        // The hooks of a schedule have the permissions of whoever stored them.
+        if let rule, order != asked { try await permit(running: CoreWork(key, .backup(rule))) }
         let use = try await bucketUse(of: order.directory, order.bucket, for: key)
         order.bucket = use.access
         let session = try await open(.make(key, order), of: key, on: node, use)

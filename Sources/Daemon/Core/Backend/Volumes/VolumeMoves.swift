@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import HTTPAPI
 package import Model
 internal import Orchestrator
 internal import Store
@@ -116,6 +117,12 @@ extension NodeBackend {
 
     /// - Throws: `conflict` when it is decided already where the volume is.
     package func cancelVolumeMove(_ key: ObjectKey) async throws -> VolumeMoveView {
+        if let caller = try RequestContext.required()?.caller, caller.isRestricted {
+            try await state.read { view in
+                try Workloads(view, namespace: key.namespace, caller: caller)
+                    .judge(.moveVolumes(try view.volumeMove(of: key)?.volumes ?? []), deployed: [])
+            }
+        }
         let reason = Reason(.stopped, "the move was cancelled")
         // Its phase may change at the same moment.
         for _ in 0..<5 {

@@ -161,6 +161,11 @@ public struct NodeCore {
         set { planner.minHealthyMilliseconds = newValue }
     }
 
+    public var scheduleGuard: JobQueue.ScheduleGuard? {
+        get { planner.scheduleGuard }
+        set { planner.scheduleGuard = newValue }
+    }
+
     /// While this node leads; made when a task is first placed.
     public var cluster: ClusterPicture? { planner.cluster }
 

@@ -7,6 +7,9 @@ public import Store
 /// Pure: the same state and time give the same step on any node. Whatever it asks for takes effect once, however often and by
 /// whichever leader it is asked for.
 public enum JobQueue {
+    /// Returns why a due schedule must skip its run, or nil. It reads only the given state.
+    public typealias ScheduleGuard = @Sendable (ObjectKey, StateView) throws -> String?
+
     struct Step {
         var changes: [Change] = []
         /// The next schedule; nothing happens before unless something changes.
@@ -31,7 +34,8 @@ public enum JobQueue {
 
     /// - Parameter unplaced: running jobs for which there was no node when the leader last looked.
     static func next(
-        _ state: StateView, nodes: [NodeRow], now: Timestamp, unplaced: Set<ObjectKey> = []
+        _ state: StateView, nodes: [NodeRow], now: Timestamp, unplaced: Set<ObjectKey> = [],
+        denial: ScheduleGuard? = nil
     ) throws -> Step {
         var step = Step()
         for cron in try state.nextCrons(limit: changesMax) {
@@ -39,7 +43,9 @@ public enum JobQueue {
                 step.wakeAt = cron.nextAt
                 break
             }
-            step.changes.append(.fireCron(fire(cron, now: now)))
+            var run = fire(cron, now: now)
+            run.denial = try denial?(cron.key, state)
+            step.changes.append(.fireCron(run))
         }
         // One that no node takes has no place that others could want.
         let stuck = unplaced.isEmpty ? [] : try state.jobsWithoutTask().filter { unplaced.contains($0.job) }

@@ -137,6 +137,7 @@ package final class CoreOwner: Sendable {
     package init(
         node: NodeID, member: MemberID, state: StateMachine, dataDirectory: String, hasLog: Bool,
         mayObserve: Bool = false, seed: UInt64, minHealthy: Duration = .seconds(10),
+        scheduleGuard: JobQueue.ScheduleGuard? = nil,
         logBegun: @escaping @Sendable () throws -> Void = {}, log: Logger
     ) throws {
         let fsync = LatencyWindow()
@@ -191,6 +192,7 @@ package final class CoreOwner: Sendable {
         }
         var core = NodeCore(node: node, state: state, seed: seed, meta: meta)
         core.minHealthyMilliseconds = Int64(minHealthy / .milliseconds(1))
+        core.scheduleGuard = scheduleGuard
         stateOwner = StateOwner(
             core: core, observer: observes ? member : nil,
             state: state, writer: writer, snapshots: store, proposals: proposals, log: log)

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import Model
+
+struct AuthGrantCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "grant", abstract: "Manage the permissions of schedules and other stored work.",
+        subcommands: [AuthGrantList.self, AuthGrantTake.self])
+}
+
+struct AuthGrantList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List stored work and whose permissions it has.",
+        discussion: "Example:\n  hivemind auth grant ls", aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
+        let output = try global.result(namespace: scope.namespace)
+        let list = try await global.client(namespace: scope.namespace).call(GrantAPI.list, query: read.query)
+        let items = list.value.items
+        let rows: [[Cell]] = items.map { item in
+            [
+                Cell(item.namespace), Cell("\(item.kind)/\(item.name)"), Cell(item.part?.printable),
+                Cell(item.storedBy?.printable), Cell(item.state.rawValue, item.state == .paused ? .bad : .plain),
+                Cell(item.reason?.message.printable),
+            ]
+        }
+        let table = Table(["NAMESPACE", "WORK", "PART", "STORED BY", "STATE", .wide("REASON")], rows)
+        try output.show(json: list.body, names: items.map { "\($0.kind)/\($0.name)" }) { table.rendered($0) }
+    }
+}
+
+struct AuthGrantTake: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "take", abstract: "Let stored work run with your permissions.",
+        discussion: """
+            Review the work first: its commands and targets stay as another user
+            stored them. Paused work resumes.
+
+            Example:
+              hivemind auth grant take schedule/nightly
+            """)
+
+    @Argument(help: ArgumentHelp("The work, as shown by `auth grant ls`.", valueName: "kind/name"))
+    var work: [String]
+    @Option(help: "Take only the work of this service or backup target.")
+    var part: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+    @OptionGroup(title: "Common") var dry: DryRunOption
+
+    func run() async throws {
+        let output = try global.result(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace)
+        try await EachOf.run(work) { text in
+            let words = text.split(separator: "/", maxSplits: 1).map(String.init)
+            guard words.count == 2 else {
+                throw CLIError.usage(
+                    "invalid work \(Validation.shown(text)): expected KIND/NAME",
+                    hint: "run `hivemind auth grant ls` to list the stored work")
+            }
+            let request = GrantTakeRequest(kind: words[0], name: words[1], part: part)
+            let reply = try await client.call(GrantAPI.take, body: request)
+            try output.show(json: reply.body, names: [text]) { _ in
+                "\(words[0]) `\(words[1])` now runs with your permissions\n"
+            }
+        }
+        output.next("auth grant ls")
+    }
+}

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+package import HTTPAPI
+package import Model
+package import Store
+
+/// A schedule, an autoscaling command, a backup rule or a hook: the stored work whose grants are `StoredGrant.records`.
+package struct CoreWork: Sendable {
+    package enum Content: Sendable {
+        case schedule(ServiceSpec)
+        case autoscale(service: String?, command: [String])
+        case backup(VolumeBackupRule)
+        case hook([String], of: ServiceSpec)
+    }
+
+    /// The schedule, the app or the volume. A declared backup may have the placeholder for replicas in its name.
+    let key: ObjectKey
+    let content: Content
+
+    package init(_ key: ObjectKey, _ content: Content) {
+        self.key = key
+        self.content = content
+    }
+
+    /// The hooks and declarations of a service.
+    static func all(of service: ServiceSpec, in app: ObjectKey) -> [CoreWork] {
+        func key(_ name: String) -> ObjectKey { ObjectKey(namespace: app.namespace, name: name) }
+        var commands: [[String]] = service.beforeRelease.map { [$0.command] } ?? []
+        for options in service.containers.compactMap(\.options) {
+            commands += ((options.postStartHooks ?? []) + (options.preStopHooks ?? [])).map(\.command)
+        }
+        // The cluster itself writes the hooks of a database.
+        var found = service.operatorName == nil ? commands.map { CoreWork(app, .hook($0, of: service)) } : []
+        guard let automation = service.automation else { return found }
+        for item in automation.schedules ?? [] {
+            found.append(CoreWork(key(item.name), .schedule(item.job(of: service, in: app.name).service)))
+        }
+        for var item in automation.backups ?? [] {
+            item.rule.declared = true
+            if let volume = service.volume(at: item.mount) { found.append(CoreWork(key(volume), .backup(item.rule))) }
+        }
+        if let command = automation.autoscale?.command {
+            found.append(CoreWork(app, .autoscale(service: service.name, command: command)))
+        }
+        return found
+    }
+
+    /// All work that exists, or that the current services declare.
+    static func all(in view: StateView, namespace: String?) throws -> [CoreWork] {
+        var found = try view.crons(namespace: namespace).map { CoreWork($0.key, .schedule($0.spec.service)) }
+        for row in try view.autoscalers() {
+            guard let command = row.rule.command else { continue }
+            found.append(CoreWork(row.app, .autoscale(service: row.service, command: command)))
+        }
+        found += try view.volumeBackups().map { CoreWork($0.volume, .backup($0.rule)) }
+        found += try view.services(namespace: namespace).filter { !$0.removed }.flatMap { all(of: $0.spec, in: $0.app) }
+        var seen: Set<[String?]> = []
+        return found.filter {
+            (namespace == nil || $0.key.namespace == namespace)
+                && seen.insert([$0.ownKey.recordName, $0.part]).inserted
+        }
+    }
+
+    var kind: WorkKind {
+        switch content {
+        case .schedule: .schedule
+        case .autoscale: .autoscale
+        case .backup: .backup
+        case .hook: .hook
+        }
+    }
+
+    private var part: String? {
+        switch content {
+        case .schedule: nil
+        case .autoscale(let service, _): service
+        case .backup(let rule): rule.directory
+        case .hook(_, let service): service.name
+        }
+    }
+
+    /// Has only what the work runs or where it sends data, so an edit of anything else leads to the same grant.
+    var ownKey: ObjectPart {
+        switch content {
+        case .schedule(let job): kind.grantKey(of: key, content: (job.entrypoint ?? []) + (job.command ?? []))
+        case .autoscale(_, let command), .hook(let command, _): kind.grantKey(of: key, content: command)
+        case .backup(let rule): kind.grantKey(of: key, content: [rule.directory])
+        }
+    }
+
+    /// One declaration, and so one grant, covers the backups of the volumes of all replicas.
+    func grantKey(in view: StateView) throws -> ObjectPart {
+        let own = ownKey
+        guard case .backup(let rule) = content, rule.declared == true else { return own }
+        return try view.keys(StoredGrant.records, prefix: "\(key.namespace)/").last {
+            $0.part == own.part && ReplicaVolumes.stands($0.object.name, for: key.name)
+        } ?? own
+    }
+
+    func work(grant: StoredGrant?) -> StoredWork {
+        let ending: StoredWork.Ending =
+            switch kind {
+            case .schedule, .autoscale: .pauses
+            case .backup: .continues
+            case .hook: .continuesSilently
+            }
+        return StoredWork(kind: kind.rawValue, key: key, part: part, grant: grant, ending: ending)
+    }
+
+    func item(in view: StateView, _ cache: WorkloadCache) throws -> WorkItem {
+        let record = try grantKey(in: view)
+        return WorkItem(
+            work(grant: try view.get(StoredGrant.records, record)?.value),
+            judge: { caller in
+                try judgeContent(caller)
+                if caller.isRestricted { try judge(among: try cache.workloads(in: key.namespace, for: caller)) }
+            }, assign: { [try StoredGrant.records.put(record, $0)] })
+    }
+
+    /// The guards that depend only on the work itself.
+    func judgeContent(_ caller: Caller) throws(Problem) {
+        switch content {
+        case .schedule(let job):
+            try Authorization.judge(caller, .write, .cron, namespace: key.namespace)
+            try Authorization.judge(caller, to: "run the schedule", affecting: "its job", [job])
+        case .autoscale: try Authorization.judge(caller, .write, .exec, namespace: key.namespace)
+        case .backup(let rule):
+            try Authorization.judge(caller, .write, .volume, namespace: key.namespace)
+            try Authorization.require(.secret, of: caller, to: "back up volumes")
+            if rule.before != nil || rule.after != nil {
+                try Authorization.judge(caller, .write, .exec, namespace: key.namespace)
+            }
+            try Authorization.judge(caller, backupsIn: rule.directory, rule.bucket)
+        case .hook(_, let service):
+            try Authorization.judge(caller, to: "run a hook", affecting: "service `\(service.name)`", [service])
+        }
+    }
+
+    private func judge(among workloads: Workloads) throws(Problem) {
+        switch content {
+        case .schedule(let job): try workloads.judge(.runJob(name: key.name), deployed: [job])
+        case .autoscale(_, let command):
+            // Like `exec`, in every container that the rule can choose.
+            for item in workloads.items where item.key == key && !item.isSchedule {
+                try workloads.judge(.run(ProgramSpec(command: command)), in: item.spec, of: key)
+            }
+        case .backup: try workloads.judge(volume: key.name, "back up volume `\(key)`")
+        case .hook: break
+        }
+    }
+}
+
+/// Reads the workloads of each namespace at most once during a read of the state.
+final class WorkloadCache {
+    private let view: StateView
+    private var known: [String: Workloads] = [:]
+
+    init(_ view: StateView) { self.view = view }
+
+    func workloads(in namespace: String, for caller: Caller) throws -> Workloads {
+        var found = try known[namespace] ?? Workloads(view, namespace: namespace, caller: caller)
+        known[namespace] = found
+        found.caller = caller
+        return found
+    }
+}
+
+struct CoreWorkSource: StoredWorkSource {
+    let kinds: [String] = WorkKind.allCases.map(\.rawValue)
+
+    func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
+        let cache = WorkloadCache(view)
+        // The backups of the replicas' volumes are listed themselves.
+        return try CoreWork.all(in: view, namespace: namespace).filter { !ReplicaVolumes.isOwn($0.key.name) }
+            .map { try $0.item(in: view, cache) }
+    }
+}
+
+extension Grants {
+    /// - Throws: `forbidden` if the work must not run now.
+    package func check(_ work: CoreWork, in view: StateView) throws {
+        try check(try work.item(in: view, WorkloadCache(view)), in: view)
+    }
+
+    /// Why a due schedule must skip its run; nil if it may run.
+    package func denial(ofSchedule key: ObjectKey, in view: StateView) throws -> String? {
+        guard let cron = try view.cron(key) else { return nil }
+        do { try check(CoreWork(key, .schedule(cron.spec.service)), in: view) } catch let problem as Problem {
+            return problem.detail
+        }
+        return nil
+    }
+}
+
+extension NodeBackend {
+    /// Call it on each use of the work.
+    /// - Throws: `forbidden` if the work must not run now.
+    package func permit(running work: CoreWork) async throws {
+        try await state.read { [grants] in try grants.check(work, in: $0) }
+    }
+}

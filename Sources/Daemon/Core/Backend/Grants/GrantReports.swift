@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+package import HTTPAPI
+package import Model
+package import Store
+
+/// The list, the alert and the take-over for all kinds of stored work.
+extension NodeBackend {
+    package func grantViews(namespace: String?) async throws -> ItemList<GrantView> {
+        try await list { [grants] view in
+            guard try view.meta().level >= .level7 else { return [] }
+            var seen: Set<GrantView> = []
+            return try grants.work(in: view, namespace: namespace).map { try grants.report(on: $0, in: view) }
+                .filter { seen.insert($0).inserted }
+                .sorted {
+                    ($0.namespace, $0.kind, $0.name, $0.part ?? "") < ($1.namespace, $1.kind, $1.name, $1.part ?? "")
+                }
+        }
+    }
+
+    /// One alert for each object whose work is paused or has lost its user.
+    package func grantAlerts() async throws -> [Alert] {
+        try await state.read { [grants] view in
+            guard try view.meta().level >= .level7 else { return [] }
+            var alerts: [String: Alert] = [:]
+            for item in try grants.work(in: view, namespace: nil)
+            where item.work.grant != nil && item.work.ending != .continuesSilently {
+                guard let reason = try grants.report(on: item, in: view).reason else { continue }
+                let (kind, key) = (item.work.kind, item.work.key)
+                let alert = Alert(
+                    rule: AlertRule.grantEnded.rawValue, kind: "grant", namespace: key.namespace,
+                    name: "\(kind)/\(key.name)", message: reason.message, hint: reason.hint)
+                if alerts[alert.id] == nil { alerts[alert.id] = alert }
+            }
+            return alerts.values.sorted { $0.id < $1.id }
+        }
+    }
+
+    /// Gives stored work the grant of a caller who could store it now.
+    package func takeOver(_ wanted: GrantTakeRequest, in namespace: String, by caller: Caller) async throws
+        -> ItemList<GrantView>
+    {
+        guard grants.kinds.contains(wanted.kind) else {
+            throw Problem(
+                .badRequest, "unknown kind of stored work \(Validation.shown(wanted.kind))",
+                hint: "use one of \(grants.kinds.joined(separator: ", "))")
+        }
+        try await core.require(.level7)
+        try await updateRecords(of: "the grant") { () -> (ChangeRecords?, Void) in
+            (try await state.read { [grants] in try grants.takeOver(wanted, in: namespace, by: caller, $0) }, ())
+        }
+        let all = try await grantViews(namespace: namespace)
+        let taken = all.items.filter { $0.kind == wanted.kind && wanted.selects($0.name, $0.part) }
+        return ItemList(items: taken, index: all.index)
+    }
+}
+
+extension Grants {
+    fileprivate func report(on item: WorkItem, in view: StateView) throws -> GrantView {
+        let work = item.work
+        func result(_ state: GrantView.State, _ message: String?) -> GrantView {
+            GrantView(
+                kind: work.kind, key: work.key, part: work.part, storedBy: work.grant?.name, state: state,
+                reason: message.map { Reason(.waiting, $0, hint: work.takeOverHint) })
+        }
+        guard let grant = work.grant else {
+            return result(.unlimited, "\(work.text) was stored by an earlier version and runs with full permissions")
+        }
+        do { try check(item, in: view) } catch let problem as Problem { return result(.paused, problem.detail) }
+        guard let end = try resolve(grant, in: view, now: Clock.now()).end else { return result(.active, nil) }
+        return result(.ended, "\(work.text) continues within the limits of `\(grant.name)`, who stored it, but \(end)")
+    }
+
+    fileprivate func takeOver(_ wanted: GrantTakeRequest, in namespace: String, by caller: Caller, _ view: StateView)
+        throws -> ChangeRecords?
+    {
+        let items = try work(in: view, namespace: namespace, kind: wanted.kind)
+            .filter { wanted.selects($0.work.key.name, $0.work.part) }
+        guard !items.isEmpty, let grant = try grant(of: caller, in: view) else {
+            throw Problem(
+                .notFound, "namespace `\(namespace)` has no such \(wanted.kind): \(Validation.shown(wanted.name))",
+                hint: "run `hivemind auth grant ls` to list the stored work")
+        }
+        var seen: Set<RecordID> = []
+        for item in items { try item.judge(caller) }
+        return ChangeRecords(try items.flatMap { try $0.assign(grant) }.filter { seen.insert($0.id).inserted })
+    }
+}
+
+extension GrantTakeRequest {
+    fileprivate func selects(_ name: String, _ part: String?) -> Bool {
+        name == self.name && (self.part == nil || part == self.part)
+    }
+}

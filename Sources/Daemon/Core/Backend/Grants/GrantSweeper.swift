@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Control
+internal import DaemonSupport
+package import Model
+package import Replication
+package import Store
+
+/// Deletes the grants of a namespace that no work uses, and that no rollback could use.
+package struct GrantSweeper: Controller {
+    package static let name: String = "grants"
+    /// A grant is written before its work, so a new one is not in use yet.
+    private static let ageMinMilliseconds: Int64 = 600_000
+
+    private let core: CoreOwner
+
+    package init(core: CoreOwner) { self.core = core }
+
+    package func allKeys(in state: StateView) throws -> [String] {
+        Array(Set(try state.keys(StoredGrant.records).map(\.object.namespace)))
+    }
+
+    /// The periodic listing is soon enough.
+    package func keys(for touched: Touched, in state: StateView) -> [String] { [] }
+
+    package func subject(of namespace: String) -> ControllerSubject { .namespace(namespace) }
+
+    package func reconcile(_ namespace: String, _: inout Void, as leader: Authority) async throws -> NextRun {
+        let unused = try await core.state.read { try Self.unused(in: $0, namespace: namespace, now: Clock.now()) }
+        guard !unused.isEmpty else { return .done }
+        try await core.propose(
+            .changeRecords(ChangeRecords(Array(unused.prefix(1000)))), as: leader, deadline: .seconds(10))
+        return .after(.zero)
+    }
+
+    static func unused(in view: StateView, namespace: String, now: Timestamp) throws -> [ChangeRecords.Item] {
+        var old = try view.list(StoredGrant.records, in: namespace).byKey
+            .filter { now - $0.value.updatedAt >= ageMinMilliseconds }
+        guard !old.isEmpty else { return [] }
+        for work in try CoreWork.all(in: view, namespace: namespace) { old[try work.grantKey(in: view)] = nil }
+        for app in try view.apps() where app.key.namespace == namespace && !old.isEmpty {
+            for service in try view.releases(of: app.key).flatMap({ $0.services + $0.inForce }) {
+                for work in CoreWork.all(of: service, in: app.key) { old[work.ownKey] = nil }
+            }
+        }
+        return old.values.map(\.deletion)
+    }
+}

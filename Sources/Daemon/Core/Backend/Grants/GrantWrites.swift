@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Model
+internal import Replication
+internal import Store
+
+extension NodeBackend {
+    /// Stores the grants of the work in a caller's change. It runs before the change is proposed, because work without a
+    /// grant has all permissions. A rejected change leaves only records that `GrantSweeper` deletes.
+    func storeGrants(for change: Change, as authority: Authority) async throws {
+        let impact = change.impact
+        guard let context = try RequestContext.required(), let namespace = impact.namespace else { return }
+        if case .rename = impact.work { return try await requireRoomForGrants(in: namespace) }
+        guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return }
+        try await catchUp()
+        let items = try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
+        guard !items.isEmpty, DryRun.current == nil else { return }
+        try await core.propose(
+            guarded: .changeRecords(ChangeRecords(items)), as: authority, request: nil, act: nil,
+            deadline: Self.writeDeadline)
+    }
+
+    /// A rename copies grants, and the state machine does not count the copies.
+    private func requireRoomForGrants(in namespace: String) async throws {
+        let count = try await state.read { try $0.keys(StoredGrant.records, prefix: "\(namespace)/").count }
+        guard count >= StoredGrant.records.limits.perNamespace else { return }
+        throw Problem(
+            .conflict, "namespace `\(namespace)` has reached its limit of stored grants",
+            hint: "try again in 20 minutes, when the unused ones are deleted")
+    }
+}
+
+extension Grants {
+    /// The caller becomes the owner of its work, unless that would raise the permissions of another user's work.
+    fileprivate func records(for impact: ChangeImpact, by context: RequestContext, in view: StateView) throws
+        -> [ChangeRecords.Item]
+    {
+        guard let own = try grant(of: context.caller, in: view) else { return [] }
+        let cache = WorkloadCache(view)
+        var used: Set<ObjectPart>?
+        func isInUse(_ key: ObjectPart) throws -> Bool {
+            if case .release = impact.deployment { return true }
+            let keys =
+                try used ?? Set(CoreWork.all(in: view, namespace: impact.namespace).map { try $0.grantKey(in: view) })
+            used = keys
+            return keys.contains(key)
+        }
+        var found: [ObjectPart: StoredGrant] = [:]
+        for work in try impact.storedWork(in: view) {
+            let key = work.ownKey
+            var (item, chosen) = (try work.item(in: view, cache), own)
+            // A deploy changes the workloads too, so only the use of its work can be judged against them.
+            if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
+            if let old = item.work.grant, own.exceeds(old), try isInUse(try work.grantKey(in: view)) {
+                try keep(old, for: item, context, in: view)
+                chosen = old
+            } else if context.caller.isRestricted {
+                try item.judge(context.caller)
+            }
+            found[key] = chosen
+        }
+        return try found.sorted { $0.key.recordName < $1.key.recordName }.map { try StoredGrant.records.put($0, $1) }
+    }
+
+    private func keep(_ grant: StoredGrant, for item: WorkItem, _ context: RequestContext, in view: StateView) throws {
+        let fact = "\(item.work.text) keeps the permissions of `\(grant.name)`, who stored it"
+        let holder = try resolve(grant, in: view, now: Clock.now()).caller
+        do { try item.judge(holder) } catch let problem as Problem where problem.code == .forbidden {
+            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: item.work.takeOverHint)
+        }
+        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(item.work.takeOverHint)") }
+    }
+}
+
+extension ChangeImpact {
+    fileprivate func storedWork(in view: StateView) throws -> [CoreWork] {
+        switch work {
+        case .deployment(let app): try deployedServices(in: view).flatMap { CoreWork.all(of: $0, in: app) }
+        case .schedule(let key, let job): [CoreWork(key, .schedule(job))]
+        case .autoscale(let app, let service, let command):
+            [CoreWork(app, .autoscale(service: service, command: command))]
+        case .backup(let volume, let rule): [CoreWork(volume, .backup(rule))]
+        case .rename, nil: []
+        }
+    }
+}

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import HTTPAPI
+internal import Model
+
+package enum GrantRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
+        [
+            Route(GrantAPI.list, reads: .local) { request in
+                let list = try await backend.grantViews(namespace: try request.namespaceFilter())
+                return try .json(list, index: list.index)
+            },
+            Route(GrantAPI.take, dryRun: .supported) { request in
+                let wanted = try request.json(for: GrantAPI.take)
+                request.audit(action: "take-over")
+                request.audit(name: "\(wanted.kind)/\(wanted.name)")
+                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let list = try await backend.takeOver(wanted, in: namespace, by: request.caller)
+                return try .json(list, index: list.index)
+            },
+        ]
+    }
+}
