@@ -231,7 +231,7 @@ struct Services {
             ModelWatcher(backend: backend),
             WeightsUseRecorder(backend: backend),
             SessionKeeper(backend: backend),
-            GrantSweeper(core: core),
+            GrantSweeper(backend: backend),
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),

@@ -139,7 +139,7 @@ package final class NodeBackend: Sendable {
         if let operation = change.impact.operation {
             for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
         }
-        try await storeGrants(for: change, as: authority)
+        try await storeGrants(for: change)
         if let run = DryRun.current { throw try await tried(change, run) }
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }

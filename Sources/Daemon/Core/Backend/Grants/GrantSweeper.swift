@@ -11,9 +11,9 @@ package struct GrantSweeper: Controller {
     /// A grant is written before its work, so a new one is not in use yet.
     private static let ageMinMilliseconds: Int64 = 600_000
 
-    private let core: CoreOwner
+    private let backend: NodeBackend
 
-    package init(core: CoreOwner) { self.core = core }
+    package init(backend: NodeBackend) { self.backend = backend }
 
     package func allKeys(in state: StateView) throws -> [String] {
         Array(Set(try state.keys(StoredGrant.records).map(\.object.namespace)))
@@ -25,10 +25,9 @@ package struct GrantSweeper: Controller {
     package func subject(of namespace: String) -> ControllerSubject { .namespace(namespace) }
 
     package func reconcile(_ namespace: String, _: inout Void, as leader: Authority) async throws -> NextRun {
-        let unused = try await core.state.read { try Self.unused(in: $0, namespace: namespace, now: Clock.now()) }
+        let unused = try await backend.state.read { try Self.unused(in: $0, namespace: namespace, now: Clock.now()) }
         guard !unused.isEmpty else { return .done }
-        try await core.propose(
-            .changeRecords(ChangeRecords(Array(unused.prefix(1000)))), as: leader, deadline: .seconds(10))
+        try await backend.write(.changeRecords(ChangeRecords(Array(unused.prefix(1000)))))
         return .after(.zero)
     }
 

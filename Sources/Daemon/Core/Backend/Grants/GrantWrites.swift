@@ -2,13 +2,12 @@
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
-internal import Replication
 internal import Store
 
 extension NodeBackend {
     /// Stores the grants of the work in a caller's change. It runs before the change is proposed, because work without a
     /// grant has all permissions. A rejected change leaves only records that `GrantSweeper` deletes.
-    func storeGrants(for change: Change, as authority: Authority) async throws {
+    func storeGrants(for change: Change) async throws {
         let impact = change.impact
         guard let context = try RequestContext.required(), let namespace = impact.namespace else { return }
         if case .rename = impact.work { return try await requireRoomForGrants(in: namespace) }
@@ -16,9 +15,7 @@ extension NodeBackend {
         try await catchUp()
         let items = try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
         guard !items.isEmpty, DryRun.current == nil else { return }
-        try await core.propose(
-            guarded: .changeRecords(ChangeRecords(items)), as: authority, request: nil, act: nil,
-            deadline: Self.writeDeadline)
+        try await writePrerequisite(.changeRecords(ChangeRecords(items)))
     }
 
     /// A rename copies grants, and the state machine does not count the copies.
