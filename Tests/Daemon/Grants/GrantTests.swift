@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Model
+import Store
+import TestSupport
+import Testing
+
+@testable import Backend
+@testable import DaemonSupport
+@testable import FeatureAPI
+@testable import HTTPAPI
+@testable import OIDCLogin
+
+/// A grant stays with its work through edits, renames and rollbacks, and ends with its holder's access.
+@Suite struct GrantTests {
+    private static func declaring(onNode: Bool = false) -> ServiceSpec {
+        var rule = AutoscaleRequest(min: 1, max: 2)
+        (rule.command, rule.perReplica) = (["exit", "0"], 1)
+        var service = WorkScene.web(onNode: onNode)
+        service.automation = ServiceAutomation()
+        service.automation?.autoscale = rule
+        return service
+    }
+
+    @Test func `an autoscaling command does not run beside a secret that its author may not read`() async throws {
+        try await WorkScene.run(without: [.secret]) { scene in
+            try await scene.deploy(WorkScene.web(), by: scene.admin)
+            try await scene.send(scene.team, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
+            try await scene.send(scene.admin, "PUT", "/v1/secrets/pw", #"{"data":"x"}"#)
+            var service = WorkScene.web()
+            service.secrets = [FileSpec(name: "pw", target: "/run/secrets/pw")]
+            try await scene.deploy(service, by: scene.admin)
+            #expect(try await !scene.runsAutoscalingCommand(of: "web"))
+            #expect(try await scene.team.send("DELETE", "/v1/apps/web/autoscale").status == 403)
+        }
+    }
+
+    @Test func `an admin's edit and a rename keep the grant of a command`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(WorkScene.web(), by: scene.team)
+            try await scene.send(scene.team, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
+            let wider = WorkScene.autoscaling.replacing(#""max":2"#, with: #""max":3"#)
+            let edit = try await scene.send(scene.admin, "PUT", "/v1/apps/web/autoscale", wider)
+            #expect(edit.headers["hivemind-warning"]?.contains("keeps") == true, "\(edit.headers)")
+            try await scene.send(scene.team, "POST", "/v1/apps/web/rename", #"{"name":"shop"}"#)
+            #expect(try await scene.grant("autoscale", "shop").storedBy == "ci")
+
+            let other = WorkScene.autoscaling.replacing(#""0""#, with: #""1""#)
+            try await scene.send(scene.admin, "PUT", "/v1/apps/shop/autoscale", other)
+            #expect(try await scene.grant("autoscale", "shop").storedBy == "boss")
+        }
+    }
+
+    @Test func `a declaration keeps its author through a deploy and a rollback by an admin`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(Self.declaring(), by: scene.team)
+            try await scene.deploy(Self.declaring(onNode: true), by: scene.admin)
+            #expect(try await scene.grant("autoscale", "web").state == .paused)
+            try await scene.deploy(WorkScene.web(), by: scene.admin)
+            try await eventually("the rule is removed") {
+                try await scene.backend.grantViews(namespace: "team").items.isEmpty
+            }
+            let later = Clock.now() + 3_600_000
+            #expect(
+                try await scene.backend.state.read { try GrantSweeper.unused(in: $0, namespace: "team", now: later) }
+                    .isEmpty)
+            try await scene.send(scene.admin, "POST", "/v1/apps/web/rollback", #"{"to":2}"#)
+            try await scene.settle("web")
+            let restored = try await scene.grant("autoscale", "web")
+            #expect(restored.storedBy == "ci" && restored.state == .paused)
+        }
+    }
+
+    @Test func `a deploy with a new token renews the grants of unchanged declarations`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(Self.declaring(), by: scene.team)
+            try await scene.revokeTeam()
+            try await scene.deploy(Self.declaring(), by: try await scene.server.client("next", namespace: "team"))
+            let renewed = try await scene.grant("autoscale", "web")
+            #expect(renewed.storedBy == "next" && renewed.state == .active)
+        }
+    }
+
+    @Test func `work without a grant is listed, and the grant of deleted work is swept`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
+            #expect(try await scene.grant("backup", "old").state == .unlimited)
+            #expect(try await scene.backend.grantAlerts().isEmpty)
+
+            let body = #"{"schedule":"@yearly","spec":{"service":{"name":"report","image":"x"}}}"#
+            try await scene.send(scene.team, "PUT", "/v1/crons/report", body)
+            func unused(after milliseconds: Int64) async throws -> Int {
+                let now = Clock.now() + milliseconds
+                return try await scene.backend.state.read {
+                    try GrantSweeper.unused(in: $0, namespace: "team", now: now)
+                }.count
+            }
+            #expect(try await unused(after: 3_600_000) == 0)
+            try await scene.send(scene.team, "DELETE", "/v1/crons/report")
+            #expect(try await unused(after: 0) == 0)
+            #expect(try await unused(after: 3_600_000) == 1)
+        }
+    }
+
+    @Test func `a token cannot steer, rename, resize or unprotect an admin's privileged workload`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            let job = #"{"name":"report","image":"x","mounts":[{"type":"bind","source":"/tmp","target":"/h"}]}"#
+            try await scene.send(
+                scene.admin, "PUT", "/v1/crons/report", #"{"schedule":"@yearly","spec":{"service":\#(job)}}"#)
+            for (method, target, body) in [
+                ("POST", "/v1/apps/web/rollout", #"{"step":"promote"}"#),
+                ("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#),
+                ("POST", "/v1/apps/web/rename", #"{"name":"mine"}"#), ("DELETE", "/v1/apps/web/autosize", nil),
+                ("POST", "/v1/crons/report/pause", nil), ("POST", "/v1/crons/report/resume", nil),
+                ("DELETE", "/v1/volumes/data/backups?forget=true", nil),
+            ] as [(String, String, String?)] {
+                let answer = try await scene.team.send(method, target, body)
+                #expect(answer.status == 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
+            }
+            let caller = Caller(kind: .token, name: "ci", role: .operator, namespace: "team")
+            let workloads = try await scene.backend.state.read { try Workloads($0, namespace: "team", caller: caller) }
+            #expect(throws: Problem.self) { try workloads.judge(.moveVolumes(["data"]), deployed: []) }
+        }
+    }
+
+    @Test func `a token cannot abort the canary that takes an app's privileges away`() async throws {
+        try await WorkScene.run { scene in
+            var service = ServiceSpec(
+                name: "web", image: "web:1", mounts: [MountSpec(source: .bind("/tmp"), target: "/host")])
+            service.replicas = 2
+            try await scene.deploy(service, by: scene.admin)
+            service.mounts = []
+            let spec = AppSpec(key: WorkScene.key("web"), services: [service])
+            _ = try await scene.backend.putApp(spec, .none, canary: .replicas(1), pull: [:])
+            #expect(try await scene.team.send("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#).status == 403)
+        }
+    }
+
+    @Test func `the grant of a container follows its app's identity`() async throws {
+        try await WorkScene.run { scene in
+            let caller = Caller(kind: .task, name: "web", token: "gone", role: .operator, namespace: "team")
+            func end() async throws -> String? {
+                try await scene.backend.state.read { [grants = scene.backend.grants] view in
+                    guard let grant = try grants.grant(of: caller, in: view) else { return "no grant" }
+                    return try grants.resolve(grant, in: view, now: Clock.now()).end
+                }
+            }
+            var service = WorkScene.web()
+            service.identity = .operator
+            try await scene.deploy(service, by: scene.admin)
+            #expect(try await end() == nil)
+            try await scene.deploy(WorkScene.web(), by: scene.admin)
+            #expect(try await end() != nil)
+        }
+    }
+
+    @Test func `a trust rule that is narrowed limits or ends its grants, and a wider one keeps them`() {
+        var rule = TrustRule(issuer: "https://ci.example", audience: "prod")
+        (rule.subject, rule.role) = ("repo:shop:*", .operator)
+        var grant = StoredGrant(kind: "token", name: "ci:shop", role: .operator)
+        grant.terms = LoginGrants.terms(of: rule)
+        func limits(_ change: (inout TrustRule) -> Void) -> GrantLimits? {
+            var changed = rule
+            change(&changed)
+            return LoginGrants.limits(of: grant, under: changed)
+        }
+        #expect(limits { $0.subject = "repo:*" } == GrantLimits(role: .operator, namespace: nil))
+        #expect(limits { $0.without = [.exec] }?.without == [.exec])
+        #expect(limits { $0.subject = "repo:shop:main" } == nil)
+        #expect(limits { $0.claims = ["ref": "main"] } == nil)
+        #expect(limits { $0.audience = "test" } == nil)
+    }
+
+    @Test func `a person's grant ends when the mapping of the group is removed or lowered`() {
+        let shop = GroupMapping(group: "shop", role: .operator, namespace: "team")
+        let admins = GroupMapping(group: "admins", role: .admin)
+        func provider(_ mappings: [GroupMapping]) -> OIDCProvider {
+            OIDCProvider(issuer: "https://id.example", clientId: "c", mappings: mappings)
+        }
+        var grant = StoredGrant(kind: "token", name: "oidc:ann", role: .operator, namespace: "team")
+        grant.terms = LoginGrants.terms(of: provider([shop, admins]), for: grant)
+        #expect(LoginGrants.limits(of: grant, under: provider([shop])) != nil)
+        #expect(LoginGrants.limits(of: grant, under: provider([admins])) == nil)
+        let viewers = GroupMapping(group: "shop", role: .viewer, namespace: "team")
+        #expect(LoginGrants.limits(of: grant, under: provider([viewers, admins])) == nil)
+    }
+}

@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// Says for every kind of record and every command whether it stores work. `StoredWorkTests` compares it with the sources.
+enum StoredWorkTable {
+    enum Verdict {
+        /// It stores these kinds of work. Each needs a `StoredWorkCase`.
+        case work([String])
+        /// Why it gives no caller a permission later.
+        case inert(String)
+    }
+
+    private static let adminOnly = Verdict.inert("only a caller with access to all nodes can write it")
+    private static let report = Verdict.inert("the cluster writes it to record what has happened")
+    private static let data = Verdict.inert("it is data that nothing runs")
+    private static let removal = Verdict.inert("it only stops or removes something, after the request's guards")
+    private static let admitted = Verdict.inert("it acts on a workload that has passed the guards, and changes no spec")
+
+    /// By the first argument of `RecordType`, as the source spells it. Names are separated by spaces.
+    static let records: [(names: String, verdict: Verdict)] = [
+        ("app_source", .inert("it has its own owner")),
+        ("secret_source", .inert("it has its own owner")),
+        ("helm_release helm_revision", .inert("the CLI applies it")),
+        ("database FeatureRecord.resourceKind", .inert("the operator applies it")),
+        ("fleet_command", .inert("it runs as the link")),
+        ("app_source_env app_source_preview_env", .inert("it is part of its source")),
+        ("FeatureRecord.standbyKind", .inert("it runs no command, and the copy stays a protected part of its volume")),
+        ("grant", .inert("it is the grant itself")),
+        (
+            "TokenSession.sources.kind oidc_source admission_policy image_scanner discovery fleet hub "
+                + "HubSettings.record.kind resource_definition resource_schema",
+            adminOnly
+        ),
+        ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
+        (
+            "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "
+                + "model_license model_status model_traits resize_failures resource_app resource_change "
+                + "resource_large_change resource_ownership service_roles volume_origin weights_use",
+            report
+        ),
+        ("docker-network docker-volume", data),
+    ]
+
+    /// By the name of the case of `Change`.
+    static let commands: [(names: String, verdict: Verdict)] = [
+        ("putApp rollBackApp", .work(["hook", "schedule", "autoscale", "backup"])),
+        ("putCron", .work(["schedule"])),
+        ("putAutoscaler", .work(["autoscale"])),
+        ("putVolumeBackup", .work(["backup"])),
+        ("changeRecords", .inert("see `records`")),
+        ("renameApp renameVolume", .inert("the state machine copies the grants to the new name")),
+        ("putJob putWeights", .inert("it runs once, with a spec that its request has checked")),
+        ("guideRollout setCron changeServiceSize beginVolumeMove", .inert("it needs the permissions of its workload")),
+        (
+            "scaleService restartApp startApp changeService pauseTasks moveTasks startJob fireCron assignTasks "
+                + "reloadTasks endRollout passReleaseCommand switchTraffic stepVolumeMove changeWeights restoreVolume",
+            admitted
+        ),
+        (
+            "deleteApp removeApp stopApp stopTasks removeTasks deleteVolume removeVolume deleteConfig deleteSecret "
+                + "endJob removeJob deleteCron removeWebRoute removeNetworkPolicy removeExternalService "
+                + "removeRegistryLogin",
+            removal
+        ),
+        ("stageFile putConfig putSecret putVolume putRegistryLogin putBackupPlace answerAlert", data),
+        (
+            "putWebRoute putNetworkPolicy setNetworkDefault changeEgress changeTenantPolicy putExternalService",
+            .inert("it directs the traffic of the caller's namespace, and runs nothing")
+        ),
+        (
+            "initializeCluster putNode putAuthority putJoinToken removeJoinToken admitNode removeNode setNode "
+                + "rotateJoinToken changeCertificates changeAuthority putAPIToken removeAPIToken setCluster giveMember "
+                + "succeedCluster raiseLevel setNetwork switchAlertRule putNotifyTarget removeNotifyTarget setACME "
+                + "setWebFronts putQuota removeQuota putLogTarget removeLogTarget",
+            adminOnly
+        ),
+        (
+            "recordTasks recordVolumeBackup putVolumeProof recordOldCopy compareState setLiveness recordActs "
+                + "changeAlerts putWebCertificate recordScalingFault recordDevices recordNodeKey",
+            report
+        ),
+    ]
+}
