@@ -32,7 +32,7 @@ extension StateView {
         return found
     }
 
-    /// The services of the releases that an unfinished rollout is between, or whose tasks are kept for a quick rollback.
+    /// The services of the releases that a running or failed rollout is between, or whose tasks are kept for a quick rollback.
     /// They may still run, and can return without a deploy.
     public func unsettledServices(namespace: String?) throws -> [(app: ObjectKey, service: ServiceSpec)] {
         let kept = "EXISTS (SELECT 1 FROM quiet_generations q WHERE q.namespace = a.namespace AND q.app = a.name)"
@@ -44,7 +44,7 @@ extension StateView {
                 AND r.id = (
                     SELECT o.id FROM rollouts o WHERE o.namespace = a.namespace AND o.app = a.name
                     ORDER BY o.sequence DESC LIMIT 1)
-                AND (r.state = 'running' OR \(isKept))
+                AND (r.state IN ('running', 'failed') OR \(isKept))
                 AND e.namespace = a.namespace AND e.app = a.name AND e.release IN (r.release, r.previous_release)
             """, [namespace]
         ).flatMap { row in

@@ -52,6 +52,15 @@ import Testing
         #expect(result.out.contains("`canary` failed 3 times in a row: no logs"), "\(result)")
     }
 
+    @Test func `work with full permissions is listed, and is no fault`() async {
+        let work = GrantView(
+            kind: "schedule", key: ObjectKey(name: "old"), part: nil, storedBy: nil, state: .unlimited,
+            reason: Reason(.waiting, "it has full permissions", hint: "take it over"))
+        let upgraded = daemon().on("GET /v1/grants", .ok(ItemList(items: [work], index: 7)))
+        let result = await hivemind("doctor", daemon: upgraded)
+        #expect(result.status == 0 && result.out.contains("it has full permissions; take it over"), "\(result)")
+    }
+
     @Test func `a healthy cluster gets one line and 0`() async {
         let result = await hivemind("doctor", daemon: daemon())
         #expect(result.status == 0 && result.out == "no problems found\n", "\(result)")

@@ -151,6 +151,27 @@ class Declarations(NodeTest):
         mail.up()
         self.assertEqual(list(mail.backups()), [moved])
 
+    def test_a_declared_schedule_pauses_with_its_token_until_an_admin_takes_it_over(self):
+        made = self.one.json("auth", "token", "create", "--name", "ci", "--role", "operator", "--without", "forward")
+        server = f"https://127.0.0.1:{self.one.api_port}"
+        news = self.project("news")
+        news.up("--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"])
+
+        def grant():
+            found = next(item for item in self.one.json("auth", "grant", "ls")["items"] if item["name"] == "news-tidy")
+            return found["stored_by"], found["state"]
+
+        self.assertIn("keeps the permissions of `ci`", news.up().stderr)
+        self.assertEqual(grant(), ("ci", "active"))
+        self.one.cli("auth", "token", "revoke", made["id"])
+        self.assertEqual(grant(), ("ci", "paused"))
+        command = "auth grant take schedule/news-tidy"
+        self.assertIn(command, self.one.cli("cron", "trigger", "news-tidy", code=5).stderr)
+        eventually(lambda: any(command in item.get("hint", "") for item in self.one.api("GET", "/v1/alerts")["items"]))
+        self.one.cli(*command.split())
+        self.assertEqual(grant(), ("root", "active"))
+        news.cli("down")
+
     def test_a_rejected_declaration_deploys_nothing(self):
         def token(*flags):
             made = self.one.json("auth", "token", "create", "--role", "operator", *flags)

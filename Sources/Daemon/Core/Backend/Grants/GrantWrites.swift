@@ -9,7 +9,9 @@ extension NodeBackend {
     /// grant has all permissions. A rejected change leaves only records that `GrantSweeper` deletes.
     func storeGrants(for change: Change) async throws {
         let impact = change.impact
-        guard let context = try RequestContext.required(), let namespace = impact.namespace else { return }
+        guard impact.work != nil, let context = try RequestContext.required(), let namespace = impact.namespace else {
+            return
+        }
         if case .rename = impact.work { return try await requireRoomForGrants(in: namespace) }
         guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return }
         try await catchUp()
