@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import HTTPAPI
+internal import HTTPAPI
 package import Model
 package import Store
 

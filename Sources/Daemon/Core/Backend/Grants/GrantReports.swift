@@ -2,7 +2,7 @@
 package import APIModel
 internal import DaemonSupport
 package import HTTPAPI
-package import Model
+internal import Model
 package import Store
 
 /// The list, the alert and the take-over for all kinds of stored work.

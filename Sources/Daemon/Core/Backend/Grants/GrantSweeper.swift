@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Control
 internal import DaemonSupport
-package import Model
+internal import Model
 package import Replication
 package import Store
 
