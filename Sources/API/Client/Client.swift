@@ -62,6 +62,8 @@ public struct Client: Sendable {
     public let namespace: String?
     /// The namespace whose images and registry logins are meant; nil for the cluster's, or a bound token's own.
     public var imageOwner: String?
+    /// The daemon grants each request no more than this, even if the caller has more permissions.
+    public var limits: CallerLimits?
     private var staleness: Staleness?
 
     /// - Parameter note: receives a warning for the user, at most once, if a node without a leader sends old state.
@@ -216,6 +218,7 @@ public struct Client: Sendable {
             value.map { "\(name)=\(percentEncoded($0))" }
         }
         var headers = headers
+        if let limits { headers[CallerLimits.header] = limits.text }
         if case .bytes = body { headers["Content-Type"] = "application/json" }
         if case .file = body { headers["Content-Type"] = "application/x-tar" }
         return APIRequest(

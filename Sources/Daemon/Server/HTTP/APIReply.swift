@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 package import HTTPTypes
 internal import HummingbirdCore
 package import Model
@@ -60,6 +61,7 @@ package struct APIReply: Sendable {
 extension HTTPField.Name {
     static let hivemindIndex = hivemind("Hivemind-Index")
     static let hivemindLeaderless = hivemind("Hivemind-Leaderless-Milliseconds")
+    static let hivemindLimits = hivemind(CallerLimits.header)
     static let hivemindTokenRenew = hivemind("Hivemind-Token-Renew")
     static let hivemindWarning = hivemind("Hivemind-Warning")
     package static let lastEventID = hivemind("Last-Event-ID")

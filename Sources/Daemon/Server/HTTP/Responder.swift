@@ -112,7 +112,7 @@ struct Responder: Sendable {
         let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, node, channel)
         if !route.isPublic { try connections?.identify(channel, as: caller) }
         var context = try APIRequest(
-            id: id, api: api, caller: caller, names: names, query: request.uri.query,
+            id: id, api: api, caller: try caller.narrowed(by: request.headers), names: names, query: request.uri.query,
             headers: request.headers)
         context.isEncrypted = authentication.isEncrypted
         if route.isPublic { context.remoteAddress = channel.remoteAddress?.ipAddress }

@@ -27,7 +27,8 @@ package struct LoginHandover: Sendable {
         _ request: () async throws -> Value, clearing: () -> Void = {}
     ) async throws -> Value {
         do { return try await request() } catch var refusal as CLIError {
-            guard let registry = refusal.registry else { throw refusal }
+            // Work that another caller stored must not get this user's logins.
+            guard let registry = refusal.registry, client.limits == nil else { throw refusal }
             clearing()
             guard let found = find(registry) else { throw refusal }
             let who = "the login of `\(found.login.username)` from \(found.file)"
