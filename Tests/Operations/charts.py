@@ -35,6 +35,12 @@ class HelmTest(NodeTest):
     def helm(self, *words, **options):
         return helm(self.first, *words, "-n", self.space, timeout=600, **options)
 
+    def token(self, *flags):
+        """Creates a token. Returns its ID and the flags that use it."""
+        made = self.first.json("auth", "token", "create", *flags)
+        server = f"https://127.0.0.1:{self.first.api_port}"
+        return made["id"], ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+
     def get(self, path):
         return self.first.api("GET", f"/v1/{path}?namespace={self.space}")
 

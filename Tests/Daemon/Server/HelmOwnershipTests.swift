@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import FeatureAPI
 import Model
 import Testing
@@ -73,6 +74,52 @@ import Testing
             try await post("begin", begin(.upgrade, after: 1), to: server)
             try await post("end", HelmEnd(id: "lock", failure: "failed"), to: server)
             #expect(try await stored(server).objects == [])
+        }
+    }
+
+    @Test func `a request with limits loses permissions, and invalid limits are rejected`() async throws {
+        try await withServer { server async throws in
+            for (limits, status) in [
+                ("role=viewer", 403), ("namespace=team", 403), ("without=secret", 403), ("without=exec", 201),
+                ("role=root", 400), ("user=ana", 400), ("namespace=a; namespace=b", 400),
+            ] {
+                let answer = try await server.request(
+                    "PUT", "/v1/secrets/a?namespace=default", headers: [CallerLimits.header: limits],
+                    body: #"{"data":"x"}"#)
+                #expect(answer.status == status, "\(limits): \(answer.text)")
+            }
+        }
+    }
+
+    @Test func `the daemon records who listed an object and who stored a revision`() async throws {
+        try await withServer { server async throws in
+            let team = CallerLimits(role: .operator, namespace: "default", without: [.exec])
+            func postAsTeam(_ verb: String, _ body: some Encodable) async throws {
+                let answer = try await server.request(
+                    "POST", "\(Self.release)/\(verb)", headers: [CallerLimits.header: team.text],
+                    body: String(decoding: try JSON.encode(body), as: UTF8.self))
+                try #require(answer.status < 300, "\(answer.text)")
+            }
+            var kept = HelmObject(.config, "default", "kept", keep: true)
+            var listed = HelmObject(.networkDefault, "default", "egress")
+            let own = HelmObject(.config, "default", "own")
+            try await post("begin", begin(.install, after: 0, [own, kept]), to: server)
+            try await post("end", HelmEnd(id: "lock"), to: server)
+            (kept.keep, listed.limits) = (false, CallerLimits(role: .admin))
+            try await postAsTeam("begin", begin(.upgrade, after: 1, [listed]))
+            try await postAsTeam("end", HelmEnd(id: "lock", objects: [own, kept, listed]))
+
+            let release = try await stored(server)
+            #expect(release.objects.map(\.limits) == [nil, team, team])
+            #expect(release.history.allSatisfy { $0.grant == nil })
+            for (revision, limits) in [(1, nil), (2, team)] {
+                let answer = try await server.request("POST", "\(Self.release)/content?revision=\(revision)")
+                #expect(try answer.json(HelmContent.self).limits == limits)
+            }
+            let released = try await server.request(
+                "POST", "\(Self.release)/begin", headers: ["User-Agent": "hivemind/0.3.0"],
+                body: #"{"id":"old","action":"uninstall","after":2}"#)
+            #expect(released.status == 403, "\(released.text)")
         }
     }
 

@@ -158,9 +158,7 @@ class Simulated(HelmTest):
 
     def test_limited_tokens(self):
         def token(*flags):
-            made = self.first.json("auth", "token", "create", *flags)
-            server = f"https://127.0.0.1:{self.first.api_port}"
-            return ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+            return self.token(*flags)[1]
 
         team, viewer = token("--role", "operator", "--namespace", self.space), token("--role", "viewer")
         chart(self.path, {"a.yaml": data("Secret", "db", "{{ .Release.Namespace }}-word"), "NOTES.txt": "sesame"})
@@ -179,7 +177,7 @@ class Simulated(HelmTest):
         # The token cannot deploy this, but its failed revision is stored.
         chart(self.path, {"a.yaml": deployment("root", "securityContext: {privileged: true}")})
         self.helm("upgrade", "shop", self.path, *team, code=5)
-        self.assertIn("limited token", self.helm("rollback", "shop", 2, code=2).stderr)
+        self.assertIn("may not run a privileged", self.helm("rollback", "shop", 2, "--yes", code=5).stderr)
 
         chart(self.path, {"a.yaml": data("Secret", "far, namespace: far", "x")})
         self.helm("upgrade", "shop", self.path, "--yes")
@@ -195,6 +193,24 @@ class Simulated(HelmTest):
         chart(self.path, {"a.yaml": job("far, namespace: far", "true", hook="pre-delete")})
         self.helm("install", "hooked", self.path)
         self.assertIn("other namespaces", self.helm("get", "manifest", "hooked", *team, code=5).stderr)
+
+    def test_values_keep_the_limits_of_their_author(self):
+        _, team = self.token("--role", "operator", "--namespace", self.space)
+        chart(self.path, {"a.yaml": deployment("web")})
+        self.helm("install", "shop", self.path, "--set", "root=true", *team)
+        context = "securityContext: {privileged: {{ .Values.root }} }"
+        chart(self.path, {"a.yaml": deployment("web", context)}, {"root": False})
+        self.assertIn("may not run a privileged", self.helm("upgrade", "shop", self.path, "--yes", code=5).stderr)
+        self.helm("upgrade", "shop", self.path, "--reset-values", "--set", "root=true")
+
+    def test_hooks_of_an_author_who_left(self):
+        token, team = self.token("--role", "operator", "--namespace", self.space)
+        chart(self.path, {"a.yaml": data("ConfigMap", "a", "x") + job("hook", "true", hook="pre-delete,pre-rollback")})
+        self.helm("install", "shop", self.path, *team)
+        self.first.cli("auth", "token", "revoke", token)
+        self.assertIn("auth grant take helm/shop", self.helm("rollback", "shop", 1, code=5).stderr)
+        self.assertIn("hooks are skipped", self.helm("uninstall", "shop").stderr)
+        self.assertEqual(self.names("configs", "jobs", "helm-releases"), [])
 
     def test_size_limit(self):
         chart(self.path, {"a.yaml": data("ConfigMap", "small", "x")})

@@ -3,7 +3,7 @@
 
 import json
 
-from charts import HelmTest, chart, data, deployment
+from charts import HelmTest, chart, data, deployment, job
 
 
 class Helm(HelmTest):
@@ -69,6 +69,41 @@ class Helm(HelmTest):
             self.assertIn("app `web` exists and is not part of release", self.helm(*verb, code=7).stderr)
         self.assertIn("app `web` is kept", self.helm("uninstall", "shop").stderr)
         self.assertEqual(self.names("apps", "configs", "secrets"), ["taken.key", "taken.key", "web"])
+
+    def test_an_admin_lends_a_release_no_permissions(self):
+        def cli(*words, **options):
+            return self.first.cli(*words, "-n", self.space, **options)
+
+        _, team = self.token("--role", "operator", "--namespace", self.space)
+        cli("app", "deploy", "agent", "--image", "hivemind/hello:1.0", "--privileged", "-v", "private:/data")
+        cli("security", "network-policy", "default", "deny", "--egress")
+        mount = "volumeMounts: [{name: data, mountPath: /data}]"
+        claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: private}}]"
+        hook = job("hook", "true", mount, claim, hook="pre-delete,pre-rollback")
+        self.helm("install", "shop", chart(self.path, {"a.yaml": data("ConfigMap", "a", "x") + hook}), *team)
+        for verb in [("uninstall", "shop"), ("rollback", "shop", 1)]:
+            self.assertIn("cannot mount volume `private`", self.helm(*verb, "--yes", code=5).stderr)
+        self.assertEqual(self.names("jobs"), [])
+
+        # The header makes these requests with the permissions of a team.
+        limits = {"Hivemind-Limits": f"role=operator; namespace={self.space}"}
+        default = {"kind": "network-default", "namespace": self.space, "name": "egress", "keep": False}
+        release = self.get("helm-releases/shop")
+        for step, body in [
+            ("begin", {"action": "uninstall", "after": release["revision"]}),
+            (
+                "end",
+                {
+                    "failure": "none",
+                    "objects": [*release["objects"], default | {"limits": {"role": "admin", "without": []}}],
+                },
+            ),
+        ]:
+            status, reply = self.first.http("POST", f"/v1/helm-releases/shop/{step}", {"id": "a"} | body, limits)
+            self.assertLess(status, 300, reply)
+        self.assertIn("`egress` is kept", self.helm("uninstall", "shop", "--no-hooks", "--yes").stderr)
+        self.assertIn(self.space, self.get("network-matrix")["egress_closed_namespaces"])
+        self.assertEqual(self.names("configs", "helm-releases"), [])
 
     def test_bad_input_changes_nothing(self):
         good = data("ConfigMap", "first", "x")

@@ -35,6 +35,11 @@ package struct HelmContent: Hashable, Codable, Sendable {
     package var notes: Secret
     /// Secrets that keep their value in the cluster instead of the random one in `manifest`, as `NAMESPACE/NAME`.
     package var preserved: [String]?
+    /// In a reply: the permissions of the revision's author, if the caller has more. In a request: limits for the new revision,
+    /// because it takes content from such a revision.
+    package var limits: CallerLimits?
+    /// In a reply: the author's access has ended, so the revision's hooks must not run.
+    package var hooksPaused: Bool?
 
     package init(manifest: Secret, values: Secret, allValues: Secret, notes: Secret) {
         self.manifest = manifest
@@ -64,6 +69,8 @@ package struct HelmBegin: Hashable, Codable, Sendable {
     /// A hook runs in another namespace. Hooks are not among the objects.
     package var spansNamespaces: Bool?
     package var historyMax: Int?
+    /// The client applies the `limits` of revisions and objects. The CLI of 0.3.0 does not.
+    package var appliesLimits: Bool?
 
     package init(id: String, action: HelmRelease.Action, after: Int) {
         self.id = id

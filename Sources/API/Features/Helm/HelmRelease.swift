@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 package import Model
 
 /// An installed chart with its history. It contains no secrets.
@@ -25,9 +26,12 @@ package struct HelmRelease: Hashable, Codable, Sendable {
         package var description: String
         package var updatedAt: Timestamp
         package var updatedBy: String
-        /// A token that is limited to a namespace stored it, so a less limited caller must not apply it unseen.
+        /// A token that is limited to a namespace stored it.
         package var restricted: Bool
         package var sizeBytes: Int
+        /// These two are stored, and never sent.
+        package var grant: StoredGrant?
+        package var hasHooks: Bool?
     }
 
     /// The lock. It expires unless the CLI that holds it renews it.
@@ -104,6 +108,9 @@ package struct HelmObject: Hashable, Codable, Sendable {
     package var name: String
     /// It stays when the release no longer has it.
     package var keep: Bool
+    /// The permissions of the caller that listed it, with which it is deleted. The daemon sets them, and sends them only to a
+    /// caller that has more.
+    package var limits: CallerLimits?
 
     package init(_ kind: Kind, _ namespace: String, _ name: String, keep: Bool = false) {
         self.kind = kind

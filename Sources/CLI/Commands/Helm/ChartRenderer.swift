@@ -17,6 +17,8 @@ struct ChartRenderer: Sendable {
         var content: HelmContent
         /// A second rendering of the manifest, which shows the values that are random.
         var twin: String
+        /// The chart calls `lookup`, which reads the previous revision.
+        var usesLookup: Bool
     }
 
     /// Helm renders the template with the deepest path first, and those of subcharts are deep too.
@@ -38,7 +40,7 @@ struct ChartRenderer: Sendable {
         defer { helm.clean() }
         let flags: [String] = try valueFlags(helm, terminal)
         let root: String = try await unpack(try archive(helm), helm)
-        try prepare(root, helm)
+        let usesLookup: Bool = try prepare(root, helm)
 
         // A chart without defaults shows how Helm merges the user's values.
         try helm.write("apiVersion: v2\nname: values\nversion: 1.0.0\n".utf8, to: "values/Chart.yaml")
@@ -65,7 +67,7 @@ struct ChartRenderer: Sendable {
         }
         let content: HelmContent = HelmContent(
             manifest: Secret(manifest), values: Secret(values), allValues: Secret(all), notes: Secret(notes))
-        return Result(chart: found, content: content, twin: twin)
+        return Result(chart: found, content: content, twin: twin, usesLookup: usesLookup)
     }
 
     private func valueFlags(_ helm: HelmProgram, _ terminal: Terminal) throws -> [String] {
@@ -150,7 +152,9 @@ struct ChartRenderer: Sendable {
         return "chart/\(name)"
     }
 
-    private func prepare(_ root: String, _ helm: HelmProgram) throws {
+    /// - Returns: whether a template can look up objects of the previous revision.
+    private func prepare(_ root: String, _ helm: HelmProgram) throws -> Bool {
+        var usesLookup: Bool = false
         let path: String = "\(helm.directory)/\(root)"
         // It was applied when the chart was packaged, and could hide the added templates.
         unlink("\(path)/.helmignore")
@@ -159,7 +163,9 @@ struct ChartRenderer: Sendable {
             guard let bytes: Data = FileManager.default.contents(atPath: "\(path)/\(name)"),
                 bytes.firstRange(of: "lookup".utf8) != nil
             else { continue }
-            try helm.write(HelmLookup.rewrite(Array(bytes)), to: "\(root)/\(name)")
+            let rewritten: [UInt8] = HelmLookup.rewrite(Array(bytes))
+            if !rewritten.elementsEqual(bytes) { usesLookup = true }
+            try helm.write(rewritten, to: "\(root)/\(name)")
         }
         let first: String =
             try HelmLookup.definition(previous, namespace: key.namespace)
@@ -168,10 +174,11 @@ struct ChartRenderer: Sendable {
         let description: String = #"dict "name" .Chart.Name "version" .Chart.Version "app_version" .Chart.AppVersion"#
         try helm.write(
             Self.export("chart", "\(description) | toJson").utf8, to: "\(root)/templates/0-hivemind-chart.yaml")
-        guard FileManager.default.fileExists(atPath: "\(path)/templates/NOTES.txt") else { return }
+        guard FileManager.default.fileExists(atPath: "\(path)/templates/NOTES.txt") else { return usesLookup }
         try helm.write(
             Self.export("notes", #"include (print .Template.BasePath "/NOTES.txt") ."#).utf8,
             to: "\(root)/templates/0-hivemind-notes.yaml")
+        return usesLookup
     }
 
     /// A template whose output `take` finds.

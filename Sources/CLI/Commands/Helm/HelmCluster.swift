@@ -10,9 +10,9 @@ internal import ResourceAPI
 
 /// Reads releases, and finds and deletes their objects.
 struct HelmCluster: Sendable {
-    let key: ObjectKey
+    private(set) var key: ObjectKey
     let output: Output
-    let client: @Sendable (_ namespace: String?) -> Client
+    private(set) var client: @Sendable (_ namespace: String?) -> Client
 
     init(_ name: String, _ global: GlobalOptions, _ scope: NamespaceOption) throws {
         let standard: String = global.client(namespace: scope.namespace).namespace ?? ObjectKey.defaultNamespace
@@ -20,12 +20,6 @@ struct HelmCluster: Sendable {
         output = try global.result(namespace: scope.namespace)
         client = global.clients(standard: scope.namespace)
         do throws(Problem) { try Validation.key(key, kind: "release") } catch { throw CLIError(error) }
-    }
-
-    private init(_ other: HelmCluster, namespace: String) {
-        key = ObjectKey(namespace: namespace, name: other.key.name)
-        output = other.output
-        client = other.client
     }
 
     var terminal: Terminal { output.terminal }
@@ -36,8 +30,24 @@ struct HelmCluster: Sendable {
     func resolved() async throws -> HelmCluster {
         guard client(nil).namespace == nil else { return self }
         let own: String? = try await client(nil).call(TokenAPI.whoAmI).value.namespace
-        return HelmCluster(self, namespace: own ?? key.namespace)
+        var copy: HelmCluster = self
+        copy.key = ObjectKey(namespace: own ?? key.namespace, name: key.name)
+        return copy
     }
+
+    /// The same for work that a less privileged caller stored. The daemon enforces the limits.
+    func limited(to limits: CallerLimits?) -> HelmCluster {
+        guard let limits else { return self }
+        var copy: HelmCluster = self
+        copy.client = { [client] (namespace: String?) -> Client in
+            var limited: Client = client(namespace)
+            limited.limits = limits
+            return limited
+        }
+        return copy
+    }
+
+    var takeOverCommand: String { "hivemind auth grant take helm/\(key.name)\(output.context)" }
 
     // MARK: - Releases
 
@@ -130,7 +140,7 @@ struct HelmCluster: Sendable {
         }
     }
 
-    /// Deletes the objects, except those to keep and those that another release has too.
+    /// Deletes the objects, each within its `limits`, except those to keep and those that another release has too.
     /// - Returns: the configs and secrets that are still in use.
     func remove(_ objects: [HelmObject], timeout: Duration?) async throws -> [HelmObject] {
         let owners: [String: String] = try await owners(near: objects)
@@ -143,7 +153,12 @@ struct HelmCluster: Sendable {
                     continue
                 }
                 do {
-                    if try await ifFound({ try await delete(object) }) != nil { deleted.append(object) }
+                    let lister: HelmCluster = limited(to: object.limits)
+                    if try await ifFound({ try await lister.delete(object) }) != nil { deleted.append(object) }
+                } catch let error as CLIError where error.exit == .permission && object.limits != nil {
+                    terminal.note(
+                        "warning: \(Self.text(object)) is kept, because the caller that added it to the release may "
+                            + "not delete it: \(error.message.printable)")
                 } catch let error as CLIError where error.exit == .conflict && (kind == .config || kind == .secret) {
                     output.note("note: \(Self.text(object)) is not deleted: \(error.message.printable)")
                     remaining.append(object)

@@ -69,7 +69,7 @@ struct HelmDeploy: Sendable {
             return output.note("dry run: nothing was changed")
         }
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: release.objects)
-        let abandoned: KubePlan? = try await HelmManifest.abandoned(by: release, cluster)
+        let abandoned: HelmManifest? = try await HelmManifest.abandoned(by: release, cluster)
         let lock: HelmLock = HelmLock(cluster: cluster), progress: Progress = Progress()
         var first: HelmBegin = request(lock, action, target, after: release.revision, summary, objects)
         first.reclaimed = options.takeOwnership ? nil : reclaimed
@@ -78,9 +78,7 @@ struct HelmDeploy: Sendable {
             let owned: [HelmObject]
             do {
                 let result: [HelmObject]? = try await cluster.terminal.untilInterrupted {
-                    if let abandoned {
-                        try await KubeJobRuns.cancelHooks(of: abandoned, cluster.client, cluster.terminal)
-                    }
+                    try await abandoned?.cancelHooks()
                     return try await apply(target, action, objects, replacing: release.objects, progress)
                 }
                 guard let result else { throw CLIError(.interrupted, "interrupted") }
@@ -102,11 +100,11 @@ struct HelmDeploy: Sendable {
     /// - Returns: its objects, those that do not exist yet, and the IDs of those that it may have left behind earlier.
     private func claim() async throws -> (all: [HelmObject], created: [HelmObject], reclaimed: [String]) {
         var all: [HelmObject] = [], created: [HelmObject] = [], reclaimed: [String] = [], foreign: [String] = []
-        let owners: [String: String] = try await cluster.owners(near: target.inventory.objects)
+        let owners: [String: String] = try await target.cluster.owners(near: target.inventory.objects)
         for var object in target.inventory.objects {
             if let owned: HelmObject = release.objects.first(where: { $0.id == object.id }) {
                 if object.kind == .networkDefault, owned.keep { object.keep = true }
-            } else if try await !cluster.exists(object) {
+            } else if try await !target.cluster.exists(object) {
                 created.append(object)
             } else if object.kind == .networkDefault {
                 // Releases share a namespace's default, and one that an admin has set stays.
@@ -156,24 +154,26 @@ struct HelmDeploy: Sendable {
         let files: [HelmObject] = stale.filter { $0.kind == .config || $0.kind == .secret }
         let leaving: [HelmObject] = stale.filter { $0.kind == .app && !$0.keep }
         let steps: KubeReleaseSteps = KubeReleaseSteps(
-            action: options.noHooks ? nil : action.flatMap { KubeHook.Action(rawValue: $0.rawValue) },
+            action: options.noHooks || manifest.areHooksPaused
+                ? nil : action.flatMap { KubeHook.Action(rawValue: $0.rawValue) },
             leaving: leaving.map(\.name),
             beforeChanges: { (blocking: Set<String>) in
                 progress.hasChanged.withLock { $0 = true }
                 _ = try await cluster.remove(leaving.filter { blocking.contains($0.name) }, timeout: timeout)
             },
             beforeLastHooks: {
-                if options.waitForJobs { try await waitForJobs(manifest.plan, timeout) }
+                if options.waitForJobs { try await waitForJobs(manifest, timeout) }
                 _ = try await cluster.remove(stale.without(files), timeout: wait.isNotWaiting ? nil : timeout)
             })
-        try await KubeWriter(output: output, wait: wait, release: steps, client: cluster.client).write(manifest.plan)
-        let temporary: [HelmObject] = manifest.inventory.temporary
+        try await KubeWriter(output: output, wait: wait, release: steps, client: manifest.cluster.client).write(
+            manifest.plan)
+        let temporary: [HelmObject] = manifest.limiting(manifest.inventory.temporary)
         return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: timeout))
     }
 
-    private func waitForJobs(_ plan: KubePlan, _ timeout: Duration) async throws {
-        for job in plan.jobs where job.hook == nil {
-            let client: Client = cluster.client(job.namespace ?? plan.namespace)
+    private func waitForJobs(_ manifest: HelmManifest, _ timeout: Duration) async throws {
+        for job in manifest.plan.jobs where job.hook == nil {
+            let client: Client = manifest.cluster.client(job.namespace ?? manifest.plan.namespace)
             guard let id: String = try await KubeJobRuns(job, client).all().first?.id else {
                 continue
             }
@@ -240,8 +240,8 @@ struct HelmDeploy: Sendable {
         _ failure: String, _ lock: HelmLock, _ created: [HelmObject], _ hasChanged: Bool
     ) async throws -> String {
         let timeout: Duration = try wait.deadline()
-        try await KubeJobRuns.cancelHooks(of: target.plan, cluster.client, cluster.terminal)
-        let fresh: [HelmObject] = created.map { HelmObject($0.kind, $0.namespace, $0.name) }
+        try await target.cancelHooks()
+        let fresh: [HelmObject] = target.limiting(created.map { HelmObject($0.kind, $0.namespace, $0.name) })
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: fresh)
         guard hasChanged, let current, let number: Int = release.deployed?.revision else {
             let owned: [HelmObject] = release.objects + (try await cluster.remove(fresh, timeout: timeout))
@@ -257,7 +257,7 @@ struct HelmDeploy: Sendable {
             release.objects.first { $0.id == object.id } ?? object
         }
         // `claim` has checked only the objects of the failed revision.
-        let foreign = try await cluster.foreign(objects, besides: release.objects + target.inventory.objects)
+        let foreign = try await current.cluster.foreign(objects, besides: release.objects + target.inventory.objects)
         if let taken = foreign.first {
             throw CLIError(.conflict, "\(HelmCluster.text(taken)) exists and is not part of release `\(name)`")
         }
@@ -270,20 +270,14 @@ struct HelmDeploy: Sendable {
         do {
             owned = try await apply(current, .rollback, objects, replacing: old)
         } catch let error as CLIError
-            where error.exit != .interrupted && current.plan.jobs.contains(where: \.isRollbackHook)
+            where error.exit != .interrupted && current.hasHooks(of: .rollback)
         {
             cluster.terminal.note("warning: \(error.message.printable); rolling back without hooks")
-            try await KubeJobRuns.cancelHooks(of: current.plan, cluster.client, cluster.terminal)
+            try await current.cancelHooks()
             owned = try await apply(current, nil, objects, replacing: old)
         }
         cluster.reportKept(volumes)
         try await lock.end(HelmEnd(id: lock.id, objects: owned))
         return "the release was rolled back to revision \(number)"
-    }
-}
-
-extension KubePlan.Job {
-    fileprivate var isRollbackHook: Bool {
-        hook.map { $0.runs(before: .rollback) || $0.runs(after: .rollback) } ?? false
     }
 }

@@ -114,14 +114,16 @@ struct ChartArguments: ParsableArguments {
         guard let rendered = try await terminal.untilInterrupted({ try await renderer.render(terminal) }) else {
             throw CLIError(.interrupted, "interrupted; nothing was changed")
         }
-        let content: HelmContent = try await keepingSecrets(rendered, previous, keepsSecrets, cluster)
+        var content: HelmContent = try await keepingSecrets(rendered, previous, keepsSecrets, cluster)
+        // Values and the results of `lookup` can add anything to a manifest, so their author's limits stay with them.
+        let isDerived: Bool = rendered.usesLookup || renderer.defaults != nil || renderer.reused?.text ?? "{}" != "{}"
+        if isDerived { content.limits = previous?.content.limits }
         let target: HelmManifest = try await HelmManifest(rendered.chart, content, cluster)
         if !options.dryRun {
             try KubeText.report(target.plan, all: all, partly: partly, cluster.output, refusal: "nothing was changed")
         }
-        if let base, !options.dryRun {
-            if isUpgrade { try await previous?.confirmPrivileges(from: base, yes: options.yes, cluster) }
-            if reuse != .nothing { try await target.confirmPrivileges(from: base, yes: options.yes, cluster) }
+        if let base, !options.dryRun, isUpgrade || isDerived {
+            try await previous?.announceLimits(of: base, yes: options.yes)
         }
         try await HelmDeploy(
             cluster: cluster, release: release, action: isUpgrade ? .upgrade : .install, target: target,

@@ -17,7 +17,9 @@ final class HelmLock: Sendable {
 
     @discardableResult
     func begin(_ request: HelmBegin) async throws -> HelmRelease {
-        try await cluster.client(nil).call(HelmAPI.begin, cluster.key.name, body: request).value
+        var request: HelmBegin = request
+        request.appliesLimits = true
+        return try await cluster.client(nil).call(HelmAPI.begin, cluster.key.name, body: request).value
     }
 
     /// Renews the lock while `work` runs, and cancels the work if another command has taken the lock.

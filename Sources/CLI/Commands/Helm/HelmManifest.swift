@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
+internal import AppCommands
 internal import Compose
 internal import Console
 internal import FeatureAPI
@@ -17,10 +18,12 @@ struct HelmManifest: Sendable {
     let documents: [Value]
     let inventory: HelmInventory
     private(set) var plan: KubePlan
-    /// It does something that a token limited to the release's namespace may not do.
-    private let needsPrivileges: Bool
+    /// Every request that the manifest causes goes through this, so that it has at most its author's permissions.
+    let cluster: HelmCluster
 
-    init(_ chart: HelmChart, _ content: HelmContent, _ cluster: HelmCluster) async throws {
+    init(_ chart: HelmChart, _ content: HelmContent, _ caller: HelmCluster) async throws {
+        let cluster: HelmCluster = caller.limited(to: content.limits)
+        self.cluster = cluster
         var documents: [Value] = try Self.read(content.manifest.text)
         // As in Helm, the definitions of a `crds` directory are created but never replaced.
         for name in try Self.fixedDefinitions(in: content.manifest.text) {
@@ -39,7 +42,6 @@ struct HelmManifest: Sendable {
         self.documents = documents
         let whole: KubePlan = convert(documents)
         inventory = HelmInventory(whole, documents, convert: convert)
-        needsPrivileges = HelmInventory.needsPrivileges(whole, defined: defined)
         plan = whole
         plan.labelJobs(release: cluster.label)
         for file in whole.files {
@@ -53,13 +55,36 @@ struct HelmManifest: Sendable {
         try await self.init(revision.chart, try await cluster.content(revision.revision), cluster)
     }
 
-    /// The plan of the latest revision if it failed. Its command may have been killed while a hook ran.
-    static func abandoned(by release: HelmRelease, _ cluster: HelmCluster) async throws -> KubePlan? {
+    var areHooksPaused: Bool { content.hooksPaused == true }
+
+    /// Objects that the manifest names, to be deleted with its author's permissions.
+    func limiting(_ objects: [HelmObject]) -> [HelmObject] {
+        objects.map { object in
+            var limited: HelmObject = object
+            limited.limits = content.limits
+            return limited
+        }
+    }
+
+    func hasHooks(of action: KubeHook.Action) -> Bool {
+        plan.jobs.compactMap(\.hook).contains { $0.runs(before: action) || $0.runs(after: action) }
+    }
+
+    func cancelHooks() async throws {
+        do { try await KubeJobRuns.cancelHooks(of: plan, cluster.client, cluster.terminal) } catch let error as CLIError
+            where error.exit == .permission && content.limits != nil
+        {
+            // Its author could not have started such a hook either.
+        }
+    }
+
+    /// The latest revision if it failed. Its command may have been killed while a hook ran.
+    static func abandoned(by release: HelmRelease, _ cluster: HelmCluster) async throws -> HelmManifest? {
         guard let latest: HelmRelease.Revision = release.history.last, [.failed, .uninstalling].contains(latest.status)
         else { return nil }
         do {
             let manifest: HelmManifest = try await HelmManifest(stored: latest, cluster)
-            return latest.restricted && manifest.needsPrivileges ? nil : manifest.plan
+            return try await manifest.isUnguarded(latest) ? nil : manifest
         } catch let error as CLIError where error.exit == .usage {
             // A manifest that cannot be read has started no hooks, and must not block the release.
             return nil
@@ -82,14 +107,23 @@ struct HelmManifest: Sendable {
         }
     }
 
-    /// A limited token can store any manifest and values. Applying them must not lend it the caller's rights.
-    func confirmPrivileges(from revision: HelmRelease.Revision, yes: Bool, _ cluster: HelmCluster) async throws {
-        guard revision.restricted, needsPrivileges else { return }
-        // The daemon rejects it for a caller that is just as limited.
-        guard try await cluster.client(nil).call(TokenAPI.whoAmI).value.namespace == nil else { return }
-        try cluster.terminal.confirm(
-            "use revision \(revision.revision), which a limited token (\(revision.updatedBy.printable)) stored, with "
-                + "access to nodes or other namespaces", yes: yes,
-            instead: "review it with `hivemind helm get`, then add --yes")
+    /// Tells the user that a stored revision has fewer permissions than they have.
+    func announceLimits(of revision: HelmRelease.Revision, yes: Bool) async throws {
+        let author: String = revision.updatedBy.printable
+        if content.limits != nil {
+            cluster.output.note(
+                "note: revision \(revision.revision) has only the permissions of the caller that stored it (\(author)); "
+                    + "to give it yours: \(cluster.takeOverCommand)")
+        } else if try await isUnguarded(revision) {
+            try cluster.terminal.confirm(
+                "use revision \(revision.revision), which a limited token (\(author)) stored, with your permissions",
+                yes: yes, instead: "review it with `hivemind helm get`, then add --yes")
+        }
+    }
+
+    /// A daemon of 0.3.0 sends no limits and enforces none.
+    private func isUnguarded(_ revision: HelmRelease.Revision) async throws -> Bool {
+        guard revision.restricted, content.limits == nil else { return false }
+        return try await cluster.client(nil).call(TokenAPI.whoAmI).value.namespace == nil
     }
 }

@@ -4,6 +4,7 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import FeatureAPI
+internal import Kubernetes
 internal import Model
 
 struct HelmRollback: AsyncParsableCommand {
@@ -39,10 +40,17 @@ struct HelmRollback: AsyncParsableCommand {
         }
         func load(_ revision: HelmRelease.Revision) async throws -> HelmManifest {
             let manifest: HelmManifest = try await HelmManifest(stored: revision, cluster)
-            try await manifest.confirmPrivileges(from: revision, yes: options.yes || options.dryRun, cluster)
+            try await manifest.announceLimits(of: revision, yes: options.yes || options.dryRun)
             return manifest
         }
         let target: HelmManifest = try await load(try cluster.revision(number, of: release))
+        guard !target.areHooksPaused || options.noHooks || !target.hasHooks(of: .rollback) else {
+            throw CLIError(
+                .permission,
+                "revision \(number) has rollback hooks, and the access of the caller that stored it has ended; "
+                    + "nothing was changed",
+                hint: "add --no-hooks, or review the revision and run `\(cluster.takeOverCommand)`")
+        }
         var current: HelmManifest?
         if let deployed = release.deployed { current = deployed.revision == number ? target : try await load(deployed) }
         try await HelmDeploy(

@@ -58,14 +58,21 @@ struct HelmUninstall: AsyncParsableCommand {
         var manifest: HelmManifest?
         if !noHooks, release.status != .uninstalled, let revision = release.deployed ?? release.history.last {
             manifest = try await HelmManifest(stored: revision, cluster)
-            try await manifest?.confirmPrivileges(from: revision, yes: yes, cluster)
+            try await manifest?.announceLimits(of: revision, yes: yes)
         }
-        let abandoned: KubePlan? = try await HelmManifest.abandoned(by: release, cluster)
+        if let paused = manifest, paused.areHooksPaused {
+            if paused.hasHooks(of: .delete) {
+                terminal.note(
+                    "warning: the hooks are skipped, because the access of the caller that stored them has ended")
+            }
+            manifest = nil
+        }
+        let abandoned: HelmManifest? = try await HelmManifest.abandoned(by: release, cluster)
         let lock: HelmLock = HelmLock(cluster: cluster)
         // An object may have been replaced while the question was open.
         let objects = try await lock.begin(HelmBegin(id: lock.id, action: .uninstall, after: release.revision)).objects
         try await lock.holding { [manifest] in
-            if let abandoned { try await KubeJobRuns.cancelHooks(of: abandoned, cluster.client, terminal) }
+            try await abandoned?.cancelHooks()
             try await remove(objects, manifest, lock, cluster, limit)
         }
         (release.status, release.objects) = (.uninstalled, [])
@@ -85,12 +92,12 @@ struct HelmUninstall: AsyncParsableCommand {
             if let manifest {
                 // The hooks must neither overwrite nor clean up a file of others.
                 var plan = manifest.plan
-                let foreign = try await cluster.foreign(
+                let foreign = try await manifest.cluster.foreign(
                     plan.fileHooks.keys.map { HelmInventory.object($0, plan) }, besides: objects)
                 plan.files.removeAll { foreign.contains(HelmInventory.object($0, manifest.plan)) }
-                temporary = manifest.inventory.temporary.without(foreign)
+                temporary = manifest.limiting(manifest.inventory.temporary.without(foreign))
                 hooks = try await KubeHookRunner(
-                    plan, release: .delete, output: cluster.output, timeout: limit, client: cluster.client)
+                    plan, release: .delete, output: cluster.output, timeout: limit, client: manifest.cluster.client)
             }
             try await hooks?.runBefore()
             let volumes: Set<ObjectKey> = try await cluster.volumes(of: objects.filter { !$0.keep })
@@ -101,15 +108,13 @@ struct HelmUninstall: AsyncParsableCommand {
                 failure = CLIError(
                     error.exit, "release `\(name)` is uninstalled, but \(error.message)", hint: error.hint)
             }
-            if let manifest { try await KubeJobRuns.cancelHooks(of: manifest.plan, cluster.client, cluster.terminal) }
+            try await manifest?.cancelHooks()
             _ = try await cluster.remove(files + temporary.without(files), timeout: limit)
             (end.objects, end.purge) = ([], !keepHistory)
         } catch let error as CLIError {
             try Task.checkCancellation()
             let isUntouched: Bool = end.objects == nil
-            if isUntouched, let manifest {
-                try await KubeJobRuns.cancelHooks(of: manifest.plan, cluster.client, cluster.terminal)
-            }
+            if isUntouched { try await manifest?.cancelHooks() }
             end.failure = "The uninstall failed: \(error.message)"
             failure = CLIError(
                 error.exit,

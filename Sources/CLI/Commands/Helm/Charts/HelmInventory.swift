@@ -5,7 +5,7 @@ package import FeatureAPI
 package import Kubernetes
 internal import Model
 internal import Projects
-package import ResourceAPI
+internal import ResourceAPI
 
 /// The objects that a manifest creates in the cluster.
 package struct HelmInventory: Sendable {
@@ -32,29 +32,6 @@ package struct HelmInventory: Sendable {
 
     package static func object(_ file: KubePlan.File, _ plan: KubePlan) -> HelmObject {
         HelmObject(file.file.kind == .secret ? .secret : .config, file.namespace ?? plan.namespace, file.file.name)
-    }
-
-    /// Whether the plan does something that a token limited to the release's namespace may not do.
-    package static func needsPrivileges(_ plan: KubePlan, defined: [ResourceDefinition]) -> Bool {
-        let jobs: [ServiceSpec] = plan.jobs.map(\.spec.service) + plan.crons.map(\.request.spec.service)
-        let reachesNode: Bool = (plan.apps.flatMap(\.services) + jobs).flatMap(\.containers).contains { container in
-            let options: ContainerOptions = container.options ?? ContainerOptions()
-            let mountsNode: Bool = container.mounts.contains { mount in
-                if case .bind = mount.source { true } else { mount.export != nil }
-            }
-            let flags: [Bool] = [
-                mountsNode, options.network == .host, options.hostProcesses == true, options.privileged == true,
-                options.unconfined?.isEmpty == false, options.devices?.isEmpty == false,
-                !container.capabilitiesAdd.isEmpty, container.resources.reservedDevices?.isEmpty == false,
-            ]
-            return flags.contains(true)
-        }
-        let hasClusterScope: Bool = plan.resources.contains { resource in
-            defined.contains { $0.scope == .cluster && $0.isNamed(resource.kind) }
-        }
-        return reachesNode || hasClusterScope || !plan.definitions.isEmpty || plan.jobs.contains { $0.namespace != nil }
-            || list(plan).contains { $0.namespace != plan.namespace }
-            || !(plan.opened + plan.egressOpened).allSatisfy { $0 == nil }
     }
 
     private static func list(_ plan: KubePlan) -> [HelmObject] {

@@ -34,6 +34,7 @@ struct HelmOwnership {
         -> HelmRelease
     {
         var release = record.value
+        release.inferLimits()
         if let operation = release.operation, operation.expiresAt >= now { return release }
         let ownership = HelmOwnership(after: record, wasInterrupted: release.operation != nil, state)
         var own: [HelmObject] = [], replaced: [HelmObject] = []

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Backend
 internal import DaemonSupport
 internal import FeatureAPI
@@ -107,7 +108,7 @@ struct HelmRecords: Sendable {
             hint: "use another release name or namespace, or add --take-ownership to replace it")
     }
 
-    /// Whoever uninstalls a release deletes its objects, so a limited caller must not list one that it may not delete.
+    /// Rejects a chart early if its caller could not create one of its resources. Nodes of 0.3.0 rely on this check.
     func checkNamespaced(_ objects: [HelmObject], of key: ObjectKey) async throws {
         let known: [HelmObject] = try await find(key)?.release.objects ?? []
         let added: [HelmObject] = objects.without(known).filter { $0.kind == .resource }
@@ -130,8 +131,30 @@ struct HelmRecords: Sendable {
         }
     }
 
-    func content(_ key: ObjectKey, revision: Int) async throws -> HelmContent {
-        let name: String = ObjectPart(key, "\(revision)").recordName
+    /// The content of a revision, with the limits that the caller must apply to it.
+    func content(_ key: ObjectKey, revision: Int, for caller: Caller) async throws -> HelmContent {
+        let part: ObjectPart = ObjectPart(key, "\(revision)")
+        let (author, version) = try await backend.state.read { [grants = backend.grants] view in
+            guard let release = try view.get(Self.releases, key)?.value else { throw HelmRelease.unknown(key.name) }
+            try release.permit(caller)
+            let grant: StoredGrant? = release.history.first { $0.revision == revision }.flatMap(release.grant(of:))
+            return (
+                try grant.map { try grants.resolve($0, in: view, now: Clock.now()) },
+                try view.version(Self.revisions, part)
+            )
+        }
+        var content: HelmContent = try await content(key, name: part.recordName)
+        // A reinstall reuses the number, and its content must not get the previous author's permissions.
+        try await backend.readBarrier(.linearizable)
+        guard try await backend.state.read({ try $0.version(Self.revisions, part) }) == version else {
+            throw Problem(.conflict, "another command changed release `\(key.name)` in the meantime", hint: "try again")
+        }
+        content.limits = author?.caller.limits.restricting(caller)
+        content.hooksPaused = author?.end == nil ? nil : true
+        return content
+    }
+
+    private func content(_ key: ObjectKey, name: String) async throws -> HelmContent {
         let sealed: String = try await sealedContent(name)
         do {
             let text: Secret = try await backend.seal.open(HelmCall.openHelmRevision(name), result: { $0.text }) {

@@ -9,11 +9,13 @@ internal import HTTPTypes
 internal import Model
 internal import Replication
 internal import Secrets
+internal import Store
 
 /// The routes for Helm releases.
 package enum HelmRoutes {
-    /// Lets other nodes ask this one to decrypt a revision.
+    /// Registers the stored work, and lets other nodes ask this one to decrypt a revision.
     package static func register(_ backend: NodeBackend) {
+        backend.grants.register(HelmGrants())
         backend.calls.register(HelmCall.self) { call, member in
             try await HelmRecords(backend: backend).answer(call, for: member)
         }
@@ -39,15 +41,13 @@ package enum HelmRoutes {
                     throw Problem(.badRequest, "parameter `revision` must be a number")
                 }
                 try await backend.readBarrier(.linearizable)
-                guard let found = try await records.find(key) else { throw HelmRelease.unknown(key.name) }
-                try request.permit(found.release)
-                return try .json(try await records.content(key, revision: revision))
+                return try .json(try await records.content(key, revision: revision, for: request.caller))
             },
             Route(HelmAPI.begin) { request in try .json(try await begin(request, records)) },
             Route(HelmAPI.renew, isAudited: false) { request in
                 let id: String = try request.json(for: HelmAPI.renew).id
                 _ = try await records.change(try request.key("release")) { release in
-                    try request.permit(release)
+                    try release.permit(request.caller)
                     try release.renew(id, now: Clock.now())
                 }
                 return APIReply(.noContent)
@@ -58,8 +58,11 @@ package enum HelmRoutes {
                 let key: ObjectKey = try request.key("release")
                 if request.caller.namespace != nil { try await records.checkNamespaced(body.objects ?? [], of: key) }
                 _ = try await records.change(key) { release in
+                    let before: [HelmObject] = release.objects
+                    try release.permit(request.caller)
                     try release.end(body, now: Clock.now())
-                    try request.permit(release)
+                    release.attributeObjects(before: before, declared: [], author: request.caller.limits)
+                    try release.permit(request.caller)
                 }
                 return APIReply(.noContent)
             },
@@ -73,7 +76,14 @@ package enum HelmRoutes {
         try await records.backend.core.require(.level6)
         if request.caller.namespace != nil { try await records.checkNamespaced(body.objects ?? [], of: key) }
         try await records.checkKept(body.reclaimed ?? [], by: key)
-        let content: Data = try body.content.map { try JSON.encode($0) } ?? Data()
+        let author: Caller = try request.caller.narrowed(to: body.content?.limits)
+        let grant: StoredGrant? = try await records.backend.state.read { [grants = records.backend.grants] in
+            try grants.grant(of: author, in: $0)
+        }
+        var stored: HelmContent? = body.content
+        stored?.limits = nil
+        stored?.hooksPaused = nil
+        let content: Data = try stored.map { try JSON.encode($0) } ?? Data()
         guard content.count <= HelmRecords.contentBytesMax else {
             throw Problem(
                 .badRequest,
@@ -82,30 +92,35 @@ package enum HelmRoutes {
         }
         let text: Secret = Secret(String(decoding: content, as: UTF8.self))
         let sealed: String? = content.isEmpty ? nil : try await records.backend.seal.seal(text)
+        let isOldCLI: Bool = body.appliesLimits != true && request.headers[.userAgent]?.hasPrefix("hivemind") == true
         return try await records.change(key, sealed: sealed) { release in
-            try request.permit(release)
+            try release.permit(request.caller)
+            guard !isOldCLI || !release.restricts(request.caller) else {
+                throw Problem(
+                    .forbidden,
+                    "a caller with fewer permissions stored release `\(key.name)`, and this CLI would lend it yours",
+                    hint: "upgrade the CLI to the version of the cluster")
+            }
+            let before: [HelmObject] = release.objects
             try release.begin(
-                body, by: request.caller.label, restricted: request.caller.namespace != nil, sizeBytes: content.count,
-                now: Clock.now())
-            try request.permit(release)
-        }
+                body, by: author.label, restricted: author.namespace != nil, sizeBytes: content.count, now: Clock.now())
+            if body.action != .uninstall {
+                release.history[release.history.count - 1].grant = grant
+                if grant != nil, body.content?.manifest.text.contains("helm.sh/hook") == true {
+                    release.history[release.history.count - 1].hasHooks = true
+                }
+                release.attributeObjects(before: before, declared: body.objects ?? [], author: author.limits)
+            }
+            try release.permit(request.caller)
+        }.shown(to: request.caller)
     }
 }
 
 extension APIRequest {
     fileprivate func view(of stored: HelmRelease) -> HelmRelease {
-        var release: HelmRelease = stored.at(Clock.now())
+        var release: HelmRelease = stored.at(Clock.now()).shown(to: caller)
         release.objects.removeAll { !isVisible($0.namespace) }
         release.replaced?.removeAll { !isVisible($0.namespace) }
         return release
-    }
-
-    /// The manifest of a release with objects in other namespaces may contain their secrets.
-    fileprivate func permit(_ release: HelmRelease) throws(Problem) {
-        guard let own: String = caller.namespace, release.spansNamespaces else { return }
-        throw Problem(
-            .forbidden,
-            "\(caller) is limited to namespace `\(own)`, and release `\(release.name)` has objects in other namespaces",
-            hint: "ask an operator who is not limited to a namespace")
     }
 }

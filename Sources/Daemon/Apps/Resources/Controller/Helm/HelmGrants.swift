@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import HTTPAPI
+internal import Model
+internal import Store
+
+/// A release has a grant for each revision, and limits for each listed object. The CLI applies a release, so the daemon sends it
+/// these limits, and the CLI sends them back with each request that the stored content causes.
+struct HelmGrants: StoredWorkSource {
+    var kinds: [String] { ["helm"] }
+
+    func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
+        try view.list(HelmRecords.releases, in: namespace).compactMap { record -> WorkItem? in
+            let release: HelmRelease = record.value
+            guard let revision = release.deployed ?? release.history.last else { return nil }
+            let work = StoredWork(
+                kind: "helm", key: record.key, grant: release.grant(of: revision),
+                ending: revision.hasHooks == true ? .pauses : .continuesSilently)
+            return WorkItem(
+                work,
+                judge: { caller in
+                    try Authorization.judge(caller, .write, .secret, namespace: release.namespace)
+                    try release.permit(caller)
+                },
+                assign: { grant in
+                    // The write renews the record's time, which would make the objects of others look like the release's.
+                    var taken: HelmRelease = try HelmOwnership.release(record, at: Clock.now(), view)
+                    taken.replaced = nil
+                    for index in taken.history.indices {
+                        (taken.history[index].grant, taken.history[index].restricted) = (grant, grant.namespace != nil)
+                    }
+                    for index in taken.objects.indices { taken.objects[index].limits = CallerLimits(grant) }
+                    return [try record.replaced(by: taken)]
+                })
+        }
+    }
+}
+
+extension CallerLimits {
+    fileprivate init(_ grant: StoredGrant) {
+        self.init(role: grant.role, namespace: grant.namespace, without: grant.without ?? [])
+    }
+
+    /// Nil if they take nothing from the caller.
+    func restricting(_ caller: Caller) -> CallerLimits? { covers(caller.limits) ? nil : self }
+}
+
+extension HelmRelease {
+    /// Below feature level 7, a revision only records whether its author was limited to the namespace.
+    func grant(of revision: Revision) -> StoredGrant? {
+        guard revision.grant == nil, revision.restricted else { return revision.grant }
+        return StoredGrant(
+            kind: Caller.Kind.socket.rawValue, name: revision.updatedBy, role: .operator, namespace: namespace)
+    }
+
+    /// Version 0.3.0 did not record who listed an object, so it may have been any author of a revision.
+    mutating func inferLimits() {
+        guard history.contains(where: \.restricted) else { return }
+        for index in objects.indices where objects[index].limits == nil && objects[index].namespace == namespace {
+            objects[index].limits = CallerLimits(role: .operator, namespace: namespace)
+        }
+    }
+
+    /// Sets the limits of all objects after a request has changed the list. Those that the client sent are ignored.
+    /// - Parameters:
+    ///   - declared: the objects of the request's new revision.
+    ///   - author: the limits of that revision.
+    mutating func attributeObjects(before: [HelmObject], declared: [HelmObject], author: CallerLimits) {
+        let known = Dictionary(before.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
+        let ids: Set<String> = Set(declared.map(\.id))
+        for (index, object) in objects.enumerated() {
+            // An object that loses `keep` is newly listed for deletion.
+            let old: HelmObject? = known[object.id].flatMap { $0.keep && !object.keep ? nil : $0 }
+            // A revision replaces the objects that it declares, but it only shares the default of a namespace.
+            if ids.contains(object.id), old == nil || object.kind != .networkDefault {
+                objects[index].limits = author
+            } else if let old {
+                objects[index].limits = old.limits
+            } else {
+                // The client may have copied it from an earlier list, so its real author is unknown.
+                objects[index].limits = CallerLimits(role: .operator, namespace: namespace, without: author.without)
+            }
+        }
+    }
+
+    /// The release without grants, and with only those limits that the caller must apply.
+    func shown(to caller: Caller) -> HelmRelease {
+        var release: HelmRelease = self
+        for index in history.indices { (release.history[index].grant, release.history[index].hasHooks) = (nil, nil) }
+        for index in objects.indices { release.objects[index].limits = objects[index].limits?.restricting(caller) }
+        release.replaced = replaced?.map { HelmObject($0.kind, $0.namespace, $0.name, keep: $0.keep) }
+        return release
+    }
+
+    /// Whether a part of the release was stored by a caller with fewer permissions.
+    func restricts(_ caller: Caller) -> Bool {
+        let all: [CallerLimits] = history.compactMap(grant(of:)).map { CallerLimits($0) } + objects.compactMap(\.limits)
+        return all.contains { !$0.covers(caller.limits) }
+    }
+
+    /// The manifest of a release with objects in other namespaces may contain their secrets.
+    func permit(_ caller: Caller) throws(Problem) {
+        guard let own: String = caller.namespace, spansNamespaces else { return }
+        throw Problem(
+            .forbidden,
+            "\(caller) is limited to namespace `\(own)`, and release `\(name)` has objects in other namespaces",
+            hint: "ask an operator who is not limited to a namespace")
+    }
+}
