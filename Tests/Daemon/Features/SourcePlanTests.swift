@@ -20,7 +20,7 @@ import Testing
     private static func source() -> Source {
         var settings = SourceSettings(git: "https://git.test/shop")
         (settings.previewDomain, settings.interval) = ("preview.test", "2s")
-        return Source(shop, id: "id", settings: settings, owner: Source.Owner(name: "ana"))
+        return Source(shop, id: "id", settings: settings, grant: StoredGrant(kind: "socket", name: "ana", role: .admin))
     }
 
     @Test func `only addresses of servers and absolute paths are git URLs`() throws {
@@ -34,6 +34,22 @@ import Testing
             "git://a/b%0a", "https://a/b\n",
         ]
         for text in bad { #expect(throws: Problem.self, "\(text)") { try GitURL(text) } }
+    }
+
+    @Test func `a source gains permissions only on purpose or with another repository`() {
+        let team = StoredGrant(kind: "token", name: "team", role: .operator, namespace: "default")
+        let admin = StoredGrant(kind: "socket", name: "root", role: .admin)
+        let same = SourceSettings(git: "https://git.test/shop")
+        let source = Source(Self.shop, id: "id", settings: same, grant: team)
+        var (interval, branch) = (SourceSettings(), SourceSettings())
+        (interval.interval, branch.branch) = ("1m", "next")
+        for request in [interval, branch, same] { #expect(!source.passes(to: admin, for: request), "\(request)") }
+        for request in [SourceSettings(), SourceSettings(git: "https://git.test/other")] {
+            #expect(source.passes(to: admin, for: request), "\(request)")
+        }
+        var colleague = team
+        colleague.name = "colleague"
+        #expect(source.passes(to: colleague, for: branch) && !source.passes(to: colleague, for: interval))
     }
 
     @Test func `an open attempt is not shown as deploying while the repository is away`() {

@@ -77,6 +77,21 @@ class Simulated(SourceTest):
         self.assertEqual(self.spec()["image"], "web:2")
         self.set(env=self.token("--role", "operator", "--namespace", "default")[1], code=5)
 
+    def test_an_admin_who_changes_a_setting_does_not_become_the_owner(self):
+        _, team = self.token("--role", "operator", "--namespace", "default", "--name", "team")
+        self.repo = self.keep(Repository(self.network().gateway))
+        self.repo.push(compose())
+        self.set(env=team)
+        self.repo.push(compose(privileged=True))
+        self.failed("may not run a privileged container")
+        for flags in (["--interval", "2s"], ["--git", self.repo.url, "--branch", "main"]):
+            self.assertIn("keeps the permissions of `team`", self.source("set", *flags, code=None).stderr)
+            self.failed("may not run a privileged container")
+        self.assertIn("auth grant take", self.source("set", "--preview-domain", "preview.test", code=5).stderr)
+        self.assertEqual((self.view()["owner"], len(self.history())), ("team", 1))
+        self.assertIn("you now own the source", self.source("set").stderr)
+        self.assertEqual(len(self.history()), 2)
+
     def test_only_an_admin_chooses_a_repository_on_the_node(self):
         self.repo.push(compose())
         roles = ["viewer", "operator", "operator --namespace default"]

@@ -341,6 +341,18 @@ class MockProvider(SignOnTest):
         self.rejected(exchange(self.first, self.issuer.token()[:-40]), "invalid signature")
         self.rejected(exchange(self.first, self.issuer.token(key=old)), "invalid signature")
 
+    def test_a_narrowed_rule_narrows_the_git_sources_of_its_sessions(self):
+        rule = ["--subject", "repo:acme/shop:*", "--role", "operator"]
+        trust(self.first, self.issuer, *rule)
+        session = exchange(self.first, self.issuer.token())[1]["token"]
+        path, settings = "/v1/apps/site/source?namespace=shop", {"git": f"{self.issuer.url}/none.git"}
+        self.addCleanup(self.first.http, "DELETE", path)
+        self.assertEqual(https(self.first, "PUT", path, settings, session)[0], 201)
+        # A namespace token may not use plain HTTP.
+        trust(self.first, self.issuer, *rule, "--namespace", "shop")
+        self.first.api("POST", "/v1/apps/site/source/sync?namespace=shop")
+        eventually(lambda: "is paused" in json.dumps(self.first.api("GET", path).get("error")), "the paused source")
+
     def test_a_rule_of_any_issuer_must_name_an_owner(self):
         for flags in [
             "--subject repo:*:ref:refs/heads/main",

@@ -22,7 +22,8 @@ final class SimulatedSourceController {
         self.run = run
         var settings: SourceSettings = SourceSettings(git: "https://git.test/shop")
         settings.interval = "2s"
-        stored = RecordCopy(Source(app, id: "shop", settings: settings, owner: Source.Owner(name: "ana")))
+        stored = RecordCopy(
+            Source(app, id: "shop", settings: settings, grant: StoredGrant(kind: "socket", name: "ana", role: .admin)))
     }
 
     static func hash(_ commit: Int) -> String { String((String(repeating: "0", count: 40) + "\(commit)").suffix(40)) }

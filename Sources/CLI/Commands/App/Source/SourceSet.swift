@@ -11,8 +11,9 @@ struct SourceSet: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set", abstract: "Deploy an app from a git repository, now and after each push.",
         discussion: """
-            The cluster builds and deploys the repository's Compose file with your
-            permissions. If a commit fails, the previous release keeps running.
+            The cluster builds and deploys the repository's Compose file with the
+            permissions of the source's owner. Another URL, or no flag, makes you the
+            owner. If a commit fails, the previous release keeps running.
 
             Settings stay until you change them, and an empty value removes one. With
             --git, --branch and --path default to those of the last successful deploy.

@@ -21,8 +21,11 @@ struct CommitRun: Sendable {
         func caller(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> Caller {
             guard try await run.store.source(run.source.key)?.allows(run.id, of: run.app) == true
             else { throw Problem(.unauthenticated, "the deploy was interrupted by a new leader or new settings") }
-            do { try await run.store.checkOwner(of: run.source) } catch let failure as SourceFailure {
-                throw Problem(.unauthenticated, failure.message, hint: failure.hint)
+            let owner: Caller
+            do { owner = try await run.store.owner(of: run.source) } catch let problem as Problem
+                where problem.code == .forbidden
+            {
+                throw Problem(.unauthenticated, problem.detail, hint: problem.hint)
             }
             if !run.resumes, let pause: String = try await run.backend.state.read({ try $0.pause(of: run.deployment) })
             {
@@ -30,12 +33,13 @@ struct CommitRun: Sendable {
                     .unauthenticated, "the deploy was interrupted because \(pause)",
                     hint: "start the app, or run `hivemind app source sync`")
             }
-            let owner: Source.Owner = run.source.owner
             let isConfined: Bool = run.isPreview && text != Authentication.header + CommitJob.builderToken
-            return Caller(
+            var caller = Caller(
                 kind: .token, name: CommitAuthor.name(commit: commit, owner: owner.name),
                 token: owner.token ?? run.source.id,
                 role: .operator, namespace: isConfined ? run.app.namespace : owner.namespace, without: owner.without)
+            caller.grant = owner.grant
+            return caller
         }
     }
 
@@ -90,12 +94,13 @@ struct CommitRun: Sendable {
     }
 
     private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
+        let owner: Caller = try await store.owner(of: source)
         var job = CommitJob(app: app, directory: directory, cacheDirectory: workspace.cache(of: app))
         (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
         job.env = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
         job.isFirst = deployment.success == nil
         // A build uses the node's network, which a restricted owner may not give to a container either.
-        if !source.owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }
+        if !owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }
         let git: GitClient = try await GitClient(source, store, in: directory)
         let (commit, subject): (String, String) = try await git.fetch(job.branch)
         (fetched, job.commit) = (commit, commit)
@@ -108,8 +113,10 @@ struct CommitRun: Sendable {
             }
         }
         for copy in isPreview ? source.settings.previewCopies : [] {
-            _ = try await backend.putSecret(
-                ObjectKey(namespace: app.namespace, name: copy.name), try await store.secret(copy.source, of: source))
+            let value: SecretBytes = try await store.secret(copy.source, of: source)
+            _ = try await backend.perform(as: SourceGrants.work(of: source)) {
+                try await backend.putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
+            }
         }
         let outcome: Result<[String], any Error>
         do { outcome = .success(try await serveAndRun(job)) } catch { outcome = .failure(error) }

@@ -16,8 +16,8 @@ struct PreviewRemoval: Sendable {
     /// Performs one step. The schedule repeats it until the preview is marked as removed.
     func perform() async throws {
         let caller = Caller(
-            kind: .token, name: "git (\(source.owner.name))", token: source.id, role: .operator,
-            namespace: app.namespace)
+            kind: .token, name: "git (\(source.grant.name))", token: source.id, role: .operator,
+            namespace: app.namespace, without: source.grant.without ?? [])
         let paths: [String]? = try await store.backend.state.read { try nextPaths($0) }
         var failure: SourceFailure?
         for path in paths ?? [] {

@@ -54,6 +54,7 @@ package final class SourceController: Controller {
         store = SourceStore(backend: backend)
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
+        backend.grants.register(SourceGrants())
         backend.calls.register(SourceCall.self) { [self] call, _ in
             switch call {
             case .sourceClock: return SourceCall.Answer(now: Clock.now())
@@ -143,7 +144,15 @@ package final class SourceController: Controller {
             let time = try await clock.now(backend.calls)
             var retired = source
             retired.retirePreviews(now: time)
-            if retired != source { try await store.update(source) { $0.retirePreviews(now: time) } }
+            if retired != source {
+                // A paused source deletes nothing until a user takes it over or deletes it.
+                do { if !source.isDeleting { _ = try await store.owner(of: source) } } catch let problem as Problem
+                    where problem.code == .forbidden
+                {
+                    continue
+                }
+                try await store.update(source) { $0.retirePreviews(now: time) }
+            }
             waits += retired.deployments.filter { $0.phase == .live }.compactMap(\.expiresAt).map { $0 - time }
         }
         return waits.min().map { min($0, Self.expiryCheckMilliseconds) }
@@ -213,6 +222,7 @@ package final class SourceController: Controller {
         var knownHosts: String?
         let result: Result<Branches, SourceFailure>
         do {
+            _ = try await store.owner(of: source)
             result = try await workspace.withDirectory("check \(source.key)") { directory in
                 let git: GitClient = try await GitClient(source, store, in: directory)
                 let branches: Branches = try await git.branches(of: source)

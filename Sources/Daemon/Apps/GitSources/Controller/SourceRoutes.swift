@@ -59,7 +59,7 @@ package enum SourceRoutes {
         let key: ObjectKey = try request.key("app")
         try await store.update(key) { (stored: inout Source?) in
             guard var source: Source = stored else { throw SourceStore.missing(key) }
-            try permit(request.caller, toChange: source)
+            try SourceGrants.permit(plainGrant(of: request.caller), toChange: source)
             source.revision += 1
             body(&source)
             stored = source
@@ -77,9 +77,7 @@ package enum SourceRoutes {
         }
         try await backend.core.require(.level6)
         try await backend.readBarrier(.linearizable)
-        var owner = Source.Owner(name: caller.label)
-        (owner.namespace, owner.without, owner.login) = (caller.namespace, caller.without, caller.session?.source)
-        if caller.kind == .token { owner.token = caller.token }
+        let grant: StoredGrant = try await backend.currentGrant() ?? plainGrant(of: caller)
         var files: [ChangeRecords.Item] = []
         for case (let type, let text?) in [
             (SourceStore.env, body.env), (SourceStore.previewEnv, body.previewEnv),
@@ -88,16 +86,28 @@ package enum SourceRoutes {
             let sealed: String? = DryRun.current == nil && !text.text.isEmpty ? try await backend.seal.seal(text) : nil
             files.append(try type.put(key, NoValue(), sealed: sealed))
         }
-        let (secrets, count): ([String], Int) = try await backend.state.read {
+        let (secrets, count, hasEnv, owner): ([String], Int, Bool, Caller?) = try await backend.state.read { view in
             (
-                try $0.secrets(namespace: key.namespace).map(\.name),
-                try $0.keys(SourceStore.records, prefix: "\(key.namespace)/").count
+                try view.secrets(namespace: key.namespace).map(\.name),
+                try view.keys(SourceStore.records, prefix: "\(key.namespace)/").count,
+                try view.get(SourceStore.env, key)?.sealed != nil,
+                try view.get(SourceStore.records, key).map {
+                    try backend.grants.resolve($0.value.grant, in: view, now: Clock.now()).caller
+                }
             )
         }
         let written: Source? = try await store.update(key, with: files) { (source: inout Source?) in
-            if let source { try permit(caller, toChange: source) }
+            if let source { try SourceGrants.permit(grant, toChange: source) }
             let settings: SourceSettings = try source?.settings(after: body) ?? SourceSettings().applying(body)
-            try permit(request, toUse: settings)
+            var next: Source = source ?? Source(key, id: newID(), settings: settings, grant: grant)
+            if let old = source {
+                next.change(to: settings, for: body, by: old.passes(to: grant, for: body) ? grant : old.grant)
+            }
+            // These are the settings after the request, so a new branch, path or preview is checked too.
+            try SourceGrants.permit(caller, toRun: next)
+            if let old = source, let owner, grant.exceeds(old.grant) {
+                try checkEdit(from: old, to: next, of: owner, keepsEnv: hasEnv && body.env == nil)
+            }
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {
                 throw Problem(
                     .notFound, "secret `\(name)` does not exist", hint: "create it: hivemind secret set \(name)")
@@ -107,8 +117,7 @@ package enum SourceRoutes {
                     .conflict, "namespace `\(key.namespace)` already has \(count) sources",
                     hint: "delete one with `hivemind app source rm`")
             }
-            source?.change(to: settings, for: body, by: owner)
-            source = source ?? Source(key, id: newID(), settings: settings, owner: owner)
+            source = next
         }
         if (try? body.url())?.scheme == .file, try await backend.state.read({ try $0.nodes().count }) > 1 {
             RequestContext.current?.warn(
@@ -118,44 +127,32 @@ package enum SourceRoutes {
         return written?.revision == 1
     }
 
-    private static func permit(_ caller: Caller, toChange source: Source) throws(Problem) {
-        guard caller.namespace == nil || source.owner.namespace != nil,
-            caller.without.allSatisfy(source.owner.without.contains)
-        else {
-            throw Problem(
-                .forbidden,
-                "\(caller) has fewer permissions than `\(source.owner.name)`, who set the source of app `\(source.key)`",
-                hint: "ask an operator whose token has no limits")
-        }
+    /// Also works below feature level 7, because sources have always had owners.
+    private static func plainGrant(of caller: Caller) -> StoredGrant {
+        var grant = StoredGrant(
+            kind: caller.kind.rawValue, name: caller.label, role: caller.role, namespace: caller.namespace)
+        (grant.without, grant.login) = (caller.without.isEmpty ? nil : caller.without, caller.session?.source)
+        grant.token = grant.login == nil ? caller.token : nil
+        return grant
     }
 
-    private static func permit(_ request: APIRequest, toUse settings: SourceSettings) throws(Problem) {
-        // The caller chooses the server that receives the secret.
-        if !settings.secretNames.isEmpty { try request.permit(.write, .secret) }
-        let caller: Caller = request.caller
-        let url: GitURL = try settings.url()
-        // These are the settings after the request, so a new branch, path or preview of such a source is checked too.
-        guard url.scheme != .file || caller.role == .admin && !caller.isRestricted else {
-            throw Problem(
-                .forbidden, "\(caller) may not use a repository on the node's file system",
-                hint: "use an https or ssh URL, or ask an admin whose token has no limits")
+    /// Checks the edit of a source whose owner has fewer permissions than the caller, and says who owns it afterwards.
+    private static func checkEdit(from old: Source, to new: Source, of owner: Caller, keepsEnv: Bool) throws(Problem) {
+        let hint: String = SourceGrants.work(of: old).takeOverHint, name: String = "`\(old.grant.name)`"
+        guard new.grant != old.grant else {
+            do throws(Problem) { try SourceGrants.permit(owner, toRun: new) } catch {
+                throw Problem(.forbidden, "the source keeps the permissions of \(name): \(error.detail)", hint: hint)
+            }
+            RequestContext.current?.warn("the source keeps the permissions of \(name), who owns it")
+            return
         }
-        guard caller.isRestricted else { return }
-        let hint: String = "ask an operator whose token has no limits"
-        guard caller.namespace == nil || settings.previewDomain == nil else {
+        // Variables can add anything to a Compose file.
+        guard !keepsEnv || new.settings.git == old.settings.git else {
             throw Problem(
-                .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: hint)
+                .conflict, "the new repository would be deployed with your permissions and the variables of \(name)",
+                hint: "replace them with --env-file, or \(hint)")
         }
-        guard url.scheme != .git || url.hasRemoteAddress else {
-            throw Problem(
-                .forbidden, "\(caller) may use the git protocol only with the IPv4 address of another machine",
-                hint: "use https or ssh, or \(hint)")
-        }
-        // As for backups: a web server without a trusted certificate may be one that only the node may reach.
-        guard url.scheme != .http, settings.ca == nil else {
-            throw Problem(
-                .forbidden, "\(caller) may not use plain http or a CA of its own for a repository",
-                hint: "use https or ssh, or \(hint)")
-        }
+        RequestContext.current?.warn(
+            "you now own the source instead of \(name): everyone who can push to its repository has your permissions")
     }
 }

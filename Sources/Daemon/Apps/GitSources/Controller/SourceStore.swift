@@ -93,19 +93,10 @@ struct SourceStore: Sendable {
         return Secret(try clusterKey.open(sealed))
     }
 
-    /// - Throws: `SourceFailure` if the owner has lost access to the cluster.
-    func checkOwner(of source: Source) async throws {
-        let owner: Source.Owner = source.owner
-        let isValid: Bool = try await backend.state.read { view in
-            if let login = owner.login { return try view.version(TokenSession.sources, login) != nil }
-            guard let token = owner.token else { return true }
-            return try view.apiToken(token).map { $0.expiresAt > Clock.now() } ?? false
-        }
-        guard isValid else {
-            throw SourceFailure(
-                "the access of `\(owner.name)`, who set the source, has expired or was revoked",
-                hint: "take over the source: hivemind app source set \(source.key.name)")
-        }
+    /// The owner with the permissions that it has now.
+    /// - Throws: `forbidden` if the source must pause.
+    func owner(of source: Source) async throws -> Caller {
+        try await backend.state.read { [grants = backend.grants] in try SourceGrants.owner(of: source, grants, in: $0) }
     }
 }
 

@@ -4,19 +4,18 @@ package import Model
 
 /// The replicated state of an app's git source. All its methods are pure.
 package struct Source: Hashable, Codable, Sendable {
-    /// The user who last set the source.
-    package struct Owner: Hashable, Codable, Sendable {
-        package var name: String
-        package var namespace: String?
-        package var without: [APIRight] = []
-        /// The ID of the API token that must remain valid.
-        package var token: String?
-        /// The identity provider or trust rule that must remain, because a session ends within hours.
-        package var login: String?
+    /// The part of a grant that version 0.3.0 stores and reads.
+    private struct Owner: Hashable, Codable, Sendable {
+        var name: String
+        var namespace: String?
+        var without: [APIRight]
+        var token: String?
+        var login: String?
 
-        package init(name: String) { self.name = name }
-
-        package var isRestricted: Bool { namespace != nil || !without.isEmpty }
+        init(_ grant: StoredGrant) {
+            (name, namespace, without) = (grant.name, grant.namespace, grant.without ?? [])
+            (token, login) = (grant.token, grant.login)
+        }
     }
 
     static let previewsMax: Int = 10
@@ -26,7 +25,9 @@ package struct Source: Hashable, Codable, Sendable {
     /// Random, so that a preview's namespace cannot be one that already exists.
     package let id: String
     package var settings: SourceSettings
-    package var owner: Owner
+    private var owner: Owner
+    /// Nil if version 0.3.0 wrote the record last.
+    private var ownerGrant: StoredGrant?
     package var revision: Int = 1
     /// The revision for which the repository was last checked.
     package var checkedRevision: Int = 0
@@ -45,11 +46,23 @@ package struct Source: Hashable, Codable, Sendable {
     private var deployedBranch: String?
     private var deployedPath: String?
 
-    package init(_ app: ObjectKey, id: String, settings: SourceSettings, owner: Owner) {
+    package init(_ app: ObjectKey, id: String, settings: SourceSettings, grant: StoredGrant) {
         self.id = id
         self.settings = settings
-        self.owner = owner
+        (owner, ownerGrant) = (Owner(grant), grant)
         deployments = [Deployment(app: app, branch: settings.branch)]
+    }
+
+    /// The permissions of the source's owner.
+    package var grant: StoredGrant {
+        if let ownerGrant { return ownerGrant }
+        // Only an admin could set a repository on the node's file system.
+        var grant = StoredGrant(
+            kind: owner.token == nil && owner.login == nil ? "socket" : "token", name: owner.name,
+            role: (try? settings.url())?.scheme == .file ? .admin : .operator, namespace: owner.namespace)
+        grant.without = owner.without.isEmpty ? nil : owner.without
+        (grant.token, grant.login) = (owner.login == nil ? owner.token : nil, owner.login)
+        return grant
     }
 
     package var production: Deployment { deployments[0] }
@@ -86,7 +99,17 @@ package struct Source: Hashable, Codable, Sendable {
         return try settings.applying(request)
     }
 
-    package mutating func change(to new: SourceSettings, for request: SourceSettings, by owner: Owner) {
+    /// Whether the caller of a request becomes the owner. Everyone who can push to the repository has the owner's permissions,
+    /// so they grow only with another repository, or on purpose: by a request without settings.
+    package func passes(to caller: StoredGrant, for request: SourceSettings) -> Bool {
+        if request == SourceSettings() || request.git ?? settings.git != settings.git { return true }
+        let choosesContent: Bool =
+            request.git != nil || request.branch != nil || request.path != nil || request.env != nil
+        return choosesContent && !caller.exceeds(grant)
+    }
+
+    /// - Parameter grant: that of the owner from now on.
+    package mutating func change(to new: SourceSettings, for request: SourceSettings, by grant: StoredGrant) {
         let namesFiles: Bool = request.git != nil || request.branch != nil || request.path != nil
         for (index, old) in deployments.enumerated() {
             let namesValues: Bool =
@@ -106,7 +129,7 @@ package struct Source: Hashable, Codable, Sendable {
             // Without this, the first commit of another branch would look like a force-push.
             deployments[0].attempted = nil
         }
-        (settings, self.owner, isDeleting) = (new, owner, false)
+        (settings, owner, ownerGrant, isDeleting) = (new, Owner(grant), grant, false)
         revision += 1
     }
 

@@ -7,7 +7,7 @@ extension Source {
     ///   - current: the app as it is now.
     ///   - pause: the reason why new commits are not deployed.
     package func view(current: AppFingerprint?, pause: String?, now: Timestamp) -> SourceView {
-        var view = SourceView(key, settings: settings, owner: owner.name)
+        var view = SourceView(key, settings: settings, owner: grant.name)
         let success: Deployment.Success? = production.success
         (view.branch, view.commit, view.subject) = (production.branch, success?.commit, success?.subject)
         (view.release, view.deployedAt, view.notes) = (success?.release, success?.at, notes(now: now))

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import FeatureAPI
+internal import HTTPAPI
+internal import Model
+internal import SourcePlan
+internal import Store
+
+/// Checks, deploys and previews of a source run with its owner's grant.
+struct SourceGrants: StoredWorkSource {
+    var kinds: [String] { ["source"] }
+
+    func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
+        try view.list(SourceStore.records, in: namespace).filter { !$0.value.isDeleting }.map { record in
+            WorkItem(
+                Self.work(of: record.value), judge: { try Self.permit($0, toRun: record.value) },
+                assign: { grant in
+                    var source: Source = record.value
+                    try Self.permit(grant, toChange: source)
+                    source.change(to: source.settings, for: SourceSettings(), by: grant)
+                    return [try record.replaced(by: source)]
+                })
+        }
+    }
+
+    static func work(of source: Source) -> StoredWork {
+        StoredWork(kind: "source", key: source.key, grant: source.grant, ending: .pauses)
+    }
+
+    /// The owner with the permissions that it has now.
+    /// - Throws: `forbidden` if the source must pause.
+    static func owner(of source: Source, _ grants: Grants, in view: StateView) throws -> Caller {
+        let item = WorkItem(work(of: source), judge: { try permit($0, toRun: source) }, assign: { _ in [] })
+        try grants.check(item, in: view)
+        guard let caller: Caller = try grants.caller(for: item.work, in: view) else {
+            throw Problem(.internal, "the source of app `\(source.key)` has no owner")
+        }
+        return caller
+    }
+
+    static func permit(_ caller: StoredGrant, toChange source: Source) throws(Problem) {
+        guard source.grant.exceeds(caller) else { return }
+        throw Problem(
+            .forbidden,
+            "`\(caller.name)` has fewer permissions than `\(source.grant.name)`, who set the source of app `\(source.key)`",
+            hint: "ask an operator whose token has no limits")
+    }
+
+    static func permit(_ caller: Caller, toRun source: Source) throws(Problem) {
+        let settings: SourceSettings = source.settings
+        try Authorization.judge(caller, .write, .app, namespace: source.key.namespace)
+        // The caller chooses the server that receives the secret.
+        if !settings.secretNames.isEmpty {
+            try Authorization.judge(caller, .write, .secret, namespace: source.key.namespace)
+        }
+        let url: GitURL = try settings.url()
+        guard url.scheme != .file || caller.role == .admin && !caller.isRestricted else {
+            throw Problem(
+                .forbidden, "\(caller) may not use a repository on the node's file system",
+                hint: "use an https or ssh URL, or ask an admin whose token has no limits")
+        }
+        guard caller.isRestricted else { return }
+        let hint: String = "ask an operator whose token has no limits"
+        guard caller.namespace == nil || settings.previewDomain == nil else {
+            throw Problem(
+                .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: hint)
+        }
+        guard url.scheme != .git || url.hasRemoteAddress else {
+            throw Problem(
+                .forbidden, "\(caller) may use the git protocol only with the IPv4 address of another machine",
+                hint: "use https or ssh, or \(hint)")
+        }
+        // As for backups: a web server without a trusted certificate may be one that only the node may reach.
+        guard url.scheme != .http, settings.ca == nil else {
+            throw Problem(
+                .forbidden, "\(caller) may not use plain http or a CA of its own for a repository",
+                hint: "use https or ssh, or \(hint)")
+        }
+    }
+}
