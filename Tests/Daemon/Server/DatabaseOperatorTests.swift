@@ -8,6 +8,26 @@ import TestSupport
 import Testing
 
 @Suite struct DatabaseOperatorTests {
+    @Test func `a deploy that the quota rejects leaves no state and no password`() async throws {
+        try await withServer { server async throws in
+            try await server.expect([("PUT", "/v1/quotas/default", #"{"tasks":1}"#, 201)])
+            let answer = try await server.request("PUT", "/v1/databases/db", body: "{}")
+            #expect(answer.status >= 400 && answer.text.contains("quota"), "\(answer.text)")
+            let states = RecordType<ObjectKey, NoValue>("database", coding: .snakeCase, level: .level6)
+            #expect(try await server.node.backend.state.read { try $0.keys(states).isEmpty })
+            try await server.expect([("GET", "/v1/secrets/db.password", "", 404)])
+        }
+    }
+
+    @Test func `deleting the data of a database needs the permission for secrets`() async throws {
+        try await withServer { server async throws in
+            try await server.expect([("PUT", "/v1/databases/db", "{}", 201)])
+            let answer = try await server.request(
+                "DELETE", "/v1/databases/db/data", headers: [CallerLimits.header: "without=secret"])
+            #expect(answer.status == 403, "\(answer.text)")
+        }
+    }
+
     @Test func `an unreadable state is reported, and its database is not deleted`() async throws {
         try await withServer { server async throws in
             let (backend, key) = (server.node.backend, ObjectKey(name: "db"))

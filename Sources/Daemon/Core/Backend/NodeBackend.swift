@@ -141,6 +141,7 @@ package final class NodeBackend: Sendable {
         }
         try await storeGrants(for: change)
         if let run = DryRun.current { throw try await tried(change, run) }
+        for serviceOperator in serviceOperators { try await serviceOperator.provide(for: change, self) }
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }
         let result = try await core.propose(

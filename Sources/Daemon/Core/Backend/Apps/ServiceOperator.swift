@@ -9,6 +9,8 @@ package protocol ServiceOperator: Sendable {
     func prepare(_ spec: AppSpec, _ backend: NodeBackend) async throws
     /// Runs before every write of the backend that can damage a managed service.
     func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws
+    /// Creates the records and secrets that an admitted change needs. A dry run does not call it.
+    func provide(for change: Change, _ backend: NodeBackend) async throws
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws
 }
 

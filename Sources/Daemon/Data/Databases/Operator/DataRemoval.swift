@@ -11,18 +11,22 @@ internal import Store
 struct DataRemoval: Sendable {
     let backend: NodeBackend
 
-    func request(_ key: ObjectKey) async throws -> DatabaseData {
+    func request(_ key: ObjectKey, by caller: Caller) async throws -> DatabaseData {
+        let action: String = "delete the data and secrets of database `\(key)`"
+        try Authorization.require(.secret, of: caller, to: action)
+        let grant: StoredGrant? = try await backend.currentGrant()
         // The keeper writes the state too, until the last replica has stopped.
         var volumes: [VolumeRow] = []
         do {
             return try await backend.updateRecords(of: "database `\(key)`") { () -> (ChangeRecords?, DatabaseData) in
                 let (stored, found): (StoredState, [VolumeRow]) = try await backend.state.read { view in
                     let stored: StoredState = try Self.deleted(key, view)
+                    try view.permit(caller, dataOf: stored.volume, to: action)
                     return (stored, try stored.volumes(view))
                 }
                 volumes = found
                 var state: DatabaseState = stored.state
-                state.discarded = found.map(\.createdAt)
+                (state.discarded, state.removalGrant) = (found.map(\.createdAt), grant)
                 let data = DatabaseData(app: state.app, volumes: found.map(\.key.name))
                 return (ChangeRecords([try stored.replaced(by: state)]), data)
             }.result
@@ -42,11 +46,13 @@ struct DataRemoval: Sendable {
         if database?.isDeleted == false {
             // A concurrent deploy has brought the database back.
             var state: DatabaseState = stored.state
-            state.discarded = nil
+            (state.discarded, state.removalGrant) = (nil, nil)
             try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
         }
         for volume in volumes where database == nil && !volume.deleting && volume.users.isEmpty {
-            try await backend.write(.deleteVolume(VolumeChange(volume: volume.key)))
+            _ = try await backend.perform(as: DatabaseGrants.removal(of: stored)) {
+                try await backend.write(.deleteVolume(VolumeChange(volume: volume.key)))
+            }
         }
     }
 

@@ -26,15 +26,14 @@ struct DatabaseAdmission: ServiceOperator {
 
     func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws {
         switch operation {
-        case .deploy(let spec): try await createStates(of: spec, backend)
+        case .deploy(let spec): try await permit(spec, backend)
         case .rollBack(let app, let release):
             let spec: AppSpec = try await backend.state.read { view in
-                let spec: AppSpec = AppSpec(
-                    key: app, services: try view.releases(of: app).first { $0.number == release }?.services ?? [])
+                let spec: AppSpec = try Self.spec(of: app, release: release, view)
                 try Self.check(spec, view)
                 return spec
             }
-            try await createStates(of: spec, backend)
+            try await permit(spec, backend)
         case .scale(let app, let service, let replicas):
             if try await hasDatabase(app, service, backend) { try DatabaseService.check(replicas: replicas) }
         case .autoscale(let app, let service):
@@ -78,6 +77,15 @@ struct DatabaseAdmission: ServiceOperator {
         }
     }
 
+    func provide(for change: Change, _ backend: NodeBackend) async throws {
+        if case .deploy(let spec)? = change.impact.operation {
+            try await createStates(of: spec, for: change, backend)
+        } else if case .rollBack(let app, let release)? = change.impact.operation {
+            let spec: AppSpec = try await backend.state.read { try Self.spec(of: app, release: release, $0) }
+            try await createStates(of: spec, for: change, backend)
+        }
+    }
+
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws {
         guard let owner = try await backend.state.read({ try Self.owner(of: volume, $0) }) else { return }
         throw Problem(
@@ -100,6 +108,36 @@ struct DatabaseAdmission: ServiceOperator {
     }
 
     // MARK: - Deploys
+
+    private static func spec(of app: ObjectKey, release: Int, _ view: StateView) throws -> AppSpec {
+        AppSpec(key: app, services: try view.releases(of: app).first { $0.number == release }?.services ?? [])
+    }
+
+    /// Checks that a deploy makes the operator do nothing for a caller that the caller may not do itself.
+    private func permit(_ app: AppSpec, _ backend: NodeBackend) async throws {
+        let caller: Caller? = try RequestContext.required()?.caller, namespace: String = app.key.namespace
+        for spec in app.services {
+            guard let pattern = DatabaseService.volume(of: spec) else { continue }
+            try await backend.state.read { view in
+                let stored: StoredState? = try StoredState.find(ObjectKey(namespace: namespace, name: pattern), view)
+                if let stored, try !stored.isAbandoned(view) {
+                    try DatabaseGrants.checkBuckets(of: spec, stored, backend.grants, in: view)
+                }
+                // The operator writes the URL from these settings, and a privileged app may use it.
+                let old: ServiceSpec? = try stored?.database(view)?.service.spec
+                guard let caller, old.map(Self.login) != Self.login(spec) else { return }
+                try view.permit(
+                    caller, .writeFile(.secret, name: DatabaseView(spec, of: app.key).secret), in: namespace)
+            }
+        }
+    }
+
+    private static func login(_ spec: ServiceSpec) -> Set<String> {
+        let variables: [String] = spec.environment.filter { $0.key.hasPrefix("POSTGRES_") }.map {
+            "\($0.key)=\($0.value)"
+        }
+        return Set(variables + spec[.secret].map { "\($0.name) \($0.variable ?? "") \($0.target ?? "")" })
+    }
 
     private static func check(_ app: AppSpec, _ view: StateView) throws {
         let known: [Database] = try Database.all(view, namespace: app.key.namespace)
@@ -196,9 +234,10 @@ struct DatabaseAdmission: ServiceOperator {
         )
     }
 
-    /// The state and the password exist before the first task. If the deploy fails, the operator removes them.
-    private func createStates(of app: AppSpec, _ backend: NodeBackend) async throws {
-        guard DryRun.current == nil else { return }
+    /// The state and the password exist before the first task. They are written only if the state would accept the deploy too.
+    /// If it still fails, the operator removes them.
+    private func createStates(of app: AppSpec, for deploy: Change, _ backend: NodeBackend) async throws {
+        var (records, passwords): ([ChangeRecords.Item], [Change]) = ([], [])
         for spec in app.services {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
             let volume: ObjectKey = ObjectKey(namespace: app.key.namespace, name: pattern)
@@ -215,23 +254,27 @@ struct DatabaseAdmission: ServiceOperator {
             var state: DatabaseState = DatabaseState(
                 id: newID(), app: app.key.name, service: spec.name, synchronous: DatabaseService.isSynchronous(spec))
             state.ownsPassword = password != nil && (!hasPassword || stored?.state.ownsPassword == true)
-            var items: [ChangeRecords.Item] = []
             if let stored, !isNew {
                 state = stored.state
                 (state.app, state.service) = (app.key.name, spec.name)
-                if state != stored.state { items = [try stored.replaced(by: state)] }
+                if state != stored.state { records.append(try stored.replaced(by: state)) }
             } else {
                 let sealed: String = try await backend.seal.seal(Secret(DatabaseSecrets.newPassword()))
-                items = [try StoredState.records.put(volume, state, sealed: sealed, over: stored?.record)]
-            }
-            if !items.isEmpty {
-                try await backend.core.propose(
-                    .changeRecords(ChangeRecords(items)), as: .duty("databases"), deadline: .seconds(15))
+                records.append(try StoredState.records.put(volume, state, sealed: sealed, over: stored?.record))
             }
             guard let password, !hasPassword else { continue }
             let sealed: String = try await backend.seal.seal(
                 SecretBytes(Array(DatabaseSecrets.newPassword().utf8)).base64)
-            try await backend.writePrerequisite(.putSecret(PutSecret(secret: password, sealedData: sealed)))
+            passwords.append(.putSecret(PutSecret(secret: password, sealedData: sealed)))
         }
+        let states: [Change] = records.isEmpty ? [] : [.changeRecords(ChangeRecords(records))]
+        guard !states.isEmpty || !passwords.isEmpty else { return }
+        let changes: [Change] = states + passwords + [deploy]
+        let trial: Result<Void, any Error> = await Thread.value { [state = backend.state] in
+            Result { _ = try state.preview(changes, now: Clock.now(), before: { _ in }, after: { _ in }) }
+        }
+        try trial.get()
+        for change in states { try await backend.core.propose(change, as: .duty("databases"), deadline: .seconds(15)) }
+        for change in passwords { try await backend.writePrerequisite(change) }
     }
 }

@@ -55,6 +55,7 @@ package struct DatabaseOperator: Controller {
     package init(backend: NodeBackend, dataDirectory: String) {
         self.backend = backend
         keepers = Keepers(backend)
+        backend.grants.register(DatabaseGrants())
         backend.register(DatabaseAdmission(tools: ToolsImage(dataDirectory: dataDirectory)))
         backend.calls.register(DatabaseCall.self) { [keepers] in try await keepers.answer($0, from: $1) }
     }

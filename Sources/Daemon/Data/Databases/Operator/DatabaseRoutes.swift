@@ -31,7 +31,10 @@ package enum DatabaseRoutes {
             },
             Route(DatabaseAPI.backUp, dryRun: .supported) { request in
                 let body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
-                return try .json(try await change(request, backend) { try $0.request(body, $1) }, .accepted)
+                return try .json(
+                    try await change(request, backend, choosesBucket: body.repository != nil) {
+                        try $0.request(body, $1)
+                    }, .accepted)
             },
             Route(DatabaseAPI.endBackups, dryRun: .supported) { request in
                 request.audit(action: "end-backups")
@@ -44,7 +47,8 @@ package enum DatabaseRoutes {
             },
             Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
                 request.audit(action: "delete-data")
-                return try .json(try await DataRemoval(backend: backend).request(try key(request)), .accepted)
+                return try .json(
+                    try await DataRemoval(backend: backend).request(try key(request), by: request.caller), .accepted)
             },
         ]
     }
@@ -66,7 +70,7 @@ package enum DatabaseRoutes {
 
     /// Changes the state with compare-and-set, because the keeper writes it too.
     private static func change(
-        _ request: APIRequest, _ backend: NodeBackend, usesData: Bool = true,
+        _ request: APIRequest, _ backend: NodeBackend, usesData: Bool = true, choosesBucket: Bool = false,
         _ body: (inout DatabaseState, DatabaseView) throws -> Void
     ) async throws -> DatabaseView {
         var changed: [DryRunView.Item] = []
@@ -77,6 +81,13 @@ package enum DatabaseRoutes {
             guard let stored = database.stored, view.status != .unknown else { throw Keepers.noLeader }
             var state: DatabaseState = stored.state
             try body(&state, view)
+            if let order = state.order, stored.state.order == nil {
+                // A backup to the same bucket still gives the data to the caller that chose it.
+                let keepsBucket: Bool = order.rule != nil && order.rule?.repository == state.backup?.repository
+                let grant: StoredGrant? = try await backend.currentGrant()
+                let exceedsOwner: Bool = state.backupGrant.flatMap { grant?.exceeds($0) } ?? true
+                state.orderGrant = keepsBucket && (exceedsOwner || !choosesBucket) ? state.backupGrant : grant
+            }
             for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
                 _ = try await backend.secret(database.key(name))
             }

@@ -89,7 +89,8 @@ actor Keepers {
                 reply: HeartbeatReply(
                     accepted: outcome.accepted, renewed: outcome.renewed, index: outcome.index,
                     name: outcome.database.view.name,
-                    namespace: task.app.namespace, replica: replica, state: outcome.state, peers: outcome.plan.peers,
+                    namespace: task.app.namespace, replica: replica, state: outcome.state.withoutGrants,
+                    peers: outcome.plan.peers,
                     secrets: try await DatabaseSecrets(backend: backend).delivery(to: outcome.database, outcome.state)))
         }
     }

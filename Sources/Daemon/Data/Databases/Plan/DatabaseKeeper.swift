@@ -143,7 +143,7 @@ extension DatabaseState {
         case .verified:
             guard holder == replica, action.job == job?.id, let rule = order?.rule else { return false }
             if rule.repository.url != backup?.repository.url { backups = [] }
-            backup = rule
+            (backup, backupGrant) = (rule, orderGrant)
         case .catalog:
             guard holder == replica, backup != nil, let files = action.backups else { return false }
             backups = Array(files.prefix(1) + files.dropFirst().suffix(29))

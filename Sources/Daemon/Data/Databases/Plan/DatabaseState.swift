@@ -50,16 +50,27 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var order: Order?
     /// The creation times of the volumes that the operator must delete. A later volume with the same name stays.
     package var discarded: [Timestamp]?
+    /// Of the callers that chose the bucket of `backup`, gave `order`, and requested `discarded`.
+    package var backupGrant: StoredGrant?
+    package var orderGrant: StoredGrant?
+    package var removalGrant: StoredGrant?
 
     package init(id: String, app: String, service: String, synchronous: Bool) {
         (self.id, self.app, self.service) = (id, app, service)
         (self.synchronous, needsStandby) = (synchronous, synchronous)
     }
 
+    /// The state as replicas receive it.
+    package var withoutGrants: DatabaseState {
+        var state: DatabaseState = self
+        (state.backupGrant, state.orderGrant, state.removalGrant) = (nil, nil, nil)
+        return state
+    }
+
     mutating func finishJob(error: String?) {
         job?.running = false
         job?.error = error
-        order = nil
+        (order, orderGrant) = (nil, nil)
     }
 }
 
@@ -106,7 +117,7 @@ extension DatabaseState {
     }
 
     package mutating func endBackups() {
-        (backup, backups) = (nil, [])
+        (backup, backups, backupGrant) = (nil, [], nil)
         if job?.kind == .backup, order != nil { finishJob(error: "backups were turned off") }
     }
 
