@@ -89,6 +89,8 @@ package struct OwnedApp: Hashable, Codable, Sendable {
     /// Such as `websites.example.com/blog`.
     package var owner: String
     package var ownerUid: String
+    /// Of the caller that set the owner. It is stored, and never sent.
+    package var grant: StoredGrant?
 
     package init(_ key: ObjectKey, createdAt: Timestamp, owner: String, ownerUid: String) {
         (namespace, name) = (key.namespace, key.name)
@@ -98,6 +100,7 @@ package struct OwnedApp: Hashable, Codable, Sendable {
     }
 
     package var key: ObjectKey { ObjectKey(namespace: namespace, name: name) }
+    package var withoutGrant: OwnedApp { OwnedApp(key, createdAt: createdAt, owner: owner, ownerUid: ownerUid) }
 }
 
 /// One line of a watch.

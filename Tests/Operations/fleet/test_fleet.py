@@ -148,6 +148,17 @@ class Commands(SharedNode):
         self.one.cli(*hint.split(), stdin=self.plane.TOKEN)
         self.assertEqual(self.link()["role"], "operator")
 
+    def test_commands_pause_when_the_admin_who_connected_loses_access(self):
+        made = self.one.json("auth", "token", "create", "--role", "admin")
+        server = f"https://127.0.0.1:{self.one.api_port}"
+        token = ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+        self.connect("--role", "operator", *token)
+        self.succeeds("request", {"method": "GET", "path": "/v1/secrets"})
+        self.one.cli("auth", "token", "revoke", made["id"])
+        self.fails("is paused", "deploy", {"name": "late", "image": "nginx:1"})
+        self.one.cli("auth", "grant", "take", "fleet/prod", "--yes")
+        self.succeeds("request", {"method": "GET", "path": "/v1/secrets"})
+
     def test_connecting_again_warns_about_a_role_or_namespace_that_is_not_repeated(self):
         self.assertNotIn("warning", self.connect("--role", "operator", "--namespace", "shop").stderr)
         self.assertRegex(self.connect().stderr, r"(?s)now a viewer.*--namespace shop")

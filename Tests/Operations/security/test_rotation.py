@@ -202,6 +202,20 @@ class Secrets(NodeTest):
         self.assert_value("db", "second")
         self.other.cli("secret", "refresh", "db", code=7)
 
+    def test_a_link_pauses_when_its_token_is_revoked(self):
+        made = self.one.api("POST", "/v1/tokens", {"role": "operator"})
+        self.store.replies["/left"] = b"first"
+        body = {"kind": "url", "url": f"{self.store.url}/left"}
+        self.addCleanup(self.one.http, "DELETE", "/v1/secrets/left/source")
+        self.assertEqual(call(self.one, made["token"], "PUT", "/v1/secrets/left/source", body)[0], 201)
+        self.one.api("DELETE", f"/v1/tokens/{made['id']}")
+        self.store.replies["/left"] = b"second"
+        self.assertIn("auth grant take link/left", self.other.cli("secret", "refresh", "left", code=5).stderr)
+        self.assertEqual(self.store.count("/left"), 1)
+        self.one.cli("auth", "grant", "take", "link/left", "--yes")
+        self.other.cli("secret", "refresh", "left")
+        self.assert_value("left", "second")
+
     def test_a_store_that_is_down_keeps_the_value_and_alerts_until_the_schedule_succeeds(self):
         self.store.put_vault("key", pw="first")
         self.link_vault("key", "--refresh", "5s")

@@ -2,6 +2,7 @@
 internal import Backend
 internal import DaemonSupport
 internal import FleetProtocol
+internal import HTTPAPI
 internal import Model
 internal import Store
 
@@ -49,8 +50,7 @@ struct CommandRunner: Sendable {
         switch CommandRecord.step(for: offer, from: hub.link.url, record: stored?.value, hubNow: hub.hubNow) {
         case .answer(let result): return result
         case .read:
-            try await requireSameLink()
-            return try await work.read(offer)
+            return try await withCurrentGrant { try await $0.read(offer) }
         case .start:
             let record = CommandRecord(offer, hub: hub.link.url, key: Self.newKey())
             let version: UInt64 = try await records.write(
@@ -97,8 +97,7 @@ struct CommandRunner: Sendable {
     }
 
     private func change(_ offer: Offer, _ record: CommandRecord) async throws -> CommandResult {
-        try await requireSameLink()
-        return try await work.change(offer, key: record.key, until: deadline(offer))
+        try await withCurrentGrant { try await $0.change(offer, key: record.key, until: deadline(offer)) }
     }
 
     private func store(_ result: CommandResult, of offer: Offer, in record: CommandRecord, over version: UInt64)
@@ -116,8 +115,15 @@ struct CommandRunner: Sendable {
     }
 
     /// No command may start with the rights of a link that an admin has just replaced or deleted.
-    private func requireSameLink() async throws {
-        guard try await backend.storedLink()?.value.key == hub.link.key else { throw CancellationError() }
+    private func withCurrentGrant(_ body: (CommandWork) async throws -> CommandResult) async throws -> CommandResult {
+        guard let link: StoredLink = try await backend.storedLink()?.value, link.key == hub.link.key else {
+            throw CancellationError()
+        }
+        var current: CommandWork = work
+        do {
+            current.caller = try await backend.state.read { try HubGrants.caller(of: link, backend.grants, in: $0) }
+        } catch let problem as Problem where problem.code == .forbidden { return .failure(problem) }
+        return try await body(current)
     }
 
     private func deadline(_ offer: Offer) -> Int64 {

@@ -17,7 +17,7 @@ struct CommandWork: Sendable {
     private static let taskIdLength: Int = 12
 
     let api: LocalAPI
-    let caller: Caller
+    var caller: Caller
     let status: StatusReader
     /// Replaces the API's hint for a viewer, which cannot name the link's settings.
     var operatorHint: String?

@@ -63,6 +63,7 @@ package struct FleetRoutes: Sendable {
             throw Problem(.noLeader, "cannot reach the leader: \(error.message)", hint: "try again in a moment")
         }
         link.agentId = answer.agentId ?? link.agentId
+        link.grant = try await backend.currentGrant()
         let item: ChangeRecords.Item = try StoredLink.record.put(NoKey(), link, sealed: sealed)
         let index: UInt64 = try await backend.write(.changeRecords(ChangeRecords([item]))).index
         try await waitBriefly(for: link) { $0?.state ?? .connecting != .connecting }

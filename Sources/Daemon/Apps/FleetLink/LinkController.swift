@@ -47,6 +47,7 @@ package final class LinkController: Controller {
     }
 
     package func register() {
+        backend.grants.register(HubGrants())
         backend.calls.register(FleetCall.self) { [self] call, _ in try await answer(call) }
         metrics.include { [weak self] in self?.prometheusText ?? "" }
     }

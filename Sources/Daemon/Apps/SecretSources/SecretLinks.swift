@@ -33,9 +33,8 @@ struct SecretLinks: Sendable {
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
         let sealed: String = try await backend.seal.seal(
             Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
-        let record = ChangeRecords([
-            try SecretSourceView.records.put(key, source.view, sealed: sealed)
-        ])
+        var record = ChangeRecords([try SecretSourceView.records.put(key, source.view, sealed: sealed)])
+        if let grant = try await backend.currentGrant() { record.items.append(try LinkGrants.records.put(key, grant)) }
         try await backend.readBarrier(.linearizable)
         guard try await backend.secret(key, has: value) else {
             let written: Written<SecretView> = try await backend.writeSecret(key, value, source: record)
@@ -101,14 +100,20 @@ struct SecretLinks: Sendable {
         var after: SecretSourceView = before
         (after.error, after.failingSince) = (nil, nil)
         do {
-            let source: SecretSource = try await open(record, of: key)
+            var source: SecretSource = try await open(record, of: key)
+            let owner: Caller? = try await backend.state.read { [grants = backend.grants] view in
+                let item: WorkItem = try LinkGrants.item(record, in: view)
+                try grants.check(item, in: view)
+                return try grants.caller(for: item.work, in: view)
+            }
+            if let owner { try source.limit(to: owner) }
             let value: SecretBytes = try await StoreClient(source: source, key: key).read()
             if try await !backend.secret(key, has: value) {
                 let update: ChangeRecords = ChangeRecords([try record.replaced(by: after)])
                 let act = Act(
                     at: Clock.now(), actor: "secret store", what: "refresh", kind: "secret", namespace: key.namespace,
                     name: key.name)
-                try await RequestContext(caller: source.caller, act: act).perform {
+                try await RequestContext(caller: owner ?? source.caller, act: act).perform {
                     _ = try await backend.writeSecret(key, value, source: update)
                 }
                 return true

@@ -5,7 +5,7 @@ internal import Model
 
 /// Where a secret comes from, and who linked it. The state keeps it encrypted, because it contains credentials.
 struct SecretSource: Codable, Sendable {
-    /// A caller with limited permissions. Every refresh is limited in the same way.
+    /// A caller with limited permissions, for links without a grant, such as those of version 0.3.0.
     struct Owner: Codable, Sendable {
         var kind: String
         var name: String
@@ -29,19 +29,27 @@ struct SecretSource: Codable, Sendable {
         self.request = request
         url = try Self.checkedURL(request)
         intervalMilliseconds = try Self.interval(request.refresh ?? "5m")
-        guard caller.isRestricted else { return }
-        // As for backups: a server without a trusted certificate may be a service that only the node may reach.
-        guard url.hasPrefix("https://"), request.ca == nil else {
-            throw Problem(
-                .forbidden, "\(caller) may link secrets only to https servers with a certificate that the node trusts",
-                hint: "use https without a CA of your own, or ask an operator whose token has no limits")
-        }
-        owner = Owner(
-            kind: caller.kind.rawValue, name: caller.name, token: caller.token, namespace: caller.namespace,
-            without: caller.without)
+        try limit(to: caller)
     }
 
-    /// The identity that writes the refreshed value.
+    /// Makes the store's client as restricted as the caller.
+    mutating func limit(to caller: Caller) throws(Problem) {
+        try Self.permit(caller, url: url, hasCA: request.ca != nil)
+        let limited = Owner(
+            kind: caller.kind.rawValue, name: caller.name, token: caller.token, namespace: caller.namespace,
+            without: caller.without)
+        owner = caller.isRestricted ? limited : nil
+    }
+
+    static func permit(_ caller: Caller, url: String, hasCA: Bool) throws(Problem) {
+        // As for backups: a server without a trusted certificate may be a service that only the node may reach.
+        guard caller.isRestricted, !url.hasPrefix("https://") || hasCA else { return }
+        throw Problem(
+            .forbidden, "\(caller) may link secrets only to https servers with a certificate that the node trusts",
+            hint: "use https without a CA of your own, or ask an operator whose token has no limits")
+    }
+
+    /// The identity that writes the refreshed value of a link without a grant.
     var caller: Caller {
         Caller(
             kind: owner.flatMap { Caller.Kind(rawValue: $0.kind) } ?? .socket, name: owner?.name ?? "",

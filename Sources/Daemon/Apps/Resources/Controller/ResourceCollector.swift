@@ -20,7 +20,10 @@ package struct ResourceCollector: Controller {
 
     private let backend: NodeBackend
 
-    package init(backend: NodeBackend) { self.backend = backend }
+    package init(backend: NodeBackend) {
+        self.backend = backend
+        backend.grants.register(OwnershipGrants())
+    }
 
     package var limits: WorkLimits {
         WorkLimits(deadline: .seconds(600), pause: .milliseconds(300), backoff: .seconds(1) ... .seconds(5))
@@ -41,9 +44,12 @@ package struct ResourceCollector: Controller {
         let end = ContinuousClock.now + Self.runTime
         // A chain of owners takes one round for each link, and must not wait for the pause each time.
         while ContinuousClock.now < end {
-            let (collector, steps) = try await backend.state.read { [collector = memory.collector] view in
+            let (collector, steps) = try await backend.state.read {
+                [collector = memory.collector, grants = backend.grants] view in
                 var next = collector
-                let steps = try next.steps(view, now: Clock.now(), id: newID())
+                let steps = try next.steps(view, now: Clock.now(), id: newID()) { app in
+                    try OwnershipGrants.mayDelete(app, grants, in: view)
+                }
                 return (next, steps)
             }
             memory.collector = collector

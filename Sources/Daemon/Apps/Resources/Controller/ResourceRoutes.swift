@@ -39,7 +39,8 @@ package enum ResourceRoutes {
                 let target: ResourcePlanner.Target = try request.target()
                 let list: ItemList<OwnedApp> = try await ResourceStore(backend, for: request).read { planner, view in
                     let owner: Resource = try planner.existing(target).resource
-                    let apps: [OwnedApp] = try view.ownedApps(namespace: owner.namespace).map(\.app).filter {
+                    let apps: [OwnedApp] = try view.ownedApps(namespace: owner.namespace).map(\.app.withoutGrant).filter
+                    {
                         try $0.ownerUid == owner.uid && view.row(of: $0) != nil
                     }
                     return ItemList(items: apps, index: try view.meta().appliedIndex)
@@ -68,8 +69,9 @@ package enum ResourceRoutes {
             Route(ResourceAPI.own, dryRun: .supported) { request in
                 request.audit(action: "own")
                 let target: ResourcePlanner.Target = try request.target(), app: String = try request.ownedApp()
+                let grant: StoredGrant? = try await backend.currentGrant()
                 let done: ResourceStore.Outcome<OwnedApp> = try await ResourceStore(backend, for: request).write {
-                    try $0.own(app: app, by: target)
+                    try $0.own(app: app, by: target, grant: grant)
                 }
                 return try .json(done.decision.value, index: done.index)
             },

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
-internal import ResourceAPI
+package import ResourceAPI
 package import Store
 
 /// Decides what to delete after an owner or a definition was deleted.
@@ -33,8 +33,12 @@ package struct GarbageCollector: Sendable {
             }
     }
 
-    /// - Parameter id: unique for each call.
-    package mutating func steps(_ view: StateView, now: Timestamp, id: String) throws -> [Step] {
+    /// - Parameters:
+    ///   - id: unique for each call.
+    ///   - mayDelete: whether the caller that gave an app its owner may still delete it. If not, only the ownership ends.
+    package mutating func steps(
+        _ view: StateView, now: Timestamp, id: String, mayDelete: (OwnedApp) throws -> Bool = { _ in true }
+    ) throws -> [Step] {
         try graph.update(view)
         let planner: ResourcePlanner = ResourcePlanner(view, now: now, id: id)
         let apps: [(app: OwnedApp, version: UInt64)] = try view.ownedApps(namespace: nil)
@@ -73,7 +77,9 @@ package struct GarbageCollector: Sendable {
         }
         for (app, version) in apps where counts[app.namespace, default: 0] < Self.stepsMax {
             let owner: OwnerState = states[app.ownerUid] ?? .gone
-            guard let row = try view.row(of: app), owner != .orphaning else {
+            guard let row = try view.row(of: app), owner != .orphaning,
+                try owner == .alive || row.deleting || mayDelete(app)
+            else {
                 counts[app.namespace, default: 0] += 1
                 steps.append(
                     Step(

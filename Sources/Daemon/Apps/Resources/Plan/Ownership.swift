@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 package import ResourceAPI
 package import Store
 
@@ -28,7 +28,7 @@ extension ResourcePlanner {
     }
 
     /// Makes an existing app a dependent of a resource.
-    package func own(app name: String, by target: Target) throws -> Decision<OwnedApp> {
+    package func own(app name: String, by target: Target, grant: StoredGrant? = nil) throws -> Decision<OwnedApp> {
         let owner: StoredResource = try existing(target)
         try Self.checkAlive(owner.resource)
         let key: ObjectKey = ObjectKey(namespace: target.namespace, name: name)
@@ -40,14 +40,16 @@ extension ResourcePlanner {
         let known: (app: OwnedApp, version: UInt64)? = try view.ownedApps(namespace: key.namespace).first {
             $0.app.key == key
         }
-        if known?.app == owned { return Decision(owned, .unchanged, key: owner.key) }
+        if known?.app.withoutGrant == owned { return Decision(owned, .unchanged, key: owner.key) }
         if let other = known?.app, other.createdAt == row.createdAt {
             throw Problem(
                 .conflict, "app `\(key)` already has another owner",
                 hint: "end that ownership first: hivemind resource own KIND NAME --app \(name) --remove")
         }
+        var stored: OwnedApp = owned
+        stored.grant = grant
         let items: [ChangeRecords.Item] = [
-            try ResourceRecords.apps.put(key, owned, if: .unchanged(known?.version)),
+            try ResourceRecords.apps.put(key, stored, if: .unchanged(known?.version)),
             try ResourceRecords.ownership.put(NoKey(), NoValue()),
         ]
         var decision: Decision<OwnedApp> = Decision(owned, .updated, key: owner.key, items: items)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
-internal import Model
+package import Model
 package import ResourceAPI
 package import Store
 
@@ -26,7 +26,8 @@ package enum ResourceRecords {
     /// The content of a large change, whose record in `changes` is empty. Few are kept, to save space.
     static let largeChanges: RecordType<ResourceChangeKey, JSONValue> = RecordType(
         "resource_large_change", coding: .document, level: .level6, limits: RecordLimits(keepNewest: 64))
-    static let apps: RecordType<ObjectKey, OwnedApp> = RecordType("resource_app", coding: .snakeCase, level: .level6)
+    package static let apps: RecordType<ObjectKey, OwnedApp> = RecordType(
+        "resource_app", coding: .snakeCase, level: .level6)
     /// Rewritten whenever an existing resource or app gets an owner.
     static let ownership: RecordType<NoKey, NoValue> = RecordType(
         "resource_ownership", namePrefix: "latest", coding: .exact, level: .level6)
