@@ -90,7 +90,7 @@ let targets: [Target] = [
     module("OIDCPlan", "Daemon/Server/OIDC/Plan", uses: "FeatureAPI Store"),
     module(
         "HTTPAPI", "Daemon/Server/HTTP", [.optimized, .loose],
-        uses: "AcceptedConnections Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
+        uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
     module("DockerReading", "Daemon/Server/Docker/Reading", [.optimized, .loose], uses: "Backend"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),

@@ -232,6 +232,40 @@ struct HTTPClientTests {
     }
 
     @Test
+    func `a share whose requests hang leaves slots for the others`() {
+        var queue = TransferQueue<Int>(slots: 8)
+        func run(_ count: Int, for share: String) -> Int {
+            for number in 0..<count { _ = queue.add(number, for: share) }
+            var started = 0
+            while queue.start() != nil { started += 1 }
+            return started
+        }
+        #expect(run(2_000, for: "slow") == 8)
+        #expect(run(5, for: "shop") == 2)
+        queue.finish("shop")
+        let next = queue.start()
+        #expect(next?.share == "shop" && next?.item == 2)
+        #expect((0..<100).map { run(1, for: "team\($0)") }.reduce(0, +) == 62)
+    }
+
+    @Test
+    func `a request is answered while the stream of another share holds every slot`() async throws {
+        let server = try HTTPTestServer { request, connection in
+            connection.answer(200, [:], [UInt8](repeating: 0, count: request.path == "/large" ? 8 << 20 : 1))
+        }
+        defer { server.stop() }
+        let single = HTTPClient(transfersMax: 1)
+        // Nothing reads its body, so the transfer pauses and keeps its thread.
+        let held = try await single.stream(HTTPRequest(url: server.url + "/large"))
+        let start = ContinuousClock.now
+        let response = try await HTTPClient.$share.withValue("shop") {
+            try await single.send(HTTPRequest(url: server.url))
+        }
+        #expect(response.status == 200 && ContinuousClock.now - start < .seconds(10))
+        withExtendedLifetime(held) {}
+    }
+
+    @Test
     func `a missing library is named`() {
         let error = CurlErrors.libraryMissing("libnothing.so.9: cannot open shared object file")
         #expect(error.code == .libraryMissing)

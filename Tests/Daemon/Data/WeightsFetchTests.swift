@@ -314,7 +314,7 @@ import struct Store.WeightsSource
             }
             for volume in volumes { #expect(Self.bytes(volume, "sub/model.bin") == Self.large) }
             #expect(hub.requests.count { $0.path.hasSuffix("model.bin") } == 1)
-            #expect(!desk.isFetching(Self.files[0]))
+            #expect(!desk.isFetching(Self.files[0], from: hub.url))
         }
     }
 

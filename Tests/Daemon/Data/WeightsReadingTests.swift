@@ -75,9 +75,12 @@ import Testing
                 await #expect(throws: Problem.self) { _ = try await reading.open(file, of: Self.volume, at: 0) }?.code
             }
             #expect(await refusal() == .conflict)
-            #expect(desk.beginFetching(file) && !desk.beginFetching(file))
+            #expect(desk.beginFetching(file, from: "https://other.example"))
+            #expect(await refusal() == .conflict, "another hub may never deliver the file")
+            let hub = "https://hub.example"
+            #expect(desk.beginFetching(file, from: hub) && !desk.beginFetching(file, from: hub))
             #expect(await refusal() == .busy)
-            desk.endFetching(file)
+            desk.endFetching(file, from: hub)
             // What another revision left under that name.
             try Data("abc".utf8).write(to: URL(fileURLWithPath: "\(path)/a.bin"))
             #expect(await refusal() == .conflict)

@@ -67,6 +67,34 @@ import Testing
         }
     }
 
+    @Test func `a group that is too large gets no standbys, and a tenant gets a share of them`() throws {
+        func request(_ app: String, volumes count: Int, in namespace: String) throws {
+            let names: [String] = (0..<count).map { "\(app)-\($0)" }
+            for name in names {
+                try apply(.putVolume(PutVolume(volume: ObjectKey(namespace: namespace, name: name), node: "n1")))
+            }
+            let mounts = names.map { MountSpec(source: .volume($0), target: "/\($0)") }
+            let services = [ServiceSpec(name: app, image: "a:1", mounts: mounts)]
+            try apply(
+                .putApp(PutApp(spec: AppSpec(key: ObjectKey(namespace: namespace, name: app), services: services))))
+            let first = ObjectKey(namespace: namespace, name: names[0])
+            let change: ChangeRecords? = try state.read { view in
+                var group = try StandbyGroup(of: first, view)
+                try group.setRule(StandbyRule(), of: first, view)
+                return try group.planned(view, absent: [], now: clock.wall)
+            }
+            try apply(.changeRecords(try #require(change)))
+        }
+        let large = #expect(throws: Problem.self) { try request("large", volumes: 257, in: "other") }
+        #expect(large?.detail.contains("at most 256 volumes") == true)
+
+        try apply(.putQuota(PutQuota(namespace: "team", limits: NamespaceQuota(apps: 10))))
+        for number in 1...4 { try request("app\(number)", volumes: 250, in: "team") }
+        let full = #expect(throws: Problem.self) { try request("more", volumes: 1, in: "team") }
+        #expect(full?.detail == "limit of 1000 standbys reached in namespace `team`")
+        try request("small", volumes: 1, in: "other")
+    }
+
     @Test func `all volumes fail over after the lease, and the direction reverses`() throws {
         try set("n1", .down)
         #expect(try all().map { $0.allowsLease(for: "n1") } == [false, false])

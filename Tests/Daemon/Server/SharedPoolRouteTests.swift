@@ -2,7 +2,9 @@
 import APIModel
 import Foundation
 import Model
+import NIOCore
 import Store
+import Synchronization
 import TestSupport
 import Testing
 
@@ -17,6 +19,11 @@ import Testing
         var admin: String
         var team: String
         var shop: String
+    }
+
+    private final class SlowReads: Sendable {
+        let running: Mutex<Int> = Mutex(0)
+        let isOver: Mutex<Bool> = Mutex(false)
     }
 
     private static let tenant = Caller(kind: .token, name: "", token: "a", role: .operator, namespace: "team")
@@ -48,6 +55,42 @@ import Testing
                 let connection = try RawConnection(socket)
                 try connection.send("GET \(target) HTTP/1.1\r\nHost: localhost\r\nAuthorization: \(token)\r\n\r\n")
                 return (connection, try connection.head().status)
+            }
+        }
+    }
+
+    @Test func `the waiting WebSocket messages of one namespace leave space for those of another`() {
+        let large = ByteBuffer(repeating: 0, count: 64 << 10)
+        let held: [ClientMessage] = (0..<600).compactMap { _ in
+            ClientMessage(bytes: large, exceedsRate: false, share: "flood")
+        }
+        #expect((500...512).contains(held.count))
+        #expect(ClientMessage(bytes: large, exceedsRate: false, share: "shop") != nil)
+        withExtendedLifetime(held) {}
+    }
+
+    @Test func `slow reads of one namespace leave readers for the others`() async throws {
+        try await withTemporaryDirectory("readers") { directory in
+            let state = try StateMachine(path: directory.file("state.sqlite"))
+            let slow = Caller(kind: .token, name: "", token: "s", role: .operator, namespace: "slow")
+            let reads = SlowReads()
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                defer { reads.isOver.withLock { $0 = true } }
+                for _ in 0..<32 {
+                    group.addTask {
+                        try await slow.withShare {
+                            try await state.read { _ in
+                                reads.running.withLock { $0 += 1 }
+                                // The deadline ends the test if the read below has to wait.
+                                let end = ContinuousClock.now + .seconds(10)
+                                while !reads.isOver.withLock({ $0 }), ContinuousClock.now < end { usleep(5_000) }
+                            }
+                        }
+                    }
+                }
+                try await eventually("the slow reads have started") { reads.running.withLock { $0 >= 2 } }
+                _ = try await Self.tenant.withShare { try await state.read { try $0.meta().appliedIndex } }
+                #expect(reads.running.withLock { $0 } == 2)
             }
         }
     }

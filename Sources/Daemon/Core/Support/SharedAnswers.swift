@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Store
 internal import Synchronization
 
 /// Answers that many want at about the same time, as all open pages do after a change: each is worked out once.
@@ -34,7 +35,8 @@ package final class SharedAnswers<Question: Hashable & Sendable, Answer: Sendabl
 
     private func perform(_ work: @Sendable () async throws -> Answer, for question: Question) async throws -> Answer {
         do {
-            let answer = try await work()
+            // Others wait for this answer too, so it must not queue behind the reads of the first caller.
+            let answer = try await StateMachine.$readerShare.withValue(nil) { try await work() }
             Task<Void, Never> { [weak self, kept = self.kept] in
                 // Nobody cancels it.
                 try? await Task.sleep(for: kept)

@@ -84,20 +84,20 @@ package final class WeightsDesk: Sendable {
     }
 
     /// - Returns: false when another volume of this node is fetching the same; else the caller does from now on.
-    func beginFetching(_ file: WeightsFile) -> Bool {
+    func beginFetching(_ file: WeightsFile, from hub: String) -> Bool {
         guard let digest = file.digest else { return true }
-        return state.withLock { $0.fetched.insert(digest).inserted }
+        return state.withLock { $0.fetched.insert("\(hub) \(digest)").inserted }
     }
 
     /// By whoever began.
-    func endFetching(_ file: WeightsFile) {
+    func endFetching(_ file: WeightsFile, from hub: String) {
         guard let digest = file.digest else { return }
-        state.withLock { _ = $0.fetched.remove(digest) }
+        state.withLock { _ = $0.fetched.remove("\(hub) \(digest)") }
     }
 
-    func isFetching(_ file: WeightsFile) -> Bool {
+    func isFetching(_ file: WeightsFile, from hub: String) -> Bool {
         guard let digest = file.digest else { return false }
-        return state.withLock { $0.fetched.contains(digest) }
+        return state.withLock { $0.fetched.contains("\(hub) \(digest)") }
     }
 
     // MARK: - Checks

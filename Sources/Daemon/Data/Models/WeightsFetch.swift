@@ -145,7 +145,7 @@ struct WeightsFetch: Sendable {
         if try await copy(part) { return try await part.finish() }
         guard let sharing, sharing.isWorthwhile(file) else { return try await receiveRight(part) }
         if try await share(part, sharing) { return try await part.finish() }
-        defer { sharing.desk.endFetching(file) }
+        defer { sharing.desk.endFetching(file, from: source.endpoint) }
         try await receiveRight(part)
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HTTPClient
 package import Logging
 package import Model
 internal import Orchestrator
@@ -13,8 +14,8 @@ internal import VolumeData
 package struct WeightsKeeper: Service {
     private static let interval = Duration.seconds(1)
     private static let deadline = Duration.seconds(10)
-    /// Models at the same time.
-    private static let most = 2
+    /// Models at the same time. A namespace that downloads none does not wait for the hubs of others.
+    private static let limit: SharedLimit = SharedLimit(unreserved: 2, total: 16)
     /// For a minute: the nodes that hold the cluster's key may be starting.
     private static let tokenTries = 12
     private static let tokenPause = Duration.seconds(5)
@@ -96,7 +97,9 @@ package struct WeightsKeeper: Service {
                 } else {
                     try await tell(outcome, of: row)
                 }
-            } else if own.fills.count < Self.most, !resting.contains(row) {
+            } else if Self.limit.allowsAnother(for: row.key.namespace, among: own.fills.keys.map(\.namespace)),
+                !resting.contains(row)
+            {
                 own.fills[row.key] = begin(row)
             }
         }
@@ -105,7 +108,9 @@ package struct WeightsKeeper: Service {
     private func begin(_ row: WeightsVolumeRow) -> WeightsWork {
         desk.begin(row.key)
         return WeightsWork(for: row) { [self] in
-            if row.phase == .fetching { try await fetch(row) } else { try await copy(row) }
+            try await HTTPClient.$share.withValue(row.key.namespace) {
+                if row.phase == .fetching { try await fetch(row) } else { try await copy(row) }
+            }
         }
     }
 
@@ -173,7 +178,8 @@ package struct WeightsKeeper: Service {
         try await volumes.markSeeded(row.key)
         let copies = try await copies(of: weights.files, for: row, asksHub: asksHub)
         let sharing = WeightsSharing(desk: desk) { [self] file in
-            try await self.copies(of: [file], for: row, asksHub: true, in: [.ready, .fetching])[file.path] ?? []
+            try await self.copies(of: [file], for: row, asksHub: true, comingFrom: weights.source.endpoint)[file.path]
+                ?? []
         }
         var fetch = WeightsFetch(
             source: weights.source, token: token, hub: .shared, folder: folder, node: own,
@@ -185,13 +191,19 @@ package struct WeightsKeeper: Service {
         try await fetch.run(weights.files)
     }
 
-    /// - Parameter asksHub: only it can say whether somebody may have the files of another namespace.
+    /// - Parameters:
+    ///   - asksHub: only it can say whether somebody may have the files of another namespace.
+    ///   - hub: adds the volumes that are downloading from it. Another hub could promise the same digest and never deliver.
     private func copies(
         of files: [WeightsFile], for row: WeightsVolumeRow, asksHub: Bool,
-        in phases: Set<WeightsVolumeView.Phase> = [.ready]
+        comingFrom hub: String? = nil
     ) async throws -> [String: [WeightsCopy]] {
         let found = try await state.read { view in
-            WeightsPlan.copies(of: files, for: row, among: try view.weights(), try view.nodes(), in: phases)
+            var models: [WeightsRow] = try view.weights()
+            for index in models.indices where models[index].source.endpoint != hub {
+                models[index].volumes.removeAll { $0.phase != .ready }
+            }
+            return WeightsPlan.copies(of: files, for: row, among: models, try view.nodes(), in: [.ready, .fetching])
         }
         return found.mapValues { copies in
             copies.filter { asksHub || $0.volume.namespace == row.key.namespace }.map { copy in

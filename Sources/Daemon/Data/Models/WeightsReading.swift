@@ -15,8 +15,8 @@ struct WeightsReading: Sendable {
     /// - Parameter offset: where it begins.
     /// - Throws: `conflict` when the volume does not have the file, as far as is known here; `busy` while it comes from a hub.
     func open(_ file: WeightsFile, of volume: ObjectKey, at offset: Int64) async throws -> WeightsFileSession {
-        let isReady = try await check(file, of: volume)
-        if !isReady, desk?.isFetching(file) == true {
+        let (isReady, hub) = try await check(file, of: volume)
+        if !isReady, desk?.isFetching(file, from: hub) == true {
             throw Problem(
                 .busy, "`\(file.path)` is still being downloaded to volume `\(volume)`", hint: "try again in a moment")
         }
@@ -32,16 +32,17 @@ struct WeightsReading: Sendable {
 
     /// Only files of models are given, whatever else is in the volume. While others come, those that are whole have their names
     /// already; whoever takes one can tell by its digest that it is right.
-    /// - Returns: whether all of the model is there.
-    private func check(_ file: WeightsFile, of volume: ObjectKey) async throws -> Bool {
-        let phase = try await state.read { [node] view -> WeightsVolumeView.Phase? in
+    /// - Returns: whether all of the model is there, and the address of its hub.
+    private func check(_ file: WeightsFile, of volume: ObjectKey) async throws -> (isReady: Bool, hub: String) {
+        let found = try await state.read { [node] view -> (isReady: Bool, hub: String)? in
             let row = try view.weightsVolumes().first { $0.key == volume && $0.node == node }
             guard let row, row.phase == .ready || row.phase == .fetching && file.digest != nil else { return nil }
             let model = try view.weights(ObjectKey(namespace: volume.namespace, name: row.weights))
-            return model?.files.contains(file) ?? false ? row.phase : nil
+            guard let model, model.files.contains(file) else { return nil }
+            return (row.phase == .ready, model.source.endpoint)
         }
-        guard let phase else { throw Self.absent(file, volume) }
-        return phase == .ready
+        guard let found else { throw Self.absent(file, volume) }
+        return found
     }
 
     private static func absent(_ file: WeightsFile, _ volume: ObjectKey) -> Problem {

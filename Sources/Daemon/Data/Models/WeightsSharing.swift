@@ -29,14 +29,14 @@ extension WeightsFetch {
         for copy in copies[part.file.path] ?? [] { verdicts[copy.place] = false }
         while true {
             // One of this node at a time: who comes next finds what the one before got.
-            if sharing.desk.beginFetching(part.file) {
+            if sharing.desk.beginFetching(part.file, from: source.endpoint) {
                 do {
                     let look = try await look(for: part, sharing, &verdicts)
                     if look == .nowhere { return false }
-                    sharing.desk.endFetching(part.file)
+                    sharing.desk.endFetching(part.file, from: source.endpoint)
                     if look == .taken { return true }
                 } catch {
-                    sharing.desk.endFetching(part.file)
+                    sharing.desk.endFetching(part.file, from: source.endpoint)
                     throw error
                 }
             }

@@ -140,8 +140,10 @@ package struct BackupPlaces: Sendable {
         guard place.hasPrefix(BucketPlace.scheme) else { return nil }
         let access = try await known(place, access, volume)
         let secret = ObjectKey(namespace: volume.namespace, name: access.credentials)
-        return try BucketClient(
+        var client = try BucketClient(
             try BucketPlace(place), access, try BucketCredentials(try await open(secret), of: secret))
+        client.namespace = volume.namespace
+        return client
     }
 
     /// Nil for what is no repository of restic.

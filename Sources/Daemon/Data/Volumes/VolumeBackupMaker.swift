@@ -12,8 +12,9 @@ internal import Synchronization
 package struct VolumeBackupMaker: Service {
     private static let interval = Duration.seconds(2)
     private static let deadline = Duration.seconds(10)
-    /// So many at a time: each reads a whole volume.
-    private static let most = 2
+    /// Each backup reads a whole volume, so few run at a time. Hooks and buckets can take long, so a namespace that has no
+    /// backup running does not wait for those of others.
+    private static let limit: SharedLimit = SharedLimit(unreserved: 2, total: 16)
 
     package let node: NodeID
     package let core: CoreOwner
@@ -48,7 +49,7 @@ package struct VolumeBackupMaker: Service {
                 }
                 while !Task.isCancelled {
                     do {
-                        for row in try await due() where running.begin(row.volume, most: Self.most) {
+                        for row in try await due() where running.begin(row.volume, within: Self.limit) {
                             group.addTask {
                                 await make(row)
                                 running.end(row.volume)
@@ -65,8 +66,10 @@ package struct VolumeBackupMaker: Service {
     private final class Running: Sendable {
         private let keys = Mutex<Set<ObjectKey>>([])
 
-        func begin(_ key: ObjectKey, most: Int) -> Bool {
-            keys.withLock { $0.count < most && $0.insert(key).inserted }
+        func begin(_ key: ObjectKey, within limit: SharedLimit) -> Bool {
+            keys.withLock {
+                limit.allowsAnother(for: key.namespace, among: $0.map(\.namespace)) && $0.insert(key).inserted
+            }
         }
         func end(_ key: ObjectKey) { keys.withLock { _ = $0.remove(key) } }
     }

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Glibc
+internal import HTTPClient
 package import Logging
 package import Model
 package import Orchestrator
@@ -36,16 +38,15 @@ package final class Agent: Service {
     private let input: AsyncStream<Action>.Continuation
     /// Starts under way, so that one can be given up.
     private let starts = Mutex<[TaskID: Task<Void, Never>]>([:])
-    private let slots: Slots
-    /// Of starts that may wait for an NFS server, so that they hold up no others.
-    private let exportSlots = Slots(8)
-    /// By namespace, of starts with a post-start command. Its author decides how long it runs, so it must hold up no other namespace.
-    private let hookSlots = Mutex<[String: Slots]>([:])
-    /// Each runs a program in its container.
-    private let checks = Slots(8)
-
     /// More starts at once than this only make each of them slower.
-    private static let startsAtOnce = 8
+    private let startSlots: FairSlots = Agent.slots(of: "starts", 12, perShare: 8)
+    /// For starts that may wait for an NFS server, so that they hold up no others.
+    private let exportSlots: FairSlots = Agent.slots(of: "starts with NFS mounts", 64, perShare: 8)
+    /// For starts with a post-start command. Its author decides how long it runs, so these have no common limit.
+    private let hookSlots: FairSlots = Agent.slots(of: "starts with hooks", .max, perShare: 4)
+    /// Each check runs a program in its container.
+    private let checkSlots: FairSlots = Agent.slots(of: "health checks", 64, perShare: 8)
+
     private static let firstLookMilliseconds: Int64 = 200
 
     package init(
@@ -59,7 +60,6 @@ package final class Agent: Service {
         self.report = report
         // Bounded by construction: the reconciler has at most one action under way per task.
         (actions, input) = AsyncStream.makeStream()
-        slots = Slots(Self.startsAtOnce)
     }
 
     package func perform(_ action: Action) { input.yield(action) }
@@ -195,9 +195,11 @@ package final class Agent: Service {
     private func probe(_ request: ProbeRequest) async -> ProbeResult {
         do {
             if case .check(.command) = request.question {
-                return try await checks.use { try await self.effects.runtime.probe(request) }
+                return try await checkSlots.withSlot(for: request.namespace, within: nil) {
+                    try await effects.runtime.probe(request)
+                }
             }
-            return try await effects.runtime.probe(request)
+            return try await HTTPClient.$share.withValue(request.namespace) { try await effects.runtime.probe(request) }
         } catch {
             return ProbeResult(.failed, reason(for: error).message)
         }
@@ -250,25 +252,32 @@ package final class Agent: Service {
         starts.withLock { if $0[request.task] == work { $0[request.task] = nil } }
     }
 
-    private func slots(for request: StartRequest) -> Slots {
-        if request.service.mounts.contains(where: { $0.export != nil }) { return exportSlots }
+    /// The number of tasks bounds the waiting work.
+    private static func slots(of noun: String, _ count: Int, perShare: Int) -> FairSlots {
+        FairSlots(
+            of: noun,
+            limits: FairQueue.Limits(slots: count, slotsPerShare: perShare, waitingPerShare: .max, waiting: .max))
+    }
+
+    private func slot(for request: StartRequest) async throws -> FairSlots.Slot {
+        let namespace: String = request.app.namespace
         let options: ContainerOptions? = request.service.options
-        guard options?.postStart != nil || options?.postStartHooks != nil else { return slots }
-        // A Compose hook often waits for another service, which must be able to start meanwhile.
-        let key: String =
-            request.app.namespace
-            + (options?.postStartHooks == nil ? "" : "/\(request.app.name)/\(request.service.name)")
-        return hookSlots.withLock { all in
-            if all.count >= 1000 { all = [:] }
-            let own = all[key] ?? Slots(4)
-            all[key] = own
-            return own
+        if request.service.mounts.contains(where: { $0.export != nil }) {
+            return try await exportSlots.take(for: namespace, within: nil)
         }
+        if options?.postStartHooks != nil {
+            // A Compose hook often waits for another service, which must be able to start meanwhile.
+            return try await hookSlots.take(
+                for: "\(namespace)/\(request.app.name)/\(request.service.name)", within: nil)
+        }
+        return try await (options?.postStart == nil ? startSlots : hookSlots).take(for: namespace, within: nil)
     }
 
     private func startInSlot(_ request: StartRequest) async {
         do {
-            let started = try await slots(for: request).use { try await self.prepareAndStart(request) }
+            let started = try await HTTPClient.$share.withValue(request.app.namespace) {
+                try await prepareAndStart(request)
+            }
             // The hooks may be unfinished. The next daemon resumes them only if the task is still starting.
             if request.service.options?.postStartHooks != nil, Task.isShuttingDownGracefully { return }
             report(.started(request.task, attempt: request.attempt, started))
@@ -292,18 +301,19 @@ package final class Agent: Service {
             // Of a schedule: each run takes what the tag means then.
             request.service.imageDigest = try await effects.runtime.resolve(image: request.service.storedImage).digest
         }
+        // The registry decides how long a pull takes, so it holds no slot.
+        try await effects.runtime.pull(image: request.service.storedImage, digest: request.service.imageDigest ?? "")
+        let slot: FairSlots.Slot = try await slot(for: request)
+        defer { slot.release() }
         return try await start(request)
     }
 
     private func start(_ request: StartRequest) async throws -> StartedContainer {
-        let digest = request.service.imageDigest ?? ""
         async let attachment = attach(request)
-        async let pulled: Void = effects.runtime.pull(image: request.service.storedImage, digest: digest)
         let (mounts, unseeded) = try await mounts(for: request)
         let given = try await files.files(for: request)
         // Containers of earlier attempts use the files that the new one goes on with.
         for container in request.discard { try await effects.runtime.remove(container) }
-        try await pulled
         let network = try await attachment
         try Task.checkCancellation()
         let asking = RunOf(request.service).map { ObjectKey(namespace: request.app.namespace, name: $0.app) }
@@ -390,31 +400,5 @@ package final class Agent: Service {
             }
         }
         return (mounts, unseeded)
-    }
-}
-
-/// At most so many at once; the rest wait in order.
-actor Slots {
-    private var free: Int
-    private var waiting: [CheckedContinuation<Void, Never>] = []
-
-    init(_ count: Int) { free = count }
-
-    func use<Value: Sendable>(_ body: @Sendable () async throws -> Value) async rethrows -> Value {
-        await take()
-        defer { give() }
-        return try await body()
-    }
-
-    private func take() async {
-        if free > 0 {
-            free -= 1
-        } else {
-            await withCheckedContinuation { waiting.append($0) }
-        }
-    }
-
-    private func give() {
-        if waiting.isEmpty { free += 1 } else { waiting.removeFirst().resume() }
     }
 }

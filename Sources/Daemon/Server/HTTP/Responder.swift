@@ -93,7 +93,7 @@ struct Responder: Sendable {
                 "request": "\(id)", "method": "\(request.method.rawValue)", "path": "\(request.uri.path)",
                 "status": "\(reply.status.code)", "microseconds": "\(micros)",
             ])
-        try await write(reply, request, id, &body, writer, channel)
+        try await write(reply, request, id, attempt?.request.caller ?? .nobody, &body, writer, channel)
     }
 
     /// The log with the request's id. Made when there is something to say: most requests say nothing.
@@ -184,7 +184,7 @@ struct Responder: Sendable {
     }
 
     private func write(
-        _ reply: APIReply, _ request: Request, _ id: String, _ body: inout BodyReader?,
+        _ reply: APIReply, _ request: Request, _ id: String, _ caller: Caller, _ body: inout BodyReader?,
         _ writer: consuming ResponseWriter, _ channel: any Channel
     ) async throws {
         var reply = reply
@@ -194,7 +194,8 @@ struct Responder: Sendable {
             if case .bytes(let bytes) = reply.body { reply.headers[.contentLength] = String(bytes.readableBytes) }
             reply.body = .empty
         } else if case .stream(let source) = reply.body {
-            return try await writeStream(source, reply, request, id, isBodyRead: body?.isEnded == true, writer, channel)
+            return try await writeStream(
+                source, reply, request, id, caller, isBodyRead: body?.isEnded == true, writer, channel)
         }
 
         var reader = body ?? BodyReader(request, deadline: .now() + .seconds(10))
@@ -223,7 +224,8 @@ struct Responder: Sendable {
 
     /// - Parameter source: the body of `reply`.
     private func writeStream(
-        _ source: any BodySource, _ reply: APIReply, _ request: Request, _ id: String, isBodyRead: Bool,
+        _ source: any BodySource, _ reply: APIReply, _ request: Request, _ id: String, _ caller: Caller,
+        isBodyRead: Bool,
         _ writer: consuming ResponseWriter, _ channel: any Channel
     ) async throws {
         var reply = reply
@@ -237,7 +239,7 @@ struct Responder: Sendable {
         if acceptance != nil { metrics.webSocketOpened() }
         defer { if acceptance != nil { metrics.webSocketClosed() } }
         if let acceptance {
-            source = try await beginWebSocket(source, request, channel)
+            source = try await beginWebSocket(source, request, caller, channel)
             reply.status = .switchingProtocols
             reply.headers[.contentType] = nil
             reply.headers[.connection] = "Upgrade"
@@ -249,10 +251,10 @@ struct Responder: Sendable {
         // Who watches for the client's end waits for the body's first, and that was read.
         if isBodyRead { request.body = RequestBody(buffer: ByteBuffer()) }
         do {
-            try await BodyStream(
+            let stream = BodyStream(
                 source: source, isWebSocket: acceptance != nil, limits: limits,
-                mayGoOn: authentication.watch(request.headers, node, channel)
-            ).send(to: bodyWriter, of: request, on: channel)
+                mayGoOn: authentication.watch(request.headers, node, channel))
+            try await caller.withShare { try await stream.send(to: bodyWriter, of: request, on: channel) }
         } catch {
             if let problem = error as? Problem { authentication.note(problem, request, channel) }
             logger.debug("stream ended early", metadata: ["request": "\(id)", "error": "\(error)"])
@@ -262,7 +264,8 @@ struct Responder: Sendable {
     }
 
     /// - Returns: the source to send, which also answers the client's messages if `source` can.
-    private func beginWebSocket(_ source: any BodySource, _ request: Request, _ channel: any Channel) async throws
+    private func beginWebSocket(_ source: any BodySource, _ request: Request, _ caller: Caller, _ channel: any Channel)
+        async throws
         -> any BodySource
     {
         guard let answerer = source as? any MessageAnswerer else {
@@ -271,7 +274,7 @@ struct Responder: Sendable {
         }
         let (messages, inbox) = AsyncStream.makeStream(
             of: ClientMessage.self, bufferingPolicy: .bufferingOldest(WebSocketConversation.waitingMax))
-        try await WebSocket.begin(on: channel, inbox: inbox)
+        try await WebSocket.begin(on: channel, inbox: ClientInbox(messages: inbox, share: caller.shareName ?? ""))
         let headers: HTTPFields = request.headers
         return WebSocketConversation(
             source: answerer, messages: messages,

@@ -44,7 +44,9 @@ extension ImageStore {
             arrivals.expect(Self.distinct(parts.manifest.layers), turn)
             let labels = importedAt.map { [ImportLabel.elsewhere: "\($0)"] } ?? [:]
             try await store(parts, as: reference, labels: labels) { [content, arrivals] layer in
-                try await origin.store(layer, in: content) { arrivals.received($0, of: layer, turn) }
+                try await LayerSlots.use {
+                    try await origin.store(layer, in: content) { arrivals.received($0, of: layer, turn) }
+                }
                 arrivals.received(layer.size, of: layer, turn)
             }
         }

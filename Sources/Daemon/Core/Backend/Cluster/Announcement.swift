@@ -31,7 +31,8 @@ package struct Announcement: Hashable, Codable, Sendable {
 
     /// The change that publishes the events, atomically with `items`.
     package static func change(_ events: [Announcement], with items: [ChangeRecords.Item] = []) throws -> Change {
-        let own: [ChangeRecords.Item] = events.isEmpty ? [] : [try records.put(newID(), events)]
+        let own: [ChangeRecords.Item] =
+            try events.first.map { [try records.put(newID(), events).counted(in: $0.namespace)] } ?? []
         return .changeRecords(ChangeRecords(items + own))
     }
 

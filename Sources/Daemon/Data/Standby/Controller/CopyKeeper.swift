@@ -17,6 +17,7 @@ actor CopyKeeper {
         var task: Task<Void, Never>
         /// Set for a transfer, which is cancelled when its record no longer asks for it.
         var epoch: Int?
+        var namespace: String?
     }
 
     /// The last transfer of a volume.
@@ -29,7 +30,8 @@ actor CopyKeeper {
     }
 
     /// First copies take long, so they leave slots free for updates.
-    private static let transfersMax: (first: Int, all: Int) = (3, 6)
+    private static let firstCopies: SharedLimit = SharedLimit(unreserved: 3, total: 12)
+    private static let updates: SharedLimit = SharedLimit(unreserved: 6, total: 16)
 
     private let host: StandbyHost
     private let backend: NodeBackend
@@ -78,12 +80,17 @@ actor CopyKeeper {
                 $0.record.target == node && $0.record.claim == nil && $0.home == $0.record.source
             }),
                 dueTime(group) <= Clock.monotonic(),
-                Set(jobs.values.filter { $0.epoch != nil }.map(\.task)).count
-                    < (members[0].copy?.node == node ? Self.transfersMax.all : Self.transfersMax.first)
+                (members[0].copy?.node == node ? Self.updates : Self.firstCopies)
+                    .allowsAnother(for: group[0].volume.namespace, among: transferring)
             {
-                start(members, isTransfer: true) { try await self.update(group) }
+                start(members, transferFor: group[0].volume.namespace) { try await self.update(group) }
             }
         }
+    }
+
+    /// The namespace of each running transfer.
+    private var transferring: [String] {
+        Dictionary(grouping: jobs.values, by: \.task).values.compactMap { $0[0].namespace }
     }
 
     private func dueTime(_ group: [StoredStandby]) -> Int64 {
@@ -94,8 +101,10 @@ actor CopyKeeper {
     }
 
     private func start(
-        _ records: [StandbyRecord], isTransfer: Bool = false, _ work: @escaping @Sendable () async throws -> Void
+        _ records: [StandbyRecord], transferFor namespace: String? = nil,
+        _ work: @escaping @Sendable () async throws -> Void
     ) {
+        let isTransfer: Bool = namespace != nil
         let task: Task<Void, Never> = Task {
             do { try await work() } catch {
                 if !Task.isCancelled {
@@ -107,7 +116,9 @@ actor CopyKeeper {
             }
             for record in records { jobs[record.id] = nil }
         }
-        for record in records { jobs[record.id] = Job(task: task, epoch: isTransfer ? record.epoch : nil) }
+        for record in records {
+            jobs[record.id] = Job(task: task, epoch: isTransfer ? record.epoch : nil, namespace: namespace)
+        }
     }
 
     // MARK: - Copies

@@ -41,16 +41,18 @@ package struct StandbyController: Controller {
         let down = try await core.state.read { try $0.nodes() }.filter { $0.liveness == .down }
         downSince = Dictionary(uniqueKeysWithValues: down.map { ($0.id, downSince[$0.id] ?? now) })
         let absent = Set(downSince.filter { now - $0.value > Self.absenceMilliseconds }.keys)
-        let changes: [ChangeRecords]? = try await core.state.read { view in
-            let groups = try StandbyGroup.all(view, in: namespace)
-            return groups.isEmpty
-                ? nil : try groups.compactMap { try $0.planned(view, absent: absent, now: Clock.now()) }
+        let plans: [Result<ChangeRecords?, any Error>] = try await core.state.read { view in
+            try StandbyGroup.all(view, in: namespace).map { group in
+                Result { try group.planned(view, absent: absent, now: Clock.now()) }
+            }
         }
-        guard let changes else { return .done }
+        if plans.isEmpty { return .done }
         // A rejected change must not hold up the failover of another group.
         var failure: (any Error)?
-        for change in changes where !Task.isCancelled {
-            do { try await core.propose(standbys: change, as: leader) } catch { failure = failure ?? error }
+        for plan in plans where !Task.isCancelled {
+            do {
+                if let change = try plan.get() { try await core.propose(standbys: change, as: leader) }
+            } catch { failure = failure ?? error }
         }
         if let failure { throw failure }
         return .after(Self.interval)

@@ -6,6 +6,11 @@ package import Store
 
 /// The volumes of one node that tasks mount together. They are copied at the same instant and fail over together.
 package struct StandbyGroup: Sendable {
+    /// All records of a group are rewritten together after each copy.
+    package static let volumesMax: Int = 256
+    /// For a namespace that has a quota or a tenant. The leader plans all standbys every second.
+    package static let standbysMaxPerNamespace: Int = 1000
+
     /// Sorted, and never empty.
     package var members: [StoredStandby]
     /// The services that mount them; one row for each replica that has its own volumes.
@@ -84,6 +89,7 @@ package struct StandbyGroup: Sendable {
             let items: [ChangeRecords.Item] = members.filter { !exists || !$0.record.isArriving }.compactMap(\.deletion)
             return items.isEmpty ? nil : ChangeRecords(items)
         }
+        try checkGrowth(view)
         var next: StandbyGroup = self
         let nodes: [NodeRow] = try view.nodes()
         next.edit { record in
@@ -113,6 +119,27 @@ package struct StandbyGroup: Sendable {
         }
         next.edit { $0.claim = claim }
         return try StoredStandby.change(next.members)
+    }
+
+    /// Rejects only new records, so a group or a namespace that is above a limit keeps its standbys.
+    private func checkGrowth(_ view: StateView) throws {
+        let added: Int = members.count { $0.deletion == nil }
+        guard added > 0 else { return }
+        let first: ObjectKey = members[0].volume
+        guard members.count <= Self.volumesMax else {
+            throw Problem(
+                .conflict,
+                "volume `\(first)` and the volumes that are mounted with it need \(members.count) standbys, but at most "
+                    + "\(Self.volumesMax) volumes can fail over together",
+                hint: "mount fewer volumes in the services that share them")
+        }
+        guard try view.storageLimits(of: first.namespace) != nil,
+            try view.keys(StandbyRecord.records, prefix: "\(first.namespace)/").count + added
+                > Self.standbysMaxPerNamespace
+        else { return }
+        throw Problem(
+            .conflict, "limit of \(Self.standbysMaxPerNamespace) standbys reached in namespace `\(first.namespace)`",
+            hint: "turn off the standbys that you no longer need")
     }
 
     private func target(

@@ -21,7 +21,9 @@ struct BucketClient: Sendable {
     let credentials: BucketCredentials
     /// Name of their secret, for people.
     let secret: String
-    private var http: HTTPClient { Self.http }
+    /// The requests count against its share.
+    var namespace: String = ""
+    private var http: HTTPClient { Self.http.counted(in: namespace) }
     var now: @Sendable () -> Timestamp = Clock.now
     var pause: @Sendable (Duration) async throws -> Void = { try await Task.sleep(for: $0) }
 

@@ -28,7 +28,9 @@ package actor ContainerCatalog {
         let index: UInt64 = backend.appliedIndex
         while true {
             if let latest, latest.index >= index { return latest }
-            let work: Task<Void, any Error> = reading ?? Task { try await read() }
+            // All callers wait for this read, so it does not count against the share of the first.
+            let work: Task<Void, any Error> =
+                reading ?? StateMachine.$readerShare.withValue(nil) { Task { try await read() } }
             reading = work
             try await work.value
         }

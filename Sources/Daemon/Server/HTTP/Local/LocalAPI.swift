@@ -65,10 +65,12 @@ package final class LocalAPI: Sendable {
     }
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
-        guard let context = request.changeContext else {
-            return try await Authority.withhold { try await handle(route, request) }
+        try await request.caller.withShare {
+            guard let context = request.changeContext else {
+                return try await Authority.withhold { try await handle(route, request) }
+            }
+            return try await context.perform { try await handle(route, request) }
         }
-        return try await context.perform { try await handle(route, request) }
     }
 
     private func handle(_ route: Route, _ request: APIRequest) async throws -> APIReply {

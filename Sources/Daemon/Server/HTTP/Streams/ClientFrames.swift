@@ -1,29 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 internal import NIOCore
 internal import NIOWebSocket
 internal import Synchronization
 
+/// Receives the messages of one WebSocket.
+struct ClientInbox: Sendable {
+    let messages: AsyncStream<ClientMessage>.Continuation
+    /// Their bytes count against this namespace or caller.
+    let share: String
+}
+
 /// A complete message from the client of a WebSocket.
 final class ClientMessage: Sendable {
-    /// For all connections of the node together.
-    private static let waitingBytesMax: Int = 32 << 20
+    /// The bytes that wait for a reply, on all connections of the node.
+    private static let limit: SharedLimit = SharedLimit(unreserved: 32 << 20, total: 48 << 20)
     /// A message of this size is always accepted, so that a flood of large ones does not lock out other clients.
     private static let smallBytes: Int = 1 << 10
-    private static let waitingBytes: Atomic<Int> = Atomic(0)
+    private static let waitingBytes: Mutex<[String: Int]> = Mutex([:])
 
     let bytes: ByteBuffer
     let exceedsRate: Bool
+    private let share: String
 
     /// - Returns: nil if too many bytes wait for a reply.
-    init?(bytes: ByteBuffer, exceedsRate: Bool) {
+    init?(bytes: ByteBuffer, exceedsRate: Bool, share: String) {
         self.bytes = bytes
         self.exceedsRate = exceedsRate
-        // `deinit` also runs after a failure.
-        let total: Int = Self.waitingBytes.add(bytes.readableBytes, ordering: .relaxed).newValue
-        guard total <= Self.waitingBytesMax || bytes.readableBytes <= Self.smallBytes else { return nil }
+        self.share = share
+        let size: Int = bytes.readableBytes
+        let fits: Bool = Self.waitingBytes.withLock { all in
+            // `deinit` also runs after a failure.
+            defer { all[share, default: 0] += size }
+            return Self.limit.allows(size, own: all[share] ?? 0, used: all.values.reduce(0, +))
+        }
+        guard fits || size <= Self.smallBytes else { return nil }
     }
 
-    deinit { Self.waitingBytes.subtract(bytes.readableBytes, ordering: .relaxed) }
+    deinit {
+        let (share, size): (String, Int) = (share, bytes.readableBytes)
+        Self.waitingBytes.withLock { all in all[share] = all[share].flatMap { $0 > size ? $0 - size : nil } }
+    }
 }
 
 /// A token bucket for the messages of one connection.
@@ -49,13 +66,13 @@ final class ClientFrames: ChannelInboundHandler {
     typealias InboundIn = WebSocketFrame
     typealias OutboundOut = WebSocketFrame
 
-    private let inbox: AsyncStream<ClientMessage>.Continuation?
+    private let inbox: ClientInbox?
     private var rate: MessageRate = MessageRate()
     /// The fragments of an unfinished message.
     private var partial: ByteBuffer?
     private var hasEnded: Bool = false
 
-    init(inbox: AsyncStream<ClientMessage>.Continuation?) { self.inbox = inbox }
+    init(inbox: ClientInbox?) { self.inbox = inbox }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !hasEnded else { return }
@@ -87,10 +104,10 @@ final class ClientFrames: ChannelInboundHandler {
             return
         }
         let isAdmitted: Bool = rate.admit(atNanoseconds: Int64(NIODeadline.now().uptimeNanoseconds))
-        guard let message = ClientMessage(bytes: bytes, exceedsRate: !isAdmitted) else {
+        guard let message = ClientMessage(bytes: bytes, exceedsRate: !isAdmitted, share: inbox.share) else {
             return close(context, status: 1013, "the node is busy: too many messages wait for a reply")
         }
-        if case .dropped = inbox.yield(message) {
+        if case .dropped = inbox.messages.yield(message) {
             close(context, status: 1008, "rate limit exceeded: too many messages wait for a reply")
         }
     }

@@ -63,7 +63,7 @@ enum WebSocket {
 
     /// Switches the connection to frames as soon as the next response head has been written.
     /// - Parameter inbox: receives the client's messages; nil drops them.
-    static func begin(on channel: any Channel, inbox: AsyncStream<ClientMessage>.Continuation?) async throws {
+    static func begin(on channel: any Channel, inbox: ClientInbox?) async throws {
         try await channel.eventLoop.submit {
             let pipeline = channel.pipeline.syncOperations
             let tls = try? pipeline.handler(type: NIOSSLServerHandler.self)
@@ -100,10 +100,10 @@ private final class ServerFrames: ChannelOutboundHandler {
     typealias OutboundIn = ByteBuffer
     typealias OutboundOut = WebSocketFrame
 
-    private let inbox: AsyncStream<ClientMessage>.Continuation?
+    private let inbox: ClientInbox?
     private var isUpgraded = false
 
-    init(inbox: AsyncStream<ClientMessage>.Continuation?) { self.inbox = inbox }
+    init(inbox: ClientInbox?) { self.inbox = inbox }
 
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         guard isUpgraded else {

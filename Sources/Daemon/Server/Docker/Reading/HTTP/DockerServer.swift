@@ -60,14 +60,16 @@ package final class DockerServer: Sendable {
             slot = try connections.take(for: caller)
             while let head = try await wire.readHead() {
                 let reply: DockerReply
-                do { reply = try await answer(head, wire, caller) } catch { reply = .error(failure(error)) }
+                do { reply = try await caller.withShare { try await answer(head, wire, caller) } } catch {
+                    reply = .error(failure(error))
+                }
                 log.debug(
                     "Docker request handled",
                     metadata: [
                         "method": "\(head.method)", "path": "/\(head.path.joined(separator: "/"))",
                         "status": "\(reply.status)",
                     ])
-                guard await send(reply, to: head, wire) else { break }
+                guard await caller.withShare({ await send(reply, to: head, wire) }) else { break }
             }
         } catch {
             _ = await send(.error(failure(error)), to: nil, wire)

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import HTTPClient
+internal import Model
+internal import Store
+
+/// One caller's share of the state's readers.
+private struct CallerReaders: ReaderShare {
+    /// Two readers stay free for the daemon and for admins. The limits on connections bound the waiting reads.
+    private static let slots: FairSlots = FairSlots(
+        of: "reads",
+        limits: FairQueue.Limits(
+            slots: StateMachine.readersMax - 2, slotsPerShare: 2, waitingPerShare: .max, waiting: .max))
+
+    let share: String
+
+    func use<Value: Sendable>(_ read: @Sendable () async throws -> Value) async throws -> Value {
+        try await Self.slots.withSlot(for: share, within: nil) { try await read() }
+    }
+}
+
+extension Caller {
+    /// The caller's namespace, or the caller itself if it is bound to none. Nil for an admin, who has no share.
+    package var shareName: String? {
+        guard case .user(let group, _) = poolClient else { return nil }
+        return namespace ?? group
+    }
+
+    /// Counts the reads of the state and the outgoing HTTP requests of `body` against the caller's share.
+    package func withShare<Value>(_ body: () async throws -> Value) async rethrows -> Value {
+        guard let share: String = shareName else { return try await body() }
+        return try await HTTPClient.$share.withValue(share) {
+            try await StateMachine.$readerShare.withValue(CallerReaders(share: share)) { try await body() }
+        }
+    }
+}
