@@ -19,11 +19,27 @@ enum Dockerfile {
             default: break
             }
         }
-        let longestFirst: [(key: String, value: String)] = values.sorted { $0.key.count > $1.key.count }
-        return names.sorted().map { name in
-            longestFirst.filter { !$0.value.containsBytes("$") }.reduce(name) {
-                $0.replacingBytes("${\($1.key)}", with: $1.value).replacingBytes("$\($1.key)", with: $1.value)
+        let plain: [String: String] = values.filter { $0.value.utf8.count <= bytesMax && !$0.value.containsBytes("$") }
+        return names.sorted().compactMap { expanded($0, plain) }
+    }
+
+    /// The length of the longest image reference.
+    private static let bytesMax: Int = 512
+
+    /// Nil if the result is too long for an image reference. An unknown argument stays as it is written.
+    private static func expanded(_ name: String, _ values: [String: String]) -> String? {
+        let parts: [String] = name.splitBytes(at: "$", omittingEmpty: false)
+        var result: String = parts.first ?? ""
+        for part in parts.dropFirst() where result.utf8.count <= bytesMax {
+            let hasBraces: Bool = part.hasBytePrefix("{")
+            let key: Substring.UTF8View = part.utf8.dropFirst(hasBraces ? 1 : 0).prefix { byte in
+                hasBraces
+                    ? byte != UInt8(ascii: "}")
+                    : byte == UInt8(ascii: "_") || (48...57).contains(byte) || (97...122).contains(byte | 0x20)
             }
+            let rest: String = String(decoding: part.utf8.dropFirst(key.count + (hasBraces ? 2 : 0)), as: UTF8.self)
+            result += values[String(decoding: key, as: UTF8.self)].map { $0 + rest } ?? "$" + part
         }
+        return result.utf8.count <= bytesMax ? result : nil
     }
 }
