@@ -102,12 +102,16 @@ extension TarReader {
             if count < 0, errno == EINTR { continue }
             if count == 1, [0x1f, 0x28].contains(magic[0]) {
                 // The second byte is on its way; nothing tells of it while the first one waits.
-                usleep(1_000)
-                continue
+                var request = pollfd(fd: socket, events: Self.peerHasClosed, revents: 0)
+                guard poll(&request, 1, 1) > 0 else { continue }
+                _ = recv(socket, &magic, magic.count, Int32(MSG_PEEK))
             }
             return format(magic)
         }
     }
+
+    /// POLLRDHUP, which Glibc does not export.
+    private static let peerHasClosed: Int16 = 0x2000
 
     private static func format(_ magic: [UInt8]) -> hm_unpack_format? {
         magic == [0x1f, 0x8b] ? HM_UNPACK_GZIP : magic == [0x28, 0xb5] ? HM_UNPACK_ZSTD : nil

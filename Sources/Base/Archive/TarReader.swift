@@ -46,6 +46,8 @@ public struct TarReader {
     private var chunk = [UInt8](repeating: 0, count: chunkBytes)
     /// What directories are like is set at the end: what is made in them changes their times, and gets their access lists.
     private var directories: [(path: FilePath, header: TarHeader)] = []
+    private var directoryBytes: Int = 0
+    private static let directoryBytesMax: Int = 32 << 20
     /// `directory` was made for this copy.
     private var isNew = false
     /// Nothing is made.
@@ -298,7 +300,7 @@ public struct TarReader {
             }
             if !isThere, mkdirat(parent, name.c, 0o700) != 0 { throw fault("create", path) }
             if !isThere || options.keepsOwner { try own(parent, name, header, path) }
-            if !isThere || options.isScratch { directories.append((path, header)) }
+            if !isThere || options.isScratch { try finishLater(path, header) }
             return
         }
         guard !isDirectory else { throw ArchiveError("`\(full(path).text)` already exists and is a directory") }
@@ -362,7 +364,7 @@ public struct TarReader {
             defer { close(own) }
             guard fchown(own, header.user, header.group) == 0 else { throw fault("set the owner of", path) }
         }
-        directories.append((path, header))
+        try finishLater(path, header)
     }
 
     private mutating func makeLink(
@@ -599,5 +601,30 @@ public struct TarReader {
         try setAttributes(directory, FilePath("."), header, path)
         guard fchmod(directory, header.mode) == 0 else { throw fault("set the permissions of", path) }
         setTime(of: directory, header)
+    }
+
+    /// A small compressed archive can list any number of directories, so the list is finished early when it is too large.
+    private mutating func finishLater(_ path: FilePath, _ header: TarHeader) throws(ArchiveError) {
+        func bytes(_ header: TarHeader) -> Int {
+            let names: Int = 2 * header.path.bytes.count + header.target.bytes.count
+            return header.attributes.reduce(256 + names) { $0 + 96 + $1.name.count + $1.value.count }
+        }
+        if directoryBytes > Self.directoryBytesMax {
+            let all: [(path: FilePath, header: TarHeader)] = directories
+            (directories, directoryBytes) = ([], 0)
+            for entry in all.reversed() {
+                // The parents of `path` get further entries, which would change their times.
+                let isParent: Bool = entry.path.isEmpty || path.bytes.starts(with: entry.path.bytes + "/".utf8)
+                if isParent, directoryBytes < Self.directoryBytesMax / 2 {
+                    directories.append(entry)
+                    directoryBytes += bytes(entry.header)
+                } else {
+                    try finish(entry.path, entry.header)
+                }
+            }
+            directories.reverse()
+        }
+        directories.append((path, header))
+        directoryBytes += bytes(header)
     }
 }

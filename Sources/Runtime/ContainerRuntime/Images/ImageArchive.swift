@@ -37,6 +37,21 @@ struct ImageArchive: Sendable {
         var Layers: [String]
     }
 
+    /// Many entries of an archive can name one large document, which is then parsed and kept for each.
+    private struct Budget {
+        static let bytesMax: Int64 = 32 << 20
+        private var spent: Int64 = 0
+
+        mutating func spend(_ bytes: Int64) throws(ImageError) {
+            spent += min(bytes, Self.bytesMax) + 512
+            guard spent <= Self.bytesMax else {
+                throw TarArchive.invalid(
+                    "lists more than \(Self.bytesMax >> 20) MiB of manifests and configs",
+                    hint: "save fewer images in one archive")
+            }
+        }
+    }
+
     init(path: String, platform: Platform) throws(ImageError) {
         let tar = try TarArchive(path: path)
         self.tar = tar
@@ -59,27 +74,28 @@ struct ImageArchive: Sendable {
         let bytes = try tar.readAll(try tar.file("index.json"), bytesMax: ImageLimits.manifestBytesMax)
         let index = try decode(ManifestIndex.self, bytes, "index.json")
         var images: [Image] = []
+        var budget: Budget = Budget()
         for descriptor in index.manifests {
             let isImage = MediaType.isIndex(descriptor.mediaType) || MediaType.isManifest(descriptor.mediaType)
             guard isImage, descriptor.platform?.os != "unknown" else { continue }
-            images.append(try layoutImage(tar, descriptor, platform))
+            images.append(try layoutImage(tar, descriptor, platform, &budget))
         }
         return images
     }
 
     private static func layoutImage(
-        _ tar: TarArchive, _ target: Descriptor, _ platform: Platform
+        _ tar: TarArchive, _ target: Descriptor, _ platform: Platform, _ budget: inout Budget
     ) throws(ImageError) -> Image {
         let targetBlob = try blob(tar, target)
         var manifestBlob = targetBlob
         var depth = 0
         while MediaType.isIndex(manifestBlob.descriptor.mediaType) {
-            let bytes = try document(tar, manifestBlob, bytesMax: ImageLimits.manifestBytesMax)
+            let bytes = try document(tar, manifestBlob, bytesMax: ImageLimits.manifestBytesMax, &budget)
             let index = try decode(ManifestIndex.self, bytes, manifestBlob.descriptor.digest)
             depth += 1
             let candidates = platform.candidates(from: index.manifests)
             // Where no platform is named, the images themselves say what they are for.
-            let chosen = candidates.count < 2 ? candidates.first : candidates.first { runs(tar, $0, platform) }
+            let chosen = candidates.count < 2 ? candidates.first : candidates.first { runs(tar, $0, platform, &budget) }
             guard depth <= 3, let chosen else {
                 throw ImageError(
                     .platformUnavailable,
@@ -89,7 +105,7 @@ struct ImageArchive: Sendable {
             }
             manifestBlob = try blob(tar, chosen)
         }
-        let bytes = try document(tar, manifestBlob, bytesMax: ImageLimits.manifestBytesMax)
+        let bytes = try document(tar, manifestBlob, bytesMax: ImageLimits.manifestBytesMax, &budget)
         let manifest = try decode(Manifest.self, bytes, manifestBlob.descriptor.digest)
         var layers: [Blob] = []
         for layer in manifest.layers { layers.append(try blob(tar, layer)) }
@@ -98,11 +114,14 @@ struct ImageArchive: Sendable {
             config: try blob(tar, manifest.config), layers: layers)
     }
 
-    private static func runs(_ tar: TarArchive, _ descriptor: Descriptor, _ platform: Platform) -> Bool {
+    private static func runs(_ tar: TarArchive, _ descriptor: Descriptor, _ platform: Platform, _ budget: inout Budget)
+        -> Bool
+    {
         do throws(ImageError) {
-            let bytes = try document(tar, try blob(tar, descriptor), bytesMax: ImageLimits.manifestBytesMax)
+            let bytes = try document(tar, try blob(tar, descriptor), bytesMax: ImageLimits.manifestBytesMax, &budget)
             let manifest = try Documents.manifest(bytes, of: descriptor.digest)
-            let config = try document(tar, try blob(tar, manifest.config), bytesMax: ImageLimits.configBytesMax)
+            let config = try document(
+                tar, try blob(tar, manifest.config), bytesMax: ImageLimits.configBytesMax, &budget)
             _ = try Documents.config(config, layers: manifest.layers.count, platform: platform, of: descriptor.digest)
             return true
         } catch {
@@ -131,7 +150,10 @@ struct ImageArchive: Sendable {
         return Blob(descriptor: descriptor, source: .entry(entry))
     }
 
-    private static func document(_ tar: TarArchive, _ blob: Blob, bytesMax: Int) throws(ImageError) -> [UInt8] {
+    private static func document(_ tar: TarArchive, _ blob: Blob, bytesMax: Int, _ budget: inout Budget)
+        throws(ImageError) -> [UInt8]
+    {
+        try budget.spend(min(blob.descriptor.size, Int64(bytesMax)))
         let bytes: [UInt8]
         switch blob.source {
         case .entry(let entry): bytes = try tar.readAll(entry, bytesMax: bytesMax)
@@ -151,11 +173,14 @@ struct ImageArchive: Sendable {
     private static func legacyImages(_ tar: TarArchive) throws(ImageError) -> [Image] {
         let bytes = try tar.readAll(try tar.file("manifest.json"), bytesMax: ImageLimits.manifestBytesMax)
         var images: [Image] = []
+        var budget: Budget = Budget()
+        var known: [TarArchive.Entry: Descriptor] = [:]
         for item in try decode([LegacyImage].self, bytes, "manifest.json") {
             guard item.Layers.count <= ImageLimits.layersMax else {
                 throw TarArchive.invalid("contains an image with too many layers (\(item.Layers.count))")
             }
             let config = try tar.readAll(try tar.file(item.Config), bytesMax: ImageLimits.configBytesMax)
+            try budget.spend(Int64(config.count + 256 * item.Layers.count + 512 * (item.RepoTags?.count ?? 0)))
             let configBlob = Blob(
                 descriptor: Descriptor(
                     mediaType: MediaType.ociConfig, digest: Digest.of(config), size: Int64(config.count)),
@@ -163,8 +188,11 @@ struct ImageArchive: Sendable {
             var layers: [Blob] = []
             for name in item.Layers {
                 let entry = try tar.file(name)
-                let descriptor = Descriptor(
-                    mediaType: try layerType(tar, entry), digest: try digest(tar, entry), size: entry.size)
+                if known[entry] == nil {
+                    known[entry] = Descriptor(
+                        mediaType: try layerType(tar, entry), digest: try digest(tar, entry), size: entry.size)
+                }
+                guard let descriptor = known[entry] else { continue }
                 layers.append(Blob(descriptor: descriptor, source: .entry(entry)))
             }
             let manifest = Manifest(

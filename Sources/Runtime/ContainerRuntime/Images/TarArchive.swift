@@ -29,6 +29,7 @@ final class TarArchive: Sendable {
     }
 
     static let entriesMax = 100_000
+    private static let nameBytesMax: Int = 32 << 20
     private static let leftOutListBytesMax: Int64 = 1 << 20
 
     /// By normalised name: no leading `./` or `/`, no trailing `/`.
@@ -158,6 +159,7 @@ final class TarArchive: Sendable {
         var entries: [String: Entry] = [:]
         var position: Int64 = 0
         var count = 0
+        var nameBytes: Int = 0
         var more = TarExtension()
         func parsing<Value>(_ step: () throws(TarFault) -> Value) throws(ImageError) -> Value {
             do { return try step() } catch { throw invalid(error, at: position) }
@@ -176,6 +178,10 @@ final class TarArchive: Sendable {
                 let written = String(
                     decoding: try parsing { () throws(TarFault) in try block.name(more) }, as: UTF8.self)
                 let name = try normalise(written)
+                nameBytes += name.utf8.count + block.linkTarget(more).count
+                guard nameBytes <= nameBytesMax else {
+                    throw invalid("has more than \(nameBytesMax >> 20) MiB of file names and link targets")
+                }
                 if let kind = kind(of: block, more, isDirectory: written.hasSuffix("/")), !name.isEmpty {
                     entries[name] = Entry(kind: kind, offset: content, size: size)
                 }
