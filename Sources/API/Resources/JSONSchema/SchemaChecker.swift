@@ -201,7 +201,8 @@ struct SchemaChecker {
             }
         case .unique(let keys):
             guard let items = value.array else { return }
-            try spend(value.cost + items.count * (keys?.count ?? 0) * Self.visitCost)
+            let keysCost: Int = (keys ?? []).reduce(0) { $0 + Self.visitCost + $1.utf8.count }
+            try spend(value.cost + max(1, items.count) * keysCost)
             let compared: [JSONValue] = items.map { item in
                 keys.map { JSONValue.array($0.map { item[$0] ?? .null }) } ?? item
             }

@@ -8,6 +8,7 @@ struct SchemaCompiler {
 
     private static let nodesMax: Int = 20_000
     private static let weightMax: Int = 100_000
+    private static let pointerBytesMax: Int = 32 << 20
     private static let heightMax: Int = 64
     private static let patternStepsMax: Int = 200_000
     private static let types: [String] = ["null", "boolean", "integer", "number", "string", "array", "object"]
@@ -44,6 +45,8 @@ struct SchemaCompiler {
     private var open: [(pointer: String, weight: Int, height: Int)] = []
     private var patterns: [String: SchemaPattern] = [:]
     private var patternSteps: Int = 0
+    /// Each subschema and keyword holds a copy of its parent's pointer.
+    private var pointerBytes: Int = 0
     private var skipped: [String: (pointer: String, count: Int)] = [:]
 
     init(document: JSONValue) { self.document = document }
@@ -74,6 +77,10 @@ struct SchemaCompiler {
         }
         let tooDeep: Fault = Fault(path: "", message: "the schema is nested more than \(Self.heightMax) levels deep")
         guard open.count < Self.heightMax else { throw tooDeep }
+        pointerBytes += pointer.utf8.count * (1 + (value.members?.count ?? 0))
+        guard pointerBytes <= Self.pointerBytesMax else {
+            throw Fault(path: "", message: "the schema is too large: it has many subschemas below very long names")
+        }
         open.append((pointer, 0, 0))
         var node: SchemaNode = SchemaNode()
         switch value {
@@ -205,7 +212,9 @@ struct SchemaCompiler {
             case "set": node.rules.append(.unique(keys: nil))
             case "map":
                 let keys: String = "x-kubernetes-list-map-keys"
-                node.rules.append(.unique(keys: try names(all[keys] ?? .null, Self.pointer(parent, keys))))
+                var seen: Set<String> = []
+                let listed: [String] = try names(all[keys] ?? .null, Self.pointer(parent, keys))
+                node.rules.append(.unique(keys: listed.filter { seen.insert($0).inserted }))
             default: throw Fault(path: here, message: "must be atomic, set or map")
             }
         case "$id" where parent == "#", "id" where parent == "#": break
@@ -239,18 +248,22 @@ struct SchemaCompiler {
             throw Fault(path: here, message: "must point into this schema, such as #/$defs/port")
         }
         var found: JSONValue? = document
+        // `0`, `00` and `+0` name one item. Each spelling would otherwise compile it again.
+        var canonical: String = "#"
         for part in target.split(separator: "/", omittingEmptySubsequences: false).dropFirst() {
             let name: String = part.replacing("~1", with: "/").replacing("~0", with: "~").description
             if let list = found?.array, let index = Int(name), list.indices.contains(index) {
                 found = list[index]
+                canonical += "/\(index)"
             } else {
                 found = found?[name]
+                canonical += Self.pointer("", name)
             }
         }
         guard let found else {
             throw Fault(path: here, message: "refers to \(Validation.shown(target)), which does not exist")
         }
-        return try compile(found, at: target)
+        return try compile(found, at: canonical)
     }
 
     private mutating func pattern(_ text: String, _ here: String) throws(Fault) -> SchemaPattern {
