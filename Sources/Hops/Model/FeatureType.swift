@@ -109,9 +109,10 @@ public indirect enum FeatureType: Hashable, Sendable {
         }
         guard let members = inside(text, "struct<", ">") else { return nil }
         var fields: [Field] = []
+        var seen: Set<String> = []
         for parts in members.splitOutsideBrackets(at: ",").map({ $0.splitOutsideBrackets(at: ":") }) {
             guard parts.count == 2, let name = try? Name.normalized(parts[0], of: "field"),
-                !fields.contains(where: { $0.name == name }), let type = parse(parts[1], depth: depth + 1)
+                seen.insert(name).inserted, let type = parse(parts[1], depth: depth + 1)
             else { return nil }
             fields.append(Field(name, type))
         }

@@ -34,9 +34,10 @@ public enum Name {
     /// Parses names that are separated by commas. Rejects a repeated name.
     public static func list(_ texts: [String], of noun: String) throws(HopsError) -> [String] {
         var names: [String] = []
+        var seen: Set<String> = []
         for part in texts.flatMap({ $0.splitBytes(at: ",", omittingEmpty: false) }) {
             let name = try normalized(part, of: noun)
-            guard !names.contains(name) else { throw HopsError(.invalid, "\(noun) `\(name)` is listed twice") }
+            guard seen.insert(name).inserted else { throw HopsError(.invalid, "\(noun) `\(name)` is listed twice") }
             names.append(name)
         }
         return names

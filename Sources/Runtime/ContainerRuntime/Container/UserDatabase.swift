@@ -55,8 +55,11 @@ struct UserDatabase: Hashable, Sendable {
         }
         let gid = entry?.gid ?? 0
         var all = [gid]
+        var seen: Set<UInt32> = [gid]
         if let name = entry?.name {
-            for group in groups where group.members.contains(name) && !all.contains(group.gid) { all.append(group.gid) }
+            for group in groups where group.members.contains(name) && seen.insert(group.gid).inserted {
+                all.append(group.gid)
+            }
         }
         return OCIDocument.User(uid: uid, gid: gid, additionalGids: all)
     }

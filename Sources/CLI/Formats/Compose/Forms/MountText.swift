@@ -52,7 +52,8 @@ extension Reading {
         var parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         if parts.count == 2 { return parts }
         var index = 0
-        while index + 1 < parts.count {
+        // A mount has at most three parts, and each removal moves all later ones.
+        while index + 1 < parts.count, index < 3 {
             if parts[index].utf8.count == 1, parts[index].first?.isLetter == true {
                 parts[index] += ":" + parts.remove(at: index + 1)
             }

@@ -34,7 +34,20 @@ struct FieldPath: Hashable, Sendable {
         var wanted = ""
     }
 
+    /// Each `..` multiplies the work by the depth of the value, and the columns of a custom resource are another user's.
+    private static let descentsMax: Int = 3
+
     private var steps: [Step] = []
+
+    private var descents: Int {
+        steps.reduce(0) { count, step in
+            if case .matching(let condition) = step {
+                count + condition.path.descents
+            } else {
+                count + (step == .anywhere ? 1 : 0)
+            }
+        }
+    }
 
     // MARK: - Reading
 
@@ -52,6 +65,9 @@ struct FieldPath: Hashable, Sendable {
             default:
                 throw FieldTemplate.Flaw("invalid path `\(text)`: it must start with a dot, as in {.items[*].name}")
             }
+        }
+        guard descents <= Self.descentsMax else {
+            throw FieldTemplate.Flaw("invalid path `\(text)`: it has `..` more than \(Self.descentsMax) times")
         }
     }
 
