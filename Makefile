@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak bench fmt check docs coverage protos \
+.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs coverage protos \
 	demo demo-hops install install-hops package database-tools vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -54,6 +54,10 @@ soak: ## Run the soak tests, which take hours: SEEDS=10000 simulated clusters, R
 	@scripts/simulate soak
 	@ROUNDS=$${ROUNDS:-50} JOBS=$${JOBS:-200} SCHEDULES=$${SCHEDULES:-1000} scripts/test --all integration clusters
 	@scripts/fuzz-api
+
+fuzz: ## Fuzz each parser for FUZZ_SECONDS=600, which takes hours (PARSERS="yaml tar", JOBS=n at a time)
+	@scripts/setup build
+	@scripts/fuzz $(PARSERS)
 
 # All parts together take hours; `Benchmarks/run` without arguments runs them.
 PARTS ?= start daemon pull logs run network writes loss routes aims nomad

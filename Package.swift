@@ -208,6 +208,7 @@ let targets: [Target] = [
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
+    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsViews Projects TestSupport"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

@@ -63,6 +63,8 @@ SWIFT_PARTS = [
     # The excepted suites call real sockets with deadlines, which they miss behind hundreds of concurrent tests.
     SwiftPart("commands", Load.COMPUTES, r"CLITests\.(?!APIClientTests|SocketExchangeTests)"),
     SwiftPart("simulate", Load.COMPUTES, r"SimulationTests\."),
+    # A fault ends the process, and the watchdog measures the CPU time of the whole process.
+    SwiftPart("fuzz", Load.COMPUTES, r"FuzzTests\.", is_parallel=False),
     # These need their own process: a pool thread that starts in a test's network namespace stays there.
     SwiftPart("network", Load.COMPUTES, r"NetworkTests\.", is_parallel=False),
     # These count descriptors, mounts and processes, or need programs that `scripts/setup test` installs.
@@ -72,7 +74,7 @@ SWIFT_PARTS = [
 ]
 PYTHON_FOLDERS = {"Tests/Operations": Load.WAITS, "Tests/Fleet": Load.WAITS, "Tests/Hops": Load.COMPUTES}
 ALIASES = {
-    "unit": ("logic", "commands", "threads"),
+    "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
     "integration": ("nodes", "documents", "verbs", "upgrades"),
 }

@@ -34,7 +34,7 @@ struct GraphQLRequest {
 
     private static let example: String = #"send one object such as {"query": "{ models { id } }"}"#
 
-    private init(_ parameters: JSONValue) throws(Problem) {
+    init(_ parameters: JSONValue) throws(Problem) {
         guard let query = parameters["query"]?.text else {
             throw Problem(.badRequest, "the request has no `query` string", hint: Self.example)
         }

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+import HopsModel
+
+@testable import HopsStorage
+@testable import HopsViews
+
+extension FuzzTarget {
+    static let hops: [FuzzTarget] = [
+        FuzzTarget("hops-json", kib: 1024) { _ = try Value(json: $0.bytes).json },
+        FuzzTarget("hops-features", kib: 1024) { _ = try Feature.list(parsing: [$0.text]).map(\.type.sql) },
+        FuzzTarget("hops-names", kib: 1024) { _ = try Name.list([$0.text], of: "column") },
+        FuzzTarget("hops-join", kib: 64) { _ = try JoinSpec(parsing: $0.text) },
+        FuzzTarget("hops-options", kib: 64) { input in
+            _ = Timestamp(parsing: input[0])?.description
+            _ = try? parseSeconds(input[1])
+            _ = try? Embedding(parsing: input[2])
+            _ = try DateFormat(input[3])
+        },
+        FuzzTarget("hops-filter", kib: 256) { input in
+            _ = try RowFilter(parsing: input.text).sql { Field($0, (try? FeatureType(parsing: $0)) ?? .string) }
+        },
+        FuzzTarget("hops-csv", kib: 1024) { input in
+            var table: TextTable = try table()
+            try table.readCSV(input.path, layout: CSVLayout(input.path, schema: table.schema, options: table.options))
+        },
+        FuzzTarget("hops-json-rows", kib: 1024) { input in
+            var table: TextTable = try table()
+            try table.readJSON(input.path)
+        },
+    ]
+
+    /// Other columns get an inferred type.
+    private static func table() throws -> TextTable {
+        let features: String =
+            "i:int,d:double,m:decimal(9,2),t:timestamp,y:binary,l:array<struct<a:date,b:array<float>>>"
+        let fields: [Field] = try Feature.list(parsing: [features]).map { Field($0.name, $0.type) }
+        return try TextTable("input", schema: Schema(fields: fields, required: []), options: InputOptions())
+    }
+}

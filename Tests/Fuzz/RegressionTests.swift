@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+import BaseText
+import Glibc
+import Testing
+
+import struct TestSupport.TemporaryDirectory
+
+@testable import Archive
+@testable import Console
+@testable import ContainerRuntime
+@testable import DockerWriting
+@testable import ResourceAPI
+
+/// Inputs that once took unbounded time or memory.
+extension Parsers {
+    private static func list(_ count: Int, _ separator: String = ",", _ item: (Int) -> String) -> String {
+        (0..<count).map(item).joined(separator: separator)
+    }
+
+    /// The error with which a parser rejects the text, if any. The watchdog ends a run that takes too long.
+    private func error(of parser: String, _ text: String) throws -> String? {
+        let directory: TemporaryDirectory = try TemporaryDirectory("fuzz")
+        defer { directory.remove() }
+        let target: FuzzTarget = try accepted(FuzzTarget.all.first { $0.name == parser })
+        let input: FuzzTarget.Input = try FuzzTarget.Input(Array(text.utf8), at: directory.file("input"))
+        do { try Watchdog.run("a regression test of \(parser)") { _ in try target.parse(input) } } catch {
+            return "\(error)"
+        }
+        return nil
+    }
+
+    @Test func `long lists take linear time`() throws {
+        let groups: String = Self.list(150_000, "\n") { "g::\($0):u" }
+        let inputs: [(parser: String, text: String, isValid: Bool)] = [
+            ("hops-features", "a:struct<\(Self.list(100_000) { "f\($0):int" })>", true),
+            ("hops-names", Self.list(100_000) { "f\($0)" }, true),
+            ("image-users", "u::1:1\u{1e}\(groups)\u{1e}u", true),
+            ("compose-forms", "services: {a: {image: b, volumes: ['\(Self.list(450_000, ":") { _ in "a" })']}}", false),
+            ("dockerfile", Self.list(10_000, "\n") { "ARG a\($0)=b\nFROM c\($0)" }, true),
+            (
+                "dockerfile",
+                "ARG a=\(String(repeating: "b", count: 500))\nFROM \(String(repeating: "$a", count: 400_000))", false
+            ),
+        ]
+        for input in inputs {
+            let isValid: Bool = try error(of: input.parser, input.text) == nil
+            #expect(isValid == input.isValid, "\(input.parser)")
+        }
+    }
+
+    @Test func `the arguments of a Dockerfile are expanded by their whole names`() {
+        let text: String = "ARG A=x AB=y\nARG TAG=1\nFROM $A/$AB:${TAG}b\nCOPY --from=$ABC a b"
+        #expect(Dockerfile.images(in: text, arguments: ["TAG": "2"]) == ["x/y:2b", "$ABC"])
+    }
+
+    @Test func `a schema compiles an item once, however its references spell the index`() throws {
+        let references: String = Self.list(50) { ##"{"$ref":"#/anyOf/\##(String(repeating: "0", count: $0 + 1))"}"## }
+        let schema: JSONSchema = try JSONSchema(FuzzTarget.json(#"{"anyOf":[{}],"allOf":[\#(references)]}"#))
+        #expect(schema.nodes.count == 52)
+    }
+
+    @Test func `long names in a schema count towards its limits`() throws {
+        let name: String = String(repeating: "n", count: 100_000)
+        let children: String = Self.list(15_000) { _ in "{}" }
+        let pointers: String = ##"{"x-a":{"\##(name)":{"allOf":[\##(children)]}},"$ref":"#/x-a/\##(name)"}"##
+        #expect(try error(of: "json-schema", pointers + "\u{1e}1")?.containsBytes("too large") == true)
+
+        let keyed: JSONValue = ["x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": [.text(name)]]
+        let faults: [JSONSchema.Fault] = try JSONSchema(keyed).check(.array(Array(repeating: ["a": 1], count: 1000)))
+            .faults
+        #expect(faults.first?.message.containsBytes("takes too long") == true)
+    }
+
+    @Test func `a JSON path descends at most three times`() throws {
+        #expect(try FieldPath("..a..b..c").values(in: ["a": ["b": ["c": 1]]]) == [1])
+        #expect((try? FieldPath("..a..b[?(@..c..d)]")) == nil)
+    }
+
+    @Test func `an image archive cannot multiply its metadata`() throws {
+        let large: String = String(repeating: " ", count: 1 << 20)
+        let images: String = Self.list(40) { _ in #"{"Config":"c","Layers":[]}"# }
+        let configs: String = "0;c;;;\(large)\u{1e}0;manifest.json;;;[\(images)]"
+        #expect(try error(of: "image-import", configs)?.containsBytes("MiB of manifests") == true)
+
+        let links: String = Self.list(34, "\u{1e}") { "K;k;;;\(large)\u{1e}2;link\($0)" }
+        #expect(try error(of: "image-import", links)?.containsBytes("MiB of file names") == true)
+    }
+
+    @Test func `an upload that ends after the first byte of a gzip stream is rejected`() throws {
+        let directory: TemporaryDirectory = try TemporaryDirectory("fuzz")
+        defer { directory.remove() }
+        try Watchdog.run("an upload of one byte") { _ in
+            var pair: [Int32] = [-1, -1]
+            try accept(
+                if: socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0, &pair) == 0 && write(pair[1], "\u{1f}", 1) == 1)
+            let root: Int32 = open(directory.path, O_RDONLY | O_DIRECTORY)
+            defer { for descriptor in pair + [root] { close(descriptor) } }
+            shutdown(pair[1], Int32(SHUT_WR))
+            try accept(if: (try? TarReader.read(to: "/", of: root, TarReader.Options(), socket: pair[0])) == nil)
+        }
+    }
+
+    @Test func `directories keep their times when a large list of them is finished early`() throws {
+        let directory: TemporaryDirectory = try TemporaryDirectory("fuzz")
+        defer { directory.remove() }
+        let target: String = String(repeating: "t", count: 1 << 20)
+        let recipe: String =
+            "5;top\u{1e}" + Self.list(36, "\u{1e}") { "x;p;;;mtime=7\u{1e}K;k;;;\(target)\u{1e}5;top/\($0)" }
+        let root: Int32 = open(try directory.subdirectory("root").path, O_RDONLY | O_DIRECTORY)
+        defer { close(root) }
+        try FuzzTarget.Input(FuzzTarget.tar(recipe), at: directory.file("input")).withFile {
+            try TarReader.read(to: "/", of: root, TarReader.Options(), file: $0)
+        }
+        let times: [Int] = ["top", "top/0", "top/35"].map { path in
+            var info: stat = stat()
+            return fstatat(root, path, &info, 0) == 0 ? info.st_mtim.tv_sec : -1
+        }
+        #expect(times == [0, 7, 7])
+    }
+}
