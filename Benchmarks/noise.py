@@ -1,0 +1,192 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The inputs of `Benchmarks/run neighbour`. Each sets itself up, yields the work that its clients repeat, and cleans up."""
+
+import contextlib
+import http.client
+import json
+import shutil
+import socket
+import ssl
+import struct
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+# One entry for each client. It returns what the cluster answered, for the table.
+Work = list[Callable[[], str]]
+# More than any pool gives to one namespace.
+CLIENTS = 8
+
+
+@dataclass(frozen=True)
+class Team:
+    """An operator's token for one namespace, which calls one node over TLS."""
+
+    node: Any
+    token: str
+
+    def connect(self) -> ssl.SSLSocket:
+        context = ssl.create_default_context()
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+        return context.wrap_socket(socket.create_connection((self.node.address, self.node.api_port), 70))
+
+    def send(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
+        with contextlib.closing(http.client.HTTPConnection(self.node.address)) as connection:
+            connection.sock = self.connect()
+            headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+            connection.request(method, path, body, headers)
+            reply = connection.getresponse()
+            return reply.status, reply.read()
+
+    def call(self, method: str, path: str, body: object = None) -> Any:
+        status, text = self.send(method, path, None if body is None else json.dumps(body).encode())
+        assert status < 300, f"{method} {path}: {status} {text.decode()}"
+        return json.loads(text or "{}")
+
+    def request(self, method: str, path: str, body: object) -> Callable[[], str]:
+        data = json.dumps(body).encode()
+        return lambda: str(self.send(method, path, data)[0])
+
+    def watch(self, path: str, describe: Callable[[Any], str]) -> Callable[[], str]:
+        def look() -> str:
+            time.sleep(1)
+            return describe(self.call("GET", path))
+
+        return look
+
+
+@dataclass(frozen=True)
+class Setting:
+    team: Team
+    image: str
+    # The URL of an S3 server that accepts everything.
+    bucket: str
+    # Returns a new repository of Tests/Operations/git_servers.py.
+    repository: Callable[[], Any]
+
+
+def yaml(setting: Setting) -> Iterator[Work]:
+    chain = "x-0: &a0 1\n" + "".join(f"x-{n + 1}: &a{n + 1} {'[' * 990}*a{n}{']' * 990}\n" for n in range(100))
+    aliases = "x-0: &a0 1\n" + "".join(f"x-{n + 1}: &a{n + 1} [{f'*a{n},' * 9}]\n" for n in range(6))
+    wide = "x-0: {" + "".join(f"key{n}: value, " for n in range(49_000)) + "}\n"
+    bodies = [{"name": "a", "text": text} for text in (chain, aliases, wide, wide)]
+    yield [setting.team.request("POST", f"/v1/{kind}/check", body) for kind in ("compose", "models") for body in bodies]
+
+
+def compose(setting: Setting) -> Iterator[Work]:
+    ports = [{"a": {"image": "a", "ports": ["1-65535"] * count}} for count in (1, 20)]
+    large = {f"s{n}": {"image": "a", "environment": {f"V{v}": "${A:-a}" for v in range(400)}} for n in range(100)}
+    bodies = [{"name": "a", "text": json.dumps({"services": services})} for services in (*ports, large, large)]
+    yield [setting.team.request("POST", "/v1/compose/check", body) for body in bodies] * (CLIENTS // 4)
+
+
+def sql(setting: Setting) -> Iterator[Work]:
+    endless = "with recursive r(n) as (values (1) union all select n + 1 from r) select"
+    ends = ["count(*) from r", "randomblob(9000) b from r order by b", "hex(zeroblob(400)) from r", "n, n, n from r"]
+    yield [setting.team.request("POST", "/v1/query", {"sql": f"{endless} {end}"}) for end in ends] * (CLIENTS // 4)
+
+
+def sources(setting: Setting, repository: Any, count: int) -> Iterator[Work]:
+    paths = [f"/v1/apps/source{number}" for number in range(count)]
+    for path in paths:
+        setting.team.call("PUT", f"{path}/source", {"git": repository.url, "branch": "main", "interval": "1s"})
+    yield [setting.team.watch(f"{path}/source", lambda source: source["state"]) for path in paths]
+    for path in paths:
+        setting.team.call("DELETE", f"{path}/source")
+        setting.team.send("DELETE", path)
+    repository.remove()
+
+
+def git(setting: Setting) -> Iterator[Work]:
+    repository = setting.repository()
+    services = {"web": {"image": setting.image, "restart": "always", "deploy": {"replicas": 0}}}
+    commit = repository.push({"compose.yaml": json.dumps({"services": services})})
+    branches = "".join(f"{commit} refs/heads/feature/ticket-{number:06}\n" for number in range(400_000))
+    (repository.bare / "packed-refs").write_text(f"# pack-refs with: peeled fully-peeled sorted \n{branches}")
+    yield from sources(setting, repository, 7)
+
+
+def builds(setting: Setting) -> Iterator[Work]:
+    repository = setting.repository()
+    shutil.copy(shutil.which("busybox") or "/bin/busybox", repository.work / "busybox")
+    step = ["/busybox", "sh", "-c", "for n in 1 2 3 4 5 6 7 8; do while :; do :; done & done; wait"]
+    dockerfile = f"FROM scratch\nCOPY busybox /busybox\nRUN {json.dumps(step)}\n"
+    repository.push({"compose.yaml": json.dumps({"services": {"web": {"build": "."}}}), "Dockerfile": dockerfile})
+    yield from sources(setting, repository, 4)
+
+
+def hooks(setting: Setting) -> Iterator[Work]:
+    team, volumes = setting.team, [f"hooked{number}" for number in range(CLIENTS)]
+    mounts = [word for volume in volumes for word in ("--volume", f"{volume}:/{volume}")]
+    flags = ["--image", setting.image, "--constraint", f"node.name=={team.node.name}", "--stop-timeout", "1s"]
+    team.node.cli("app", "deploy", "hooked", "-n", "noisy", *flags, *mounts)
+    team.node.cli("secret", "set", "keys", "-n", "noisy", stdin="testkeyid\ntestsecretkey\n")
+    rule = {"schedule": "0 3 1 1 *", "before": "sleep 3000", "directory": "s3://backups/noisy"}
+    bucket = {"credentials": "keys", "endpoint": setting.bucket}
+    paths = [f"/v1/volumes/{volume}/backups" for volume in volumes]
+    for path in paths:
+        team.call("PUT", f"{path}?now=true", {**rule, "bucket": bucket})
+    yield [team.watch(path, lambda view: "due" if view.get("running_since") else "ended") for path in paths]
+    for path in paths:
+        team.call("DELETE", path)
+    team.call("DELETE", "/v1/apps/hooked")
+
+
+def websockets(setting: Setting) -> Iterator[Work]:
+    team = setting.team
+    unplaceable = {"image": setting.image, "replicas": 0, "placement": {"constraints": ["node.labels.none==1"]}}
+    team.call("PUT", "/v1/apps/slow", {"services": [{"name": "slow", **unplaceable}]})
+    head = f"GET /ws HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer {team.token}\r\nConnection: Upgrade\r\n"
+    head += "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
+
+    def frame(size: int, payload: object) -> bytes:
+        text = json.dumps({"type": "command", "payload": payload, "id": "x" * size}).encode()
+        return struct.pack("!BBHI", 0x81, 0xFE, len(text), 0) + text
+
+    # The first command waits for a task that no node can take, so the messages behind it stay in the node's buffer.
+    messages = frame(200, {"type": "scale", "payload": {"name": "slow", "replicas": 1}})
+    messages += frame(61_500, {"method": "GET", "path": "/v1/whoami"}) * 68
+
+    def fill() -> str:
+        with team.connect() as connection:
+            connection.sendall(head.encode())
+            status = connection.recv(4096).split()[1].decode()
+            with contextlib.suppress(OSError):
+                connection.sendall(messages)
+            time.sleep(5)
+            return status
+
+    yield [fill] * 2 * CLIENTS
+    team.call("DELETE", "/v1/apps/slow")
+
+
+def schemas(setting: Setting) -> Iterator[Work]:
+    schema = {"type": "object", "properties": {"host": {"type": "string", "pattern": "[a-z]{1,63}[.]example"}}}
+    definition = {"kind": "Site", "group": "example.com", "schema": schema}
+    setting.team.node.api("PUT", "/v1/resource-definitions/sites.example.com", definition)
+    body = {"spec": {"host": "a" * 250_000}}
+    yield [setting.team.request("PUT", f"/v1/resources/site/s{number}", body) for number in range(4 * CLIENTS)]
+
+
+def standbys(setting: Setting) -> Iterator[Work]:
+    """Volumes that share a service get their standbys together, so one request asks for 5,000 records."""
+
+    def service(first: int) -> dict[str, object]:
+        numbers = [0, *range(first, min(first + 99, 5000))]
+        mounts = [{"type": "volume", "source": f"v{number}", "target": f"/{number}"} for number in numbers]
+        return {"name": f"s{first}", "image": setting.image, "replicas": 0, "mounts": mounts}
+
+    team = setting.team
+    deploy = team.request("PUT", "/v1/apps/many", {"services": [service(first) for first in range(1, 5000, 99)]})
+    standby = team.request("PUT", "/v1/volumes/v0/standby", {"every_seconds": 3600})
+    yield [lambda: f"{deploy()} then {standby()}"] * 2
+    team.send("DELETE", "/v1/volumes/v0/standby")
+    team.send("DELETE", "/v1/apps/many")
+
+
+# The volumes of `standbys` stay, so it runs last.
+INPUTS = {
+    make.__name__: contextlib.contextmanager(make)
+    for make in (yaml, compose, sql, schemas, websockets, hooks, git, builds, standbys)
+}
