@@ -46,6 +46,9 @@ extension FuzzTarget {
             var selection: LabelSelection = LabelSelection(try MetricExpression(input.text).matchers)
             _ = selection.contains(["app": "web"])
         },
+        FuzzTarget("metric-range", kib: 1) { input in
+            _ = try MetricSpan(from: Int64(input[0]), to: Int64(input[1]), step: Int64(input[2]), now: 1_800_000_000).end
+        },
         FuzzTarget("label-selector", kib: 64) { input in
             _ = try? DaemonSupport.LabelSelector(input.text).matches(["a": "b"])
             _ = try ResourceAPI.LabelSelector(input.text).matches(["a": "b"])

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import FoundationEssentials
 import Glibc
+import Model
 import Testing
 
 import struct TestSupport.TemporaryDirectory
@@ -84,6 +86,13 @@ extension Parsers {
 
         let links: String = Self.list(34, "\u{1e}") { "K;k;;;\(large)\u{1e}2;link\($0)" }
         #expect(try error(of: "image-import", links)?.containsBytes("MiB of file names") == true)
+    }
+
+    @Test func `the numbers of an image are limited before they are added up`() throws {
+        let config: String = #"{"config":{"Healthcheck":{"Test":["CMD","true"],"Retries":9223372036854775807}}}"#
+        #expect(try ImageConfig(document: Data(config.utf8)).health?.retries == 1000)
+        let list: String = #"[{"path":"a","mediaType":"b","digest":"c","size":-9223372036854775808}]"#
+        #expect((try? LeftOutLayer.all(Array(list.utf8))) == nil)
     }
 
     @Test func `an upload that ends after the first byte of a gzip stream is rejected`() throws {

@@ -233,10 +233,11 @@ extension Validation {
         }
         // Whoever waits for nobody that is left goes first; where nobody does, they wait for one another.
         var rest = services
+        var waiting: Set<String> = names
         while let next = rest.firstIndex(where: { service in
-            (service.dependsOn ?? []).allSatisfy { other in !rest.contains { $0.name == other.service } }
+            (service.dependsOn ?? []).allSatisfy { !waiting.contains($0.service) }
         }) {
-            rest.remove(at: next)
+            waiting.remove(rest.remove(at: next).name)
         }
         if !rest.isEmpty {
             faults.add(

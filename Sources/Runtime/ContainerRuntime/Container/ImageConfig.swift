@@ -96,7 +96,7 @@ public struct ImageConfig: Hashable, Sendable {
                 return HealthCheck(
                     probe, intervalMilliseconds: milliseconds(Interval, 30_000),
                     timeoutMilliseconds: milliseconds(Timeout, 30_000),
-                    retries: Retries.flatMap { $0 > 0 ? $0 : nil } ?? 3,
+                    retries: Retries.flatMap { $0 > 0 ? min($0, 1000) : nil } ?? 3,
                     startPeriodMilliseconds: milliseconds(StartPeriod, 0))
             }
         }

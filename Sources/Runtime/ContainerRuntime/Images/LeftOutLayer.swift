@@ -15,9 +15,15 @@ struct LeftOutLayer: Hashable, Decodable, Sendable {
     var size: Int64
 
     static func all(_ list: [UInt8]) throws(ImageError) -> [Self] {
-        do { return try JSON.decodeExact([Self].self, from: Data(list)) } catch {
+        guard let layers = try? JSON.decodeExact([Self].self, from: Data(list)), layers.allSatisfy(\.isInRange) else {
             throw TarArchive.invalid("contains an invalid `\(Self.list)`")
         }
+        return layers
+    }
+
+    /// These values are copied into manifests and added up, and no file of the archive confirms them.
+    private var isInRange: Bool {
+        (0...ImageLimits.layerBytesMax).contains(size) && mediaType.utf8.count + digest.utf8.count <= 256
     }
 
     /// For whoever wants to read it.
