@@ -2,6 +2,8 @@
 import BaseText
 import FoundationEssentials
 
+import struct ResourceAPI.LabelSelector
+
 @testable import Console
 @testable import DaemonSupport
 @testable import Gateways
@@ -47,11 +49,12 @@ extension FuzzTarget {
             _ = selection.contains(["app": "web"])
         },
         FuzzTarget("metric-range", kib: 1) { input in
-            _ = try MetricSpan(from: Int64(input[0]), to: Int64(input[1]), step: Int64(input[2]), now: 1_800_000_000).end
+            _ = try MetricSpan(from: Int64(input[0]), to: Int64(input[1]), step: Int64(input[2]), now: 1_800_000_000)
+                .end
         },
         FuzzTarget("label-selector", kib: 64) { input in
             _ = try? DaemonSupport.LabelSelector(input.text).matches(["a": "b"])
-            _ = try ResourceAPI.LabelSelector(input.text).matches(["a": "b"])
+            _ = try LabelSelector(input.text).matches(["a": "b"])
         },
         FuzzTarget("json-schema", kib: 512) { _ = try JSONSchema(json($0[0])).check(json($0[1])) },
         FuzzTarget("schema-pattern", kib: 256) { input in

@@ -12,7 +12,8 @@ extension FuzzTarget {
         FuzzTarget("image-reference", kib: 64) { _ = try ImageReference($0.text).description },
         FuzzTarget("registry-challenge", kib: 64) { try accept(if: !AuthChallenge.parse($0.text).isEmpty) },
         FuzzTarget("image-config", kib: 1024) { input in
-            _ = try Documents.config(input.bytes, layers: 1, platform: .current, of: "image").config.health?.patienceMilliseconds
+            _ = try Documents.config(input.bytes, layers: 1, platform: .current, of: "image").config.health?
+                .patienceMilliseconds
         },
         FuzzTarget("image-users", kib: 1024) { _ = try UserDatabase(passwd: $0[0], group: $0[1]).resolve($0[2]) },
         FuzzTarget("image-import", kib: 256) { input in

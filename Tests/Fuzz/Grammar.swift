@@ -17,7 +17,7 @@ struct Grammar: Sendable {
     static func load() throws -> Grammar { try Grammar(text() + ComposeRules.lines().joined(separator: "\n")) }
 
     static func text() throws -> String {
-        try ["common", "api", "compose", "docker", "hops"].map { try Host.text("Tests/Fuzz/Grammars/\($0).txt") }
+        try ["common", "api", "compose", "docker", "hops"].map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }
             .joined()
     }
 
