@@ -1,6 +1,187 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
+import FeatureAPI
+import Foundation
+import Model
+import Replication
+import ResourceAPI
+import ResourcePlan
+import Secrets
+import Store
+import TestSupport
+import Testing
+
+@testable import Backend
+@testable import CustomResources
+@testable import DatabasePlan
+@testable import Databases
+@testable import FleetLink
+@testable import GitSources
+@testable import HTTPAPI
+@testable import SecretSources
 
 extension StoredWorkCase {
     /// The kinds of work that features keep in their own records.
-    static let features: [StoredWorkCase] = []
+    static let features: [StoredWorkCase] = [helm, source, link, database, ownership, fleet]
+
+    /// The admin's CLI applies a revision with the limits that come with its content.
+    private static let helm = StoredWorkCase(
+        kind: "helm", name: "shop",
+        store: { scene in
+            var begin = HelmBegin(id: "lock", action: .install, after: 0)
+            begin.chart = HelmChart(name: "c", version: "1")
+            begin.content = HelmContent(
+                manifest: Secret("# helm.sh/hook"), values: Secret(""), allValues: Secret(""), notes: Secret(""))
+            try await scene.send(scene.team, "POST", "/v1/helm-releases/shop/begin", try text(begin))
+            try await scene.send(scene.team, "POST", "/v1/helm-releases/shop/end", #"{"id":"lock"}"#)
+        },
+        raise: nil,
+        runs: { scene in
+            let content = try await scene.admin.send("POST", "/v1/helm-releases/shop/content?namespace=team&revision=1")
+                .json(HelmContent.self)
+            var headers = ["Authorization": "Bearer \(scene.admin.token)"]
+            headers[CallerLimits.header] = content.limits?.text
+            let answer = try await scene.server.request(
+                "PUT", "/v1/apps/web?namespace=team", headers: headers,
+                body: try text(PutAppRequest(services: [WorkScene.web(onNode: true)])))
+            return answer.status < 300
+        })
+
+    private static let source = StoredWorkCase(
+        kind: "source", name: "web",
+        store: { try await $0.send($0.team, "PUT", "/v1/apps/web/source", #"{"git":"\#(try closedURL())/web.git"}"#) },
+        raise: nil,
+        runs: { scene in
+            try await scene.send(scene.admin, "PUT", "/v1/apps/web/source", #"{"interval":"1h"}"#)
+            let store = SourceStore(backend: scene.backend)
+            let source = try #require(try await store.source(WorkScene.key("web")))
+            guard let owner = try? await store.owner(of: source) else { return false }
+            let app = AppSpec(key: source.key, services: [WorkScene.web(onNode: true)])
+            return (try? Authorization.judge(owner, app)) != nil
+        })
+
+    /// A limited token cannot reach a store on loopback, so the link is written without its first read.
+    private static let link = StoredWorkCase(
+        kind: "link", name: "key",
+        store: { scene in
+            try await scene.send(scene.team, "PUT", "/v1/secrets/key", #"{"data":"x"}"#)
+            let (caller, grant) = try await scene.teamGrant()
+            let source = try SecretSource(SecretSourceRequest(kind: .url, url: try closedURL()), by: caller)
+            let sealed = try await Authority.duty("tests").perform {
+                try await scene.backend.seal.seal(Secret(try text(source)))
+            }
+            try await scene.write([
+                try SecretSourceView.records.put(WorkScene.key("key"), source.view, sealed: sealed),
+                try SecretLinkGrants.records.put(WorkScene.key("key"), grant),
+            ])
+        },
+        raise: { scene in
+            var service = WorkScene.web(onNode: true)
+            service[.secret] = [FileSpec(name: "key", target: "/run/secrets/key", variable: nil)]
+            try await scene.deploy(service, by: scene.admin)
+        },
+        runs: { scene in
+            let answer = try await scene.admin.send("POST", "/v1/secrets/key/refresh?namespace=team")
+            return !answer.text.contains("is paused")
+        })
+
+    /// A simulated database has no primary that could accept a bucket, so the rule is written to its state.
+    private static let database = StoredWorkCase(
+        kind: "database", name: "db", ending: .continues,
+        store: { scene in
+            try await scene.send(scene.team, "PUT", "/v1/databases/db", "{}")
+            let request = #"{"repository":{"url":"s3://b/db","bucket":{"credentials":"keys"}}}"#
+            let rule = try JSON.decode(DatabaseBackupRequest.self, from: .init(request.utf8)).rule(replacing: nil)
+            let grant = try await scene.teamGrant().grant
+            try await scene.backend.updateRecords(of: "the database", as: .duty("tests")) {
+                () -> (ChangeRecords?, Void) in
+                let stored = try await scene.backend.state.read { try StoredState.all($0, namespace: "team")[0] }
+                var state = stored.state
+                (state.backup, state.backupGrant) = (rule, grant)
+                return (ChangeRecords([try stored.replaced(by: state)]), ())
+            }
+        },
+        raise: nil,
+        runs: { scene in
+            var service = try DatabaseSpec().service(named: "db")
+            service.mounts.append(MountSpec(source: .bind("/tmp"), target: "/host"))
+            let answer = try await scene.admin.deploy(service, query: "?namespace=team")
+            #expect(answer.status < 300 || answer.text.contains("auth grant take database/db"), "\(answer.text)")
+            return answer.status < 300
+        })
+
+    private static let ownership = StoredWorkCase(
+        kind: "ownership", name: "web", ending: .continuesSilently,
+        store: { try await $0.ownWeb() },
+        raise: nil,
+        runs: { scene in
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            return try await scene.backend.state.read { view in
+                try OwnershipGrants.mayDelete(
+                    try view.ownedApps(namespace: "team")[0].app, scene.backend.grants, in: view)
+            }
+        })
+
+    /// Only an admin can connect a hub, so the token's grant is stored with that role.
+    private static let fleet = StoredWorkCase(
+        kind: "fleet", name: "prod", namespace: nil, without: [.secret],
+        store: { scene in
+            var request = FleetRequest(url: try closedURL(), name: "prod", token: Secret("token"))
+            (request.role, request.namespace) = (.operator, "team")
+            var link = try StoredLink(request, agentId: "agent")
+            link.grant = try await scene.teamGrant().grant
+            link.grant?.role = .admin
+            try await scene.write([try StoredLink.record.put(NoKey(), link)])
+        },
+        raise: nil,
+        runs: { scene in
+            let link = try #require(try await scene.backend.storedLink()).value
+            return try await scene.backend.state.read { view in
+                (try? HubGrants.caller(of: link, scene.backend.grants, in: view))?.without.isEmpty == true
+            }
+        })
+
+    private static func text(_ value: some Encodable) throws -> String {
+        String(decoding: try JSON.encode(value), as: UTF8.self)
+    }
+
+    /// A port on loopback that refuses connections.
+    private static func closedURL() throws -> String {
+        let server = try TestHub { _ in TestHub.Reply() }
+        server.stop()
+        return server.url.replacing("http:", with: "https:")
+    }
+}
+
+extension WorkScene {
+    /// The team deploys `web` and makes the resource `boxes/a` its owner.
+    fileprivate func ownWeb() async throws {
+        try await send(admin, "PUT", "/v1/resource-definitions/boxes", #"{"kind":"Box","schema":{"type":"object"}}"#)
+        try await deploy(Self.web(), by: team)
+        try await send(team, "PUT", "/v1/resources/boxes/a", "{}")
+        try await send(team, "PUT", "/v1/resources/boxes/a/apps/web")
+    }
+
+    fileprivate func teamGrant() async throws -> (caller: Caller, grant: StoredGrant) {
+        let caller = try await Authentication.caller("Bearer \(team.token)", backend)
+        return (caller, try #require(try await backend.state.read { try backend.grants.grant(of: caller, in: $0) }))
+    }
+
+    fileprivate func write(_ items: [ChangeRecords.Item]) async throws {
+        try await server.node.write(.changeRecords(ChangeRecords(items)))
+    }
+}
+
+@Suite struct OwnershipGrantTests {
+    @Test func `an app that has become privileged outlives the owner that a team gave it`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.ownWeb()
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            try await scene.send(scene.admin, "DELETE", "/v1/resources/boxes/a")
+            try await eventually("the ownership has ended") {
+                try await scene.backend.state.read { try $0.ownedApps(namespace: "team").isEmpty }
+            }
+            #expect(try await scene.backend.state.read { try $0.app(WorkScene.key("web"))?.deleting == false })
+        }
+    }
 }

@@ -17,23 +17,25 @@ enum StoredWorkTable {
 
     /// By the first argument of `RecordType`, as the source spells it. Names are separated by spaces.
     static let records: [(names: String, verdict: Verdict)] = [
-        ("app_source", .inert("it has its own owner")),
-        ("secret_source", .inert("it has its own owner")),
-        ("helm_release helm_revision", .inert("the CLI applies it")),
-        ("database FeatureRecord.resourceKind", .inert("the operator applies it")),
-        ("fleet_command", .inert("it runs as the link")),
+        ("app_source", .work(["source"])),
+        ("secret_source", .work(["link"])),
+        ("helm_release helm_revision", .work(["helm"])),
+        ("database", .work(["database"])),
+        ("resource_app", .work(["ownership"])),
+        ("fleet fleet_command", .work(["fleet"])),
+        ("FeatureRecord.resourceKind", .inert("only a caller with access to all nodes can write a Database resource")),
         ("app_source_env app_source_preview_env", .inert("it is part of its source")),
         ("FeatureRecord.standbyKind", .inert("it runs no command, and the copy stays a protected part of its volume")),
-        ("grant", .inert("it is the grant itself")),
+        ("grant secret_source_grant", .inert("it is the grant itself")),
         (
-            "TokenSession.sources.kind oidc_source admission_policy image_scanner discovery fleet hub "
+            "TokenSession.sources.kind oidc_source admission_policy image_scanner discovery hub "
                 + "HubSettings.record.kind resource_definition resource_schema",
             adminOnly
         ),
         ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "
-                + "model_license model_status model_traits resize_failures resource_app resource_change "
+                + "model_license model_status model_traits resize_failures resource_change "
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),

@@ -34,7 +34,7 @@ struct SecretLinks: Sendable {
         let sealed: String = try await backend.seal.seal(
             Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
         var record = ChangeRecords([try SecretSourceView.records.put(key, source.view, sealed: sealed)])
-        if let grant = try await backend.currentGrant() { record.items.append(try LinkGrants.records.put(key, grant)) }
+        if let grant = try await backend.currentGrant() { record.items.append(try SecretLinkGrants.records.put(key, grant)) }
         try await backend.readBarrier(.linearizable)
         guard try await backend.secret(key, has: value) else {
             let written: Written<SecretView> = try await backend.writeSecret(key, value, source: record)
@@ -102,7 +102,7 @@ struct SecretLinks: Sendable {
         do {
             var source: SecretSource = try await open(record, of: key)
             let owner: Caller? = try await backend.state.read { [grants = backend.grants] view in
-                let item: WorkItem = try LinkGrants.item(record, in: view)
+                let item: WorkItem = try SecretLinkGrants.item(record, in: view)
                 try grants.check(item, in: view)
                 return try grants.caller(for: item.work, in: view)
             }

@@ -21,7 +21,7 @@ package struct SecretRefresher: Controller {
     /// Also makes the node answer requests for a refresh from other nodes.
     package init(backend: NodeBackend) {
         self.backend = backend
-        backend.grants.register(LinkGrants())
+        backend.grants.register(SecretLinkGrants())
         backend.calls.register(SecretSourceCall.self) { call, _ in
             switch call {
             case .refreshSecret(let key):

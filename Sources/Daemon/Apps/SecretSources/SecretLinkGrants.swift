@@ -5,7 +5,7 @@ internal import Model
 internal import Store
 
 /// A linked secret is refreshed with the grant of the caller that linked it.
-struct LinkGrants: StoredWorkSource {
+struct SecretLinkGrants: StoredWorkSource {
     /// By secret. The link's own record is shown to viewers as it is, so it cannot hold the grant.
     static let records: RecordType<ObjectKey, StoredGrant> = RecordType(
         "secret_source_grant", coding: .exact, level: .level7, owner: { .record(SecretSourceView.records.id($0)) })
