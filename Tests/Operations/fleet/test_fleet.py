@@ -156,7 +156,7 @@ class Commands(SharedNode):
         self.succeeds("request", {"method": "GET", "path": "/v1/secrets"})
         self.one.cli("auth", "token", "revoke", made["id"])
         self.fails("is paused", "deploy", {"name": "late", "image": "nginx:1"})
-        self.one.cli("auth", "grant", "take", "fleet/prod", "--yes")
+        self.one.cli("auth", "grant", "take", "fleet/prod")
         self.succeeds("request", {"method": "GET", "path": "/v1/secrets"})
 
     def test_connecting_again_warns_about_a_role_or_namespace_that_is_not_repeated(self):

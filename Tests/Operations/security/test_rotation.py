@@ -212,7 +212,7 @@ class Secrets(NodeTest):
         self.store.replies["/left"] = b"second"
         self.assertIn("auth grant take link/left", self.other.cli("secret", "refresh", "left", code=5).stderr)
         self.assertEqual(self.store.count("/left"), 1)
-        self.one.cli("auth", "grant", "take", "link/left", "--yes")
+        self.one.cli("auth", "grant", "take", "link/left")
         self.other.cli("secret", "refresh", "left")
         self.assert_value("left", "second")
 

@@ -34,7 +34,9 @@ struct SecretLinks: Sendable {
         let sealed: String = try await backend.seal.seal(
             Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
         var record = ChangeRecords([try SecretSourceView.records.put(key, source.view, sealed: sealed)])
-        if let grant = try await backend.currentGrant() { record.items.append(try SecretLinkGrants.records.put(key, grant)) }
+        if let grant = try await backend.currentGrant() {
+            record.items.append(try SecretLinkGrants.records.put(key, grant))
+        }
         try await backend.readBarrier(.linearizable)
         guard try await backend.secret(key, has: value) else {
             let written: Written<SecretView> = try await backend.writeSecret(key, value, source: record)

@@ -278,7 +278,9 @@ struct Responder: Sendable {
         let headers: HTTPFields = request.headers
         return WebSocketConversation(
             source: answerer, messages: messages,
-            authenticate: { [authentication, node] in try await authentication.streamCaller(headers, node, channel) },
+            authenticate: { [authentication, node] in
+                try await authentication.streamCaller(headers, node, channel).narrowed(by: headers)
+            },
             isCrossSite: WebSocket.isCrossSite(request))
     }
 
