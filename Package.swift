@@ -94,7 +94,7 @@ let targets: [Target] = [
     module("DockerReading", "Daemon/Server/Docker/Reading", [.optimized, .loose], uses: "Backend"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),
-    module("DockerWriting", "Daemon/Server/Docker/Writing", [.loose], uses: "CSocketMount DockerReading"),
+    module("DockerWriting", "Daemon/Server/Docker/Writing", [.loose], uses: "Builds CSocketMount DockerReading"),
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.
@@ -105,7 +105,8 @@ let targets: [Target] = [
     module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "Backend SizingPlan"),
     module("CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "Backend FeatureAPI ResourcePlan"),
     module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "Backend FeatureAPI FleetProtocol"),
-    module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "Backend SourcePlan"),
+    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend"),
+    module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "Builds SourcePlan"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "Backend FeatureAPI"),
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
 
@@ -204,7 +205,7 @@ let targets: [Target] = [
         uses: "AutomationPlan DatabasePlan DiskSimulation OIDCPlan SourcePlan"),
     tests(
         "FeatureTests", "Daemon/Features",
-        uses: "AutomationPlan Compliance Controllers DatabasePlan FleetProtocol HelmCommands NodeDiscovery "
+        uses: "AutomationPlan Builds Compliance Controllers DatabasePlan FleetProtocol HelmCommands NodeDiscovery "
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),

@@ -3,6 +3,7 @@ import BaseText
 import Model
 
 @testable import Archive
+@testable import Builds
 @testable import ContainerRuntime
 @testable import DockerReading
 @testable import DockerWriting

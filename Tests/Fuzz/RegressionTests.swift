@@ -8,6 +8,7 @@ import Testing
 import struct TestSupport.TemporaryDirectory
 
 @testable import Archive
+@testable import Builds
 @testable import Console
 @testable import ContainerRuntime
 @testable import DockerWriting

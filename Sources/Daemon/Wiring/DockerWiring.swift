@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import Builds
 internal import DaemonSupport
 internal import DockerReading
 internal import DockerWriting
@@ -17,10 +18,13 @@ struct DockerWiring: Sendable {
         sockets = TaskSockets(dataDirectory: configuration.dataDirectory)
     }
 
-    func services(_ backend: NodeBackend, _ table: RouteTable, _ metrics: APIMetrics) throws -> [any Service] {
+    func services(_ backend: NodeBackend, _ table: RouteTable, _ metrics: APIMetrics, _ builder: Builder) throws
+        -> [any Service]
+    {
         let catalog: ContainerCatalog = ContainerCatalog(backend: backend)
         let routes: [DockerRoute] =
-            ReadingRoutes.routes(catalog) + StorageRoutes.routes(catalog, logins: logins, configuration)
+            ReadingRoutes.routes(catalog)
+            + StorageRoutes.routes(catalog, logins: logins, builder: builder, configuration)
             + WritingRoutes.routes(catalog, socketPath: configuration.dockerSocketPath)
         let server: DockerServer = DockerServer(
             routes: routes, api: LocalAPI(routes: table, node: backend, metrics: metrics, logger: backend.log),

@@ -3,6 +3,7 @@ internal import APIModel
 internal import Alerts
 internal import Automation
 internal import Backend
+internal import Builds
 internal import ClusterMembership
 internal import Compliance
 internal import Control
@@ -285,7 +286,8 @@ struct Services {
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)
-        services += try docker.services(backend, routes, metrics)
+        let builder = Builder(backend: backend, configuration: configuration)
+        services += try docker.services(backend, routes, metrics, builder)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
         }
@@ -299,7 +301,8 @@ struct Services {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))
         }
         let sources = SourceController(
-            backend: backend, routes: routes, metrics: metrics, dataDirectory: configuration.dataDirectory)
+            backend: backend, routes: routes, metrics: metrics, builder: builder,
+            dataDirectory: configuration.dataDirectory)
         controllers.append(sources)
         services.append(SourceCleaner(controller: sources, disk: disk))
         if peers != nil, !(effects.runtime is SimulatedRuntime) {

@@ -22,8 +22,9 @@ extension ContainerdRuntime {
         var container = given
         for (number, entry) in entries.enumerated() {
             if let directory = entry.emptyDirectory {
-                let path = try emptyDirectories.ensure(
-                    directory, of: given.task.pod, group: given.service.pod?.fileGroup)
+                let path =
+                    try BuildCache.ensure(directory, of: given, in: configuration.dataDirectory)
+                    ?? emptyDirectories.ensure(directory, of: given.task.pod, group: given.service.pod?.fileGroup)
                 container.mounts.append(
                     ContainerMount(kind: .bind(source: path), target: entry.target, readOnly: entry.readOnly))
             }

@@ -68,7 +68,7 @@ class Simulated(SourceTest):
         self.repo.push(compose(privileged=True))
         self.failed("may not run a privileged container")
         self.repo.push(compose(build=".") | {"Dockerfile": "FROM scratch\n"})
-        self.failed("may not run builds")
+        self.failed("the simulated runtime cannot build")
         self.one.api("DELETE", f"/v1/tokens/{token}")
         self.repo.push(compose("web:2"))
         self.failed("was revoked")
@@ -374,7 +374,7 @@ class Real(SourceTest):
             self.deployed(self.push(version))
             self.assertEqual(self.page(), version)
         self.deployed(self.repo.push({"README": "outside the build context", "web/a.md": "ignored"}))
-        error = self.failed(self.push("bad", "echo long-secret; /busybox dd if=/dev/zero of=/dev/null bs=200M count=1"))
+        error = self.failed(self.push("bad", "echo long-secret; /busybox dd if=/dev/zero of=/dev/null bs=300M count=1"))
         self.assertIn("<redacted>", error["log"])
         self.push("bad", f"/busybox sleep {self.repo.port}")
         self.assertIn("did not finish within 10s", self.source("set", "--deploy-timeout", "10s", code=8).stderr)
@@ -393,10 +393,10 @@ class Real(SourceTest):
         eventually(lambda: "copied an image to a second node" in leader.log, "the second copy")
         for node in others:
             leader.cli("node", "uncordon", node.name)
-        # The step hangs only in the network of this leader.
-        step = f"if /busybox ip address | /busybox grep -qF {leader.address}/; then /busybox sleep {self.repo.port}; fi"
-        commit = self.push("v2", step, replicas=1)
+        self.push("v2", f"/busybox sleep {self.repo.port}", replicas=1)
         eventually(self.is_building, "the build")
+        # A newer commit does not cancel a deploy in its first 30 seconds.
+        commit = self.push("v2", replicas=1)
         self.repo.stop()
         leader.kill()
         leader.run("ip", "link", "set", "eth0", "down")

@@ -124,10 +124,7 @@ class OtherNodes(NodeTest):
 class Images(NodeTest):
     def setUp(self):
         self.one = docker_node(self.network().node())
-        self.engine, home = Engine(self.one.docker_socket), self.one.directory
-        (home / "storage.conf").write_text(f'[storage]\ndriver="vfs"\ngraphroot="{home}/b"\nrunroot="{home}/b-run"\n')
-        self.one.env |= {"CONTAINERS_STORAGE_CONF": str(home / "storage.conf"), "BUILDAH_ISOLATION": "chroot"}
-        self.one.env["HIVEMIND_BUILDER"] = "buildah"
+        self.engine = Engine(self.one.docker_socket)
         docker(self.one.start(), "load", "-i", image_archive())
 
     def test_build_uses_a_loaded_base_image(self):
@@ -138,6 +135,8 @@ class Images(NodeTest):
         (context / "Dockerfile").write_text(steps)
         built = docker(self.one, "build", "--compress", "-t", "made:1", "--build-arg", "WORD=ran", "-m", "1g", context)
         self.assertIn("ignores the build option `memory`", built.stdout)
+        (job,) = self.one.api("GET", "/v1/jobs")["items"]
+        self.assertIn(f"the build runs as job {job['id']}", built.stdout)
         self.assertEqual(
             self.one.cli("run", "--rm", "--entrypoint", "cat", "made:1", "--", "/note").stdout, "copied\nran\n"
         )
@@ -157,6 +156,18 @@ class Images(NodeTest):
         docker(self.one, "import", "-c", "USER 7", "root.tar", "flat:1")
         self.assertEqual(self.engine.get("/images/flat:1/json")["Config"]["User"], "7")
         eventually(lambda: not list((self.one.data / "docker-builds").iterdir()), "the build directories to be deleted")
+
+    def test_the_administrator_can_choose_a_builder_of_the_node(self):
+        home = self.one.directory
+        (home / "buildctl").write_text(f'#!/bin/sh\nfor last; do :; done\ncp {home}/made.tar "${{last##*dest=}}"\n')
+        (home / "buildctl").chmod(0o755)
+        busybox_image(home / "made.tar", "made:1", User="7")
+        self.one.env |= {"HIVEMIND_BUILDER": "buildctl", "PATH": f"{home}:{self.one.env['PATH']}"}
+        (home / "context").mkdir()
+        (home / "context/Dockerfile").write_text("FROM scratch\n")
+        docker(self.one.restart(), "build", "-t", "made:1", home / "context")
+        self.assertEqual(self.engine.get("/images/made:1/json")["Config"]["User"], "7")
+        self.assertEqual(self.one.api("GET", "/v1/jobs")["items"], [])
 
     def test_build_on_an_image_without_history(self):
         context, base = self.one.directory / "context", "127.0.0.1:5000/bare:1"

@@ -11,12 +11,14 @@ DAEMON = "Sources/Daemon/"
 RUNNER = "Core/Support/Runner/"
 # The files and folders that may start a program themselves, by their path below Sources/Daemon.
 EXCEPTIONS = {
+    "Apps/Builds/BuildDirectory.swift": "only an administrator chooses a builder of the node, or imports through Docker",
+    "Apps/Builds/Builder.swift": "`tar` packs a context that its front end has already limited",
+    "Apps/Builds/BuilderImage.swift": "it assembles an image from the node's own packages",
     "Apps/GitSources/Controller/Workspace.swift": "`rm` deletes what a run has left",
     "Data/Databases/Operator/ToolsImage.swift": "it assembles an image from the node's own packages",
     "Data/Standby/Controller/Fencing/Watchdog.swift": "the watchdog must outlive the daemon",
     "Data/Volumes/Restic/ResticProcess.swift": "a backup streams for hours, and must release its lock when it is stopped",
     "Node/Upgrade/": "only an administrator starts an upgrade",
-    "Server/Docker/Writing/Storage/Workspace.swift": "only an administrator can open Docker's socket",
     "Wiring/StandInStart.swift": "the DNS server must outlive the daemon",
 }
 RULES = (

@@ -7,14 +7,28 @@ package struct CommitJob: Codable, Sendable {
     package static let verb: String = "__deploy-commit"
     /// The first part of the names of built images. No such registry exists.
     package static let imagePrefix: String = "git.hive.internal/"
-    /// Selects the owner's identity instead of a preview's. It is no secret: only the daemon's user can open the socket.
-    package static let builderToken: String = "builder"
+
+    /// An image that the commit needs. The paths are absolute.
+    package struct Build: Codable, Sendable {
+        package var image: String
+        package var context: String
+        package var dockerfile: String
+        package var target: String?
+        package var arguments: [String: String] = [:]
+        package var labels: [String: String] = [:]
+        package var isWithoutCache: Bool = false
+        package var pulls: Bool = false
+
+        package init(image: String, context: String, dockerfile: String) {
+            (self.image, self.context, self.dockerfile) = (image, context, dockerfile)
+        }
+    }
 
     package var app: ObjectKey
     /// Deleted after the job.
     package var directory: String
-    /// Keeps the builder's layers between jobs.
-    package var cacheDirectory: String
+    /// The end of the builds and the deploy, on the monotonic clock.
+    package var deadline: Int64 = 0
     package var commit: String = ""
     package var branch: String = ""
     package var path: String?
@@ -23,13 +37,12 @@ package struct CommitJob: Codable, Sendable {
     package var isFirst: Bool?
     /// Nil for production.
     package var previewDomain: String?
-    /// Nil if the owner may not build.
-    package var buildMemoryBytes: Int64?
+    /// The images that the leader has built at the request of an earlier run.
+    package var built: [String] = []
 
-    package init(app: ObjectKey, directory: String, cacheDirectory: String) {
+    package init(app: ObjectKey, directory: String) {
         self.app = app
         self.directory = directory
-        self.cacheDirectory = cacheDirectory
     }
 
     package var checkout: String { "\(directory)/repository" }
@@ -37,8 +50,8 @@ package struct CommitJob: Codable, Sendable {
     package var jobFile: String { "\(directory)/job.json" }
     /// A child that fails writes a `SourceFailure` here.
     package var failureFile: String { "\(directory)/failure.json" }
-    package var builderTokenFile: String { "\(directory)/builder" }
-    package var buildCgroup: String { Self.buildCgroup(of: directory) }
-
-    package static func buildCgroup(of directory: String) -> String { "hivemind-build-\(StableHash.short(directory))" }
+    /// A child that lacks images writes a list of `Build` here and succeeds. The leader builds them and runs it again.
+    package var buildsFile: String { "\(directory)/builds.json" }
+    /// The first part of the names of this app's images.
+    package var imagePrefix: String { "\(Self.imagePrefix)\(app.namespace)/\(app.name)/" }
 }

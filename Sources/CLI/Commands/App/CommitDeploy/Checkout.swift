@@ -130,8 +130,7 @@ struct Checkout: Sendable {
             hash.update(data: Data(try files.read(file)))
             try Self.add("", in: build.context, ignoring: try ignored(in: build.context, dockerfile: file), to: &hash)
             let tag: Substring = Hexadecimal.text(hash.finalize()).prefix(16)
-            build.image =
-                "\(CommitJob.imagePrefix)\(job.app.namespace)/\(job.app.name)/\(ObjectName.make(project.services[first].name)):\(tag)"
+            build.image = "\(job.imagePrefix)\(ObjectName.make(project.services[first].name)):\(tag)"
             (build.file, build.tags) = (file, [])
             builds.append(build)
             for index in users {

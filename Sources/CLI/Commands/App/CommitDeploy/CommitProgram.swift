@@ -35,20 +35,32 @@ package enum CommitProgram {
         try checkout.checkMounts(of: project, running: running)
         if job.isFirst == true { try checkout.checkVariables(of: project, running: running) }
         if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
-        let builder = CommitBuilder(job: job)
-        let builds: [ImageBuild] = try checkout.nameImages(in: &project)
+        let builds: [ImageBuild] = try checkout.nameImages(in: &project).filter { !job.built.contains($0.image) }
         // Another node may have built the images that already run. Building them again would restart their services.
         let reused: [ImageBuild] = builds.filter { build in running.contains { $0.image == build.image } }
-        try await builder.ensure(builds.filter { !reused.contains($0) })
+        guard builds.count == reused.count else { return try request(builds.filter { !reused.contains($0) }, job) }
         try await LocalFiles.$current.withValue(checkout.files) { [project] in
             do { try await up.run(loaded: project) } catch let error as CLIError
                 where error.code == Problem.Code.imageNotFound.rawValue
                 && reused.contains(where: { $0.image == error.subject?.name })
             {
-                try await builder.ensure(reused)
-                try await up.run(loaded: project)
+                try request(reused, job)
             }
         }
+    }
+
+    private static func request(_ builds: [ImageBuild], _ job: CommitJob) throws {
+        func pairs(_ texts: [String]) -> [String: String] {
+            let parts: [[String]] = texts.map { $0.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false) }
+            return Dictionary(parts.map { ($0.first ?? "", $0.dropFirst().first ?? "") }) { $1 }
+        }
+        let requests: [CommitJob.Build] = builds.map { build in
+            var request = CommitJob.Build(image: build.image, context: build.context, dockerfile: build.file ?? "")
+            (request.target, request.isWithoutCache, request.pulls) = (build.target, build.isWithoutCache, build.pulls)
+            (request.arguments, request.labels) = (pairs(build.arguments), pairs(build.labels))
+            return request
+        }
+        try JSON.encodeExact(requests).write(to: URL(filePath: job.buildsFile))
     }
 
     private static func failure(_ error: CLIError, _ job: CommitJob) -> SourceFailure {

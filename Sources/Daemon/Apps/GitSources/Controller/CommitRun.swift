@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import Builds
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
@@ -33,24 +34,19 @@ struct CommitRun: Sendable {
                     .unauthenticated, "the deploy was interrupted because \(pause)",
                     hint: "start the app, or run `hivemind app source sync`")
             }
-            let isConfined: Bool = run.isPreview && text != Authentication.header + CommitJob.builderToken
             var caller = Caller(
                 kind: .token, name: CommitAuthor.name(commit: commit, owner: owner.name),
                 token: owner.token ?? run.source.id,
-                role: .operator, namespace: isConfined ? run.app.namespace : owner.namespace, without: owner.without)
+                role: .operator, namespace: run.isPreview ? run.app.namespace : owner.namespace, without: owner.without)
             caller.grant = owner.grant
             return caller
         }
     }
 
-    private static let builderVariables: [String] = [
-        "HIVEMIND_BUILDER", "BUILDAH_ISOLATION", "STORAGE_DRIVER", "CONTAINERS_CONF", "CONTAINERS_REGISTRIES_CONF",
-        "CONTAINERS_STORAGE_CONF", "DOCKER_HOST", "BUILDKIT_HOST",
-    ]
-
     let store: SourceStore
     let routes: RouteTable
     let workspace: Workspace
+    let builder: Builder
     let source: Source
     let deployment: Deployment
     /// The app was already stopped or deleted when a user requested this attempt.
@@ -94,13 +90,12 @@ struct CommitRun: Sendable {
     }
 
     private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
-        let owner: Caller = try await store.owner(of: source)
-        var job = CommitJob(app: app, directory: directory, cacheDirectory: workspace.cache(of: app))
+        // Nothing is fetched for an owner whose grant has ended.
+        _ = try await store.owner(of: source)
+        var job = CommitJob(app: app, directory: directory)
         (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
         job.env = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
         job.isFirst = deployment.success == nil
-        // A build uses the node's network, which a restricted owner may not give to a container either.
-        if !owner.isRestricted { job.buildMemoryBytes = source.settings.buildMemoryBytes ?? 2 << 30 }
         let git: GitClient = try await GitClient(source, store, in: directory)
         let (commit, subject): (String, String) = try await git.fetch(job.branch)
         (fetched, job.commit) = (commit, commit)
@@ -118,13 +113,12 @@ struct CommitRun: Sendable {
                 try await backend.putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
             }
         }
-        let outcome: Result<[String], any Error>
-        do { outcome = .success(try await serveAndRun(job)) } catch { outcome = .failure(error) }
-        await workspace.tidy(after: job)
+        job.deadline = Clock.monotonic() + source.settings.deployTimeoutMilliseconds
+        let lines: [String] = try await serveAndRun(job)
 
         var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
         success.notes = notes
-        success.warnings = try outcome.get().filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
+        success.warnings = lines.filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
             .map { String($0.drop { $0 != " " }.dropFirst()).replacing("\(job.checkout)/", with: "") }
         success.release = try await backend.state.read {
             try $0.releases(of: app).first { $0.rollout?.state != .rolledBack }?.number
@@ -139,8 +133,6 @@ struct CommitRun: Sendable {
     }
 
     private func serveAndRun(_ job: CommitJob, serverDirectory: String) async throws -> [String] {
-        try Workspace.write(try exactJSON(job), to: job.jobFile)
-        try Workspace.write(CommitJob.builderToken, to: job.builderTokenFile)
         try ensureDirectory("\(serverDirectory)/spool", mode: 0o700)
         var log: Logger = backend.log
         log.logLevel = max(log.logLevel, .warning)
@@ -158,10 +150,29 @@ struct CommitRun: Sendable {
             }
             group.addTask {
                 for await _ in listening {}
-                return try await runCLI(job)
+                return try await buildAndDeploy(job)
             }
             return try await group.next() ?? []
         }
+    }
+
+    /// The CLI stops to request the images that it lacks, and again if those of the running services are lost.
+    private func buildAndDeploy(_ first: CommitJob) async throws -> [String] {
+        var job: CommitJob = first
+        let owner: Caller = try await store.owner(of: source)
+        let builds: CommitBuilds = CommitBuilds(
+            builder: builder, backend: backend, source: source, owner: owner, secrets: Self.values(in: job.env))
+        for _ in 0..<3 {
+            try Workspace.write(try exactJSON(job), to: job.jobFile)
+            let lines: [String] = try await runCLI(job)
+            guard let requested: Data = Workspace.read(job.buildsFile, bytesMax: 8 << 20) else { return lines }
+            try FileManager.default.removeItem(atPath: job.buildsFile)
+            for build in try JSON.decodeExact([CommitJob.Build].self, from: requested) {
+                try await builds.ensure(build, of: job)
+                job.built.append(build.image)
+            }
+        }
+        throw SourceFailure("the deploy still lacks images after they were built")
     }
 
     /// A deploy can wait for a registry after `Identity` has admitted it, while the next leader deploys a newer commit.
@@ -179,17 +190,11 @@ struct CommitRun: Sendable {
     private func runCLI(_ job: CommitJob) async throws -> [String] {
         let daemon: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         let program: String = "/" + (daemon.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
-        let limit: Int64 = source.settings.deployTimeoutMilliseconds
-        let buildsOnNode: Bool = job.buildMemoryBytes != nil
-        var limits = RunLimits(
-            time: .milliseconds(limit), memoryBytes: 512 << 20, diskBytes: 4 << 30, outputBytes: 32 << 20, processes: 32
-        )
-        if buildsOnNode { (limits.memoryBytes, limits.diskBytes, limits.processes) = (8 << 30, 64 << 30, 4_096) }
+        let limits = RunLimits(
+            time: .milliseconds(max(1, job.deadline - Clock.monotonic())), memoryBytes: 512 << 20, diskBytes: 4 << 30,
+            outputBytes: 32 << 20, processes: 32)
         var process = RunnerJob([program, CommitJob.verb, job.jobFile], in: job.directory, limits: limits)
-        (process.isTrusted, process.logsOutput) = (buildsOnNode, true)
-        for name in buildsOnNode ? Self.builderVariables : [] {
-            process.environment[name] = ProcessInfo.processInfo.environment[name]
-        }
+        process.logsOutput = true
         process.environment["HIVEMIND_SOCKET"] = job.socket
         process.environment["HIVEMIND_NAMESPACE"] = app.namespace
         let secrets: [Secret] = Self.values(in: job.env)
@@ -199,9 +204,7 @@ struct CommitRun: Sendable {
             if killed.limit == .freeSpace { throw SourceFailure.diskFull }
             var failure: SourceFailure =
                 killed.limit == .time
-                ? SourceFailure(
-                    "the build and the deploy did not finish within \(DurationText.text(milliseconds: limit))",
-                    hint: "fix the step that hangs, or raise --deploy-timeout")
+                ? .deadline(of: source)
                 : SourceFailure(
                     killed.message(about: "the deploy of the commit"),
                     hint: "make the Compose file and the files that it uses smaller")

@@ -41,6 +41,7 @@ struct PreviewRemoval: Sendable {
         paths += try view.crons(namespace: namespace).map { "crons/\($0.key.name)" }
         paths += apps.filter { !$0.deleting }.map { "apps/\($0.key.name)" }
         guard paths.isEmpty, apps.isEmpty else { return paths }
+        paths += try view.jobs(namespace: namespace).filter(\.state.isEnded).map { "jobs/\($0.key.name)" }
         paths += try view.volumes(namespace: namespace).filter { !$0.deleting }.map { "volumes/\($0.key.name)" }
         paths += try view.secrets(namespace: namespace).map { "secrets/\($0.name)" }
         paths += try view.configs(namespace: namespace).map { "configs/\($0.name)" }

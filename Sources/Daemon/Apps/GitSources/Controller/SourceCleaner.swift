@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 package import Images
@@ -10,7 +11,7 @@ internal import ServiceLifecycle
 internal import SourcePlan
 internal import Store
 
-/// Removes unused checkouts, build caches and built images. It runs on every node, because any may have been the leader.
+/// Removes unused checkouts, build caches and built images. It runs on every node, because any may have led or built.
 package struct SourceCleaner: Service {
     /// Longer than any deploy, whose images are unused until its last build has ended.
     private static let unusedImageMilliseconds: Int64 = 86_400_000
@@ -42,12 +43,17 @@ package struct SourceCleaner: Service {
 
     private func clean(images: Bool) async throws {
         let sources: [Source] = try await controller.backend.state.read { try $0.sources() }
-        await controller.workspace.clean(
-            keeping: sources.flatMap(\.deployments).filter { $0.phase == .live }.map(\.app))
+        let caches: [String] = sources.flatMap { source in
+            source.deployments.filter { $0.phase == .live }.map {
+                BuildCache.name(key: CommitBuilds.cacheKey(of: source), namespace: $0.app.namespace)
+            }
+        }
+        await controller.workspace.clean(keeping: Set(caches))
         guard images else { return }
         let now: Timestamp = Clock.now()
         let old: [ImageSummary] = try await disk.runtime.images().filter {
-            $0.name.hasPrefix(CommitJob.imagePrefix) && now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds
+            ScopedName($0.name).name.hasPrefix(CommitJob.imagePrefix)
+                && now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds
         }
         // Images of kept releases stay.
         if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+package import Builds
 package import Control
 internal import DaemonSupport
 internal import FeatureAPI
@@ -44,13 +45,16 @@ package final class SourceController: Controller {
     let workspace: Workspace
     private let store: SourceStore
     private let api: LocalAPI
+    private let builder: Builder
     private let clock: MedianClock = MedianClock()
     private let state: Mutex<State> = Mutex(State())
 
     var backend: NodeBackend { store.backend }
 
     /// Also makes the node accept the webhooks that other nodes forward. The node must also run a `SourceCleaner`.
-    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, dataDirectory: String) {
+    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, builder: Builder, dataDirectory: String)
+    {
+        self.builder = builder
         store = SourceStore(backend: backend)
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
@@ -212,7 +216,8 @@ package final class SourceController: Controller {
         } else {
             let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
             try await CommitRun(
-                store: store, routes: api.routes, workspace: workspace, source: work.source, deployment: deployment,
+                store: store, routes: api.routes, workspace: workspace, builder: builder, source: work.source,
+                deployment: deployment,
                 resumes: isPaused && deployment.revision != work.source.revision, leader: leader
             ).perform()
         }

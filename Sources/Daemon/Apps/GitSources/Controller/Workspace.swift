@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
@@ -6,16 +7,12 @@ internal import Glibc
 internal import Model
 internal import Programs
 
-/// The leader's files for sources: a temporary directory for each check and deploy, and a build cache for each app.
+/// A node's files for sources: a temporary directory for each check and deploy, and the caches of their builds.
 struct Workspace: Sendable {
-    private static let cacheKilobytesMax: Int = 10 << 20
-
     let dataDirectory: String
 
     private var temporary: String { "\(dataDirectory)/git" }
-    private var caches: String { "\(dataDirectory)/build-cache" }
-
-    func cache(of app: ObjectKey) -> String { "\(caches)/\(app.namespace).\(app.name)" }
+    private var caches: String { BuildCache.root(in: dataDirectory) }
 
     /// The directory's name is short, because it contains a socket.
     func withDirectory<Value>(_ purpose: String, _ body: (String) async throws -> Value) async throws -> Value {
@@ -52,29 +49,12 @@ struct Workspace: Sendable {
     }
 
     /// Removes the files of interrupted work, and unused caches. No work may be running.
-    func clean(keeping apps: [ObjectKey]) async {
-        for name in Self.names(in: temporary) { Self.removeCgroup(CommitJob.buildCgroup(of: "\(temporary)/\(name)")) }
+    func clean(keeping kept: Set<String>) async {
         await Self.remove(temporary)
-        let kept = Set<String>(apps.map(cache))
-        for name in Self.names(in: caches) where !kept.contains("\(caches)/\(name)") {
+        // Caches of release 0.3.0 have no underscore. Those with other keys belong to other front ends.
+        for name in Self.names(in: caches) where !kept.contains(name) && (name.contains("_git") || !name.contains("_"))
+        {
             await Self.remove("\(caches)/\(name)")
-        }
-    }
-
-    /// Removes the cgroup of a build, and a cache that takes too much of the disk.
-    func tidy(after job: CommitJob) async {
-        guard access(job.cacheDirectory, F_OK) == 0 else { return }
-        let usage: String = await Self.run("du", ["-skx", job.cacheDirectory])
-        let free: Int = Int((DiskRoom(at: dataDirectory)?.freeBytes ?? 0) >> 10)
-        if (Int(usage.prefix { $0.isNumber }) ?? .max) > min(Self.cacheKilobytesMax, free / 4) {
-            await Self.remove(job.cacheDirectory)
-        }
-        Self.removeCgroup(job.buildCgroup)
-    }
-
-    private static func removeCgroup(_ name: String) {
-        for controller in ["."] + Self.names(in: "/sys/fs/cgroup") {
-            for child in ["step", ""] { rmdir("/sys/fs/cgroup/\(controller)/\(name)/\(child)") }
         }
     }
 

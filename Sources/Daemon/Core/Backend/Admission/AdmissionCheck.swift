@@ -11,7 +11,7 @@ extension NodeBackend {
     func enforcePolicies(on change: Change, judgesScans: Bool = true) async throws {
         let context: RequestContext? = try RequestContext.required()
         let impact = change.impact
-        guard let start = impact.start, let namespace = impact.namespace, !Self.isStartingScanner else { return }
+        guard let start = impact.start, let namespace = impact.namespace, !Self.isStartingOwnJob else { return }
         // A follower may not have applied the newest policy yet.
         if !core.status.consensus.isReady, try await state.read({ try $0.meta().level >= .level6 }) {
             try await catchUp()

@@ -14,9 +14,6 @@ package struct ScanSubject: Sendable {
 
 /// Finds and fetches images for the scanner, as a deploy would.
 extension NodeBackend {
-    /// Exempts the scanner's own job from admission policies, which could otherwise demand a scan of the scanner.
-    @TaskLocal static var isStartingScanner: Bool = false
-
     package static func scannedName(_ image: String) -> String { fullName(image) }
 
     package static func check(scannerImage image: String) throws {
@@ -57,7 +54,7 @@ extension NodeBackend {
     package func runScanner(_ spec: JobSpec, named name: String) async throws -> ObjectKey {
         let request: JobRequest = JobRequest(name: name, spec: try Validation.job(spec, named: name))
         do {
-            let job: JobView = try await Self.$isStartingScanner.withValue(true) {
+            let job: JobView = try await Self.$isStartingOwnJob.withValue(true) {
                 try await runJob(request, namespace: ScannerSettings.namespace, idempotencyKey: nil).value
             }
             return ObjectKey(namespace: job.namespace, name: job.id)

@@ -140,7 +140,10 @@ struct ScannerRun: Sendable {
         let session: any ContainerSession = try await backend.openSession(.run(program), in: task)
         do {
             let ended: Ended = try await withTaskCancellationHandler {
-                if sendsImage { try await sendImage(to: session) }
+                if sendsImage {
+                    try await archive.forEachPiece { try await session.write(all: $0) }
+                    try await session.endInput()
+                }
                 return try await collect(session)
             } onCancel: {
                 // Closing the session ends a read that waits.
@@ -169,32 +172,5 @@ struct ScannerRun: Sendable {
         }
         guard ended.code >= 0 else { throw Problem(.runtimeUnavailable, "the connection to the scanner was lost") }
         return ended
-    }
-
-    private func sendImage(to session: any ContainerSession) async throws {
-        for part in archive.parts {
-            switch part {
-            case .bytes(let bytes): try await send(bytes, to: session)
-            case .blob(let digest, let size):
-                var offset: Int64 = 0
-                while offset < size {
-                    let count: Int = Int(min(256 << 10, size - offset))
-                    guard let bytes = try await archive.read(digest, offset, count), bytes.count == count else {
-                        throw Problem(.notFound, "the image was removed during its scan")
-                    }
-                    try await send(bytes, to: session)
-                    offset += Int64(count)
-                }
-            }
-        }
-        try await session.endInput()
-    }
-
-    private func send(_ bytes: [UInt8], to session: any ContainerSession) async throws {
-        var rest: [UInt8] = bytes
-        while !rest.isEmpty {
-            try Task.checkCancellation()
-            rest.removeFirst(try await session.write(rest, within: .seconds(1)))
-        }
     }
 }

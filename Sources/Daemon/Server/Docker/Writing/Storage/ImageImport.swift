@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Builds
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import DockerReading
@@ -16,11 +17,11 @@ struct ImageImport: Sendable {
         }
         let name: String =
             try request.query("repo").map { try request.imageName($0).description } ?? DockerImage.newUntaggedName()
-        let workspace: Workspace = try await Workspace(for: request, configuration)
-        var words: [String] = [try Workspace.cli(), "image", "import", workspace.upload, name]
+        let directory: BuildDirectory = try await BuildDirectory.receiving(request, configuration)
+        var words: [String] = [try BuildDirectory.cli(), "image", "import", directory.upload, name]
         words +=
             request.queries("changes").map { "--change=\($0)" } + request.queries("message").map { "--message=\($0)" }
-        try await workspace.run(words)
+        try await directory.run(words)
         let id: String = try await images.find(name, request).id
         images.publish("import", id, name: name, request)
         return .stream { try await $0.write(json: ["status": .text(id)]) }

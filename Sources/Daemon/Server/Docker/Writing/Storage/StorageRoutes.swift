@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import Builds
 package import DaemonSupport
 package import DockerReading
-internal import FoundationEssentials
 
 package enum StorageRoutes {
-    /// Also deletes the files of builds that a crash interrupted.
-    package static func routes(_ catalog: ContainerCatalog, logins: ClientLogins, _ configuration: DaemonConfiguration)
-        -> [DockerRoute]
-    {
-        try? FileManager.default.removeItem(atPath: Workspace.root(configuration))
+    package static func routes(
+        _ catalog: ContainerCatalog, logins: ClientLogins, builder: Builder, _ configuration: DaemonConfiguration
+    ) -> [DockerRoute] {
         let images: DockerImages = DockerImages(catalog)
         let importer: ImageImport = ImageImport(images: images, configuration: configuration)
         let groups: [[DockerRoute]] = [
@@ -20,7 +18,7 @@ package enum StorageRoutes {
             [
                 DockerRoute(
                     "POST", "/build", .write, .image,
-                    handler: ImageBuild(images: images, configuration: configuration).reply)
+                    handler: ImageBuild(images: images, configuration: configuration, builder: builder).reply)
             ],
         ]
         return groups.flatMap { $0 }

@@ -1,52 +1,60 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import DaemonSupport
-internal import DockerReading
+package import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-internal import HTTPAPI
 internal import Model
 internal import Programs
 
-/// A temporary directory in which the daemon runs `hivemind` and image builders. It is deleted with its last reference.
-final class Workspace: Sendable {
+/// A temporary directory for the files of a build or an import. It is deleted with its last reference.
+package final class BuildDirectory: Sendable {
     private static let timeLimit: Duration = .seconds(7200)
     private static let outputBytesMax: Int = 256 << 20
+    static let searchPath: String =
+        (ProcessInfo.processInfo.environment["PATH"].map { "\($0):" } ?? "")
+        + "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-    let path: String
-    /// The request's body.
-    var upload: String { "\(path)/upload.tar" }
+    package let path: String
     private let configuration: DaemonConfiguration
 
-    static func root(_ configuration: DaemonConfiguration) -> String { "\(configuration.dataDirectory)/docker-builds" }
+    private static func root(_ configuration: DaemonConfiguration) -> String {
+        "\(configuration.dataDirectory)/docker-builds"
+    }
 
-    /// The programs run as root on the node, so a limited socket cannot use them.
-    init(for request: DockerRequest, _ configuration: DaemonConfiguration) async throws {
+    static func removeAll(_ configuration: DaemonConfiguration) {
+        try? FileManager.default.removeItem(atPath: root(configuration))
+    }
+
+    package init(_ configuration: DaemonConfiguration) throws {
         self.configuration = configuration
-        path = "\(Self.root(configuration))/\(DockerID.random().prefix(12))"
-        try await request.audited(
-            "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")
-        ) {
-            guard request.caller.role == .admin else {
-                throw Problem(
-                    .forbidden,
-                    "a limited Docker socket cannot build or import images, because that runs as root on the node",
-                    hint: "use `docker load`, or pull the image from a registry")
-            }
-        }
+        path = "\(Self.root(configuration))/\(String(UInt64.random(in: 0...UInt64.max), radix: 36))"
         try ensureDirectory(path, mode: 0o700)
-        try await request.withUpload { try FileManager.default.moveItem(atPath: $0, toPath: upload) }
     }
 
     deinit { Thread.spawn { [path] in try? FileManager.default.removeItem(atPath: path) } }
 
     /// The CLI beside the daemon's executable.
-    static func cli() throws -> String {
+    package static func cli() throws -> String {
         let own: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
         return "/" + (own.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
     }
 
-    /// Passes the program's messages to `show`. Cancelling the task ends the program.
-    func run(_ words: [String], settings: [String: String] = [:], show: (String) async throws -> Void = { _ in })
+    /// Runs a short program of the system.
+    /// - Returns: the reason for a failure.
+    static func fault(of start: ProgramStart) async -> String? {
+        await Thread.value {
+            do {
+                guard let outcome = try start.run(bytesMax: 4_096, within: .seconds(600)) else {
+                    return "it took over 10 minutes"
+                }
+                return outcome.status == 0 ? nil : String(outcome.text.split(separator: "\n").last ?? "it failed")
+            } catch { return "\(error)" }
+        }
+    }
+
+    /// Runs a program as root, and passes its messages to `show`. Cancelling the task ends the program.
+    package func run(
+        _ words: [String], settings: [String: String] = [:], show: (String) async throws -> Void = { _ in }
+    )
         async throws
     {
         var environment: [String: String] = ProcessInfo.processInfo.environment.filter {
@@ -78,14 +86,15 @@ final class Workspace: Sendable {
                 try await show(text)
             }
             guard ContinuousClock.now < deadline, offset < Self.outputBytesMax else {
-                throw DockerError(500, "the build exceeded its limit of 2 hours or 256 MiB of output")
+                throw Problem(.timeout, "the build exceeded its limit of 2 hours or 256 MiB of output")
             }
         }
         guard status != 0 else { return }
         let reason: Substring? = tail.split(separator: "\n").first { $0.lowercased().hasPrefix("error: ") }?.dropFirst(
             7)
-        throw DockerError(
-            500, reason.map(String.init) ?? "`\(words[0])` exited with code \(ProgramStart.code(of: status))")
+        throw Problem(
+            .runtimeUnavailable,
+            reason.map(String.init) ?? "`\(words[0])` exited with code \(ProgramStart.code(of: status))")
     }
 
     /// The builder gets a few seconds to remove its working containers.

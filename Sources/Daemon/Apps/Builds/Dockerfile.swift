@@ -2,10 +2,10 @@
 internal import BaseText
 
 enum Dockerfile {
-    /// The names after `FROM` and `--from=`, with simple references to build arguments expanded.
+    /// The images that `FROM`, `COPY --from` and `RUN --mount` name, with simple references to build arguments expanded.
     static func images(in text: String, arguments: [String: String]) -> [String] {
         var values: [String: String] = arguments
-        var names: Set<String> = []
+        var (names, stages): (Set<String>, Set<String>) = ([], ["scratch"])
         for line in text.split(whereSeparator: \.isNewline) {
             let words: [String] = line.split(whereSeparator: \.isWhitespace).map(String.init)
             let rest: ArraySlice<String> = words.dropFirst()
@@ -14,8 +14,20 @@ enum Dockerfile {
                 for pair in rest.map({ $0.splitBytes(at: "=", maxSplits: 1) }) where pair.count == 2 {
                     values[pair[0]] = values[pair[0]] ?? pair[1].filter { !"\"'".contains($0) }
                 }
-            case "FROM": names.formUnion(rest.drop { $0.hasPrefix("--") }.prefix(1))
-            case "COPY": names.formUnion(rest.filter { $0.hasPrefix("--from=") }.map { String($0.dropFirst(7)) })
+            case "FROM":
+                // Other forms are lines of a script, such as Python's `from a import b`.
+                let plain: [String] = Array(rest.drop { $0.hasPrefix("--") })
+                guard plain.count == 1 || plain.count == 3 && plain[1].uppercased() == "AS" else { continue }
+                if !stages.contains(plain[0].lowercased()) { names.insert(plain[0]) }
+                if plain.count == 3 { stages.insert(plain[2].lowercased()) }
+            case "COPY", "RUN":
+                let options: [String] = rest.prefix { $0.hasPrefix("--") }.flatMap {
+                    $0.replacingBytes("--mount=", with: "").splitBytes(at: ",")
+                }
+                for pair in options.map({ $0.splitBytes(at: "=", maxSplits: 1) }) where pair.count == 2 {
+                    let isStage: Bool = stages.contains(pair[1].lowercased()) || Int(pair[1]) != nil
+                    if ["--from", "from"].contains(pair[0]), !isStage { names.insert(pair[1]) }
+                }
             default: break
             }
         }

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+/// The program in the builder's image. The daemon runs its steps in the job's container, one session each.
+enum BuilderScript {
+    static let path: String = "/bin/builder"
+    /// The job's exit code when the disk of its node is nearly full.
+    static let diskFull: Int = 75
+
+    static let text: String = #"""
+        #!/bin/sh
+        set -eu
+        export PATH=/bin HOME=/work TMPDIR=/work/tmp XDG_RUNTIME_DIR=/work/run
+        # The node's IDs that the build's users and groups map to. Neither systemd nor the runner assigns them.
+        first=1912602624 count=218103808
+        control=/dev/shm
+        free_kilobytes() { echo $(($(stat -f -c '%a * %S' "$1") / 1024)); }
+        store() { buildah --root "$cache/$driver" --runroot /work/run/storage --storage-driver "$driver" "$@"; }
+        # A mount point of the storage driver may stay.
+        empty_cache() { rm -rf "$cache"/* || true; }
+        trim() {
+            size=$(du -skx "$cache" | { read -r size _ && echo "$size"; })
+            if [ "$size" -gt 10485760 ] || [ "$size" -gt $(($(free_kilobytes "$cache") / 4)) ]; then
+                empty_cache
+            fi
+        }
+        step=$1
+        shift
+
+        case $step in
+        wait)
+            # The job's first process. It exits when the daemon has sent no heartbeat for 30 seconds.
+            exec 8</cache
+            if flock -n 8; then echo /cache; else echo /work/cache; fi >$control/cache
+            echo "the log of this build goes to the client or the git source that started it"
+            idle=0 reserve=$(($(stat -f -c '%b * %S' /work) / 10240))
+            [ $reserve -lt 524288 ] || reserve=524288
+            until [ -s $control/exit ]; do
+                sleep 0.25
+                idle=$((idle + 1))
+                [ $((idle % 4)) != 0 ] || [ "$(free_kilobytes /work)" -ge $reserve ] || exit \#(diskFull)
+                if [ -e $control/beat ]; then rm $control/beat && idle=0; fi
+                [ $idle -lt 120 ] || { echo "the node that started the build has stopped responding"; exit 1; }
+            done
+            exit "$(cat $control/exit)" ;;
+        beat) : >$control/beat && exit ;;
+        finish) echo "$1" >$control/exit && exit ;;
+        enter)
+            # The only step that starts as the node's root. It reads nothing that the build can write.
+            chown $first:$first /work /cache
+            unshare --user sleep 0 || { echo "the kernel of the node does not allow user namespaces" >&2; exit 1; }
+            unshare --user sleep 30 </dev/null >/dev/null &
+            while [ "$(readlink /proc/$!/ns/user)" = "$(readlink /proc/self/ns/user)" ]; do sleep 0.01; done
+            for map in uid_map gid_map; do echo "0 $first $count" >/proc/$!/$map; done
+            exec 9</proc/$!/ns/user
+            kill $!
+            exec nsenter --user=/proc/self/fd/9 unshare --mount "$0" "$@" ;;
+        esac
+
+        exec 9<&-
+        umask 022
+        export _CONTAINERS_USERNS_CONFIGURED=done _CONTAINERS_ROOTLESS_UID=$first BUILDAH_NOPIVOT=true
+        until [ -s $control/cache ]; do sleep 0.05; done
+        cache=$(cat $control/cache) driver=overlay
+        [ ! -e /work/vfs ] || driver=vfs
+
+        case $step in
+        context)
+            mkdir -p /work/tmp /work/run /work/context "$cache"
+            tar -x -C /work/context --no-same-owner
+            trim
+            # Kernels before 5.11 and some file systems cannot mount an overlay in a user namespace.
+            store images >/dev/null 2>&1 || { : >/work/vfs && driver=vfs; }
+            # A killed build leaves its working containers.
+            store rm --all >/dev/null 2>&1 || empty_cache ;;
+        file) cat >"/work/$1" ;;
+        load)
+            cat >/work/image.tar
+            id=$(store pull --quiet docker-archive:/work/image.tar)
+            rm /work/image.tar
+            store tag "$id" "$1" ;;
+        use)
+            steps=$(store inspect --type image --format '{{len .Docker.History}}' "$1")
+            # Buildah fails to cache steps on top of an image that has no history.
+            [ "$steps" != 0 ] || : >/work/flat
+            [ $# = 1 ] || store tag "$1" "$2" ;;
+        build)
+            [ -e /work/flat ] || set -- --layers --force-rm "$@"
+            [ ! -e /work/ignore ] || set -- --ignorefile /work/ignore "$@"
+            # The network of the host is here that of the task. The OCI format has no HEALTHCHECK, SHELL or ONBUILD.
+            store --cgroup-manager cgroupfs build --isolation rootless --runtime /bin/runc --network host \
+                --format docker --file /work/Dockerfile --tag localhost/result "$@" /work/context >&2 ;;
+        save)
+            store push --quiet localhost/result docker-archive:/work/image.tar
+            trim
+            cat /work/image.tar ;;
+        esac
+
+        """#
+}

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Builds
+internal import DaemonSupport
+internal import DockerReading
+internal import FoundationEssentials
+internal import HTTPAPI
+internal import Model
+
+extension BuildDirectory {
+    /// The request's body.
+    var upload: String { "\(path)/upload.tar" }
+
+    /// Stores the body of a build or an import. The node's root unpacks it, so a limited socket cannot send one.
+    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration) async throws -> BuildDirectory
+    {
+        try await request.audited(
+            "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")
+        ) {
+            guard request.caller.role == .admin else {
+                throw Problem(
+                    .forbidden,
+                    "a limited Docker socket cannot build or import images, because the node unpacks their files as root",
+                    hint: "use `docker load`, or pull the image from a registry")
+            }
+        }
+        let directory: BuildDirectory = try BuildDirectory(configuration)
+        try await request.withUpload { try FileManager.default.moveItem(atPath: $0, toPath: directory.upload) }
+        return directory
+    }
+}

@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Builds as jobs: quotas, policies, the cache, cancellation, three nodes, and nodes of release 0.3.0."""
+
+import json
+from pathlib import Path
+
+from assembled_images import busybox_image
+from builds import BuildTest
+from nodes import PROGRAMS, Cluster, eventually, released
+
+
+class OneNode(BuildTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(Cluster(1, "--min-healthy", "100ms", real=True))
+
+    def error(self):
+        return json.dumps(self.one.api("GET", f"/v1/apps/shop/source?namespace={self.team}").get("error"))
+
+    def test_a_build_fits_into_the_quota_or_names_it(self):
+        self.one.cli("quota", "set", self.team, "--memory", "128m")
+        self.push("RUN true")
+        self.assertNotEqual(self.set(code=None).returncode, 0)
+        self.assertIn(f"cannot start the build: the quota of namespace `{self.team}`", self.error())
+        self.assertEqual(self.jobs(), [])
+        self.one.cli("quota", "set", self.team, "--memory", "512m")
+        self.sync()
+        self.assertEqual(self.jobs()[0]["spec"]["service"]["resources"]["memory_bytes"], 512 << 20)
+
+    def test_egress_policies_apply_to_the_steps(self):
+        gateway = self.nodes.network.gateway
+        self.push(f"RUN wget -q -T 3 -O /head {self.repo.serve_http(static=True)}/HEAD")
+        self.one.cli("security", "network-policy", "default", "deny", "--egress", "--namespace", self.team)
+        self.assertNotEqual(self.set(code=None).returncode, 0)
+        self.assertIn("wget:", self.error())
+        self.cli("security", "network-policy", "create", "out", "--egress", "--from", "build", "--to", f"{gateway}/32")
+        self.sync()
+        self.assertIn("ref:", self.read("/head"))
+
+    def test_a_policy_against_privileges_does_not_stop_builds(self):
+        policy = {"name": self.team, "namespaces": [self.team], "privileges": {"deny": ["*"]}}
+        (path := self.repo.directory / "policy.yaml").write_text(json.dumps(policy))
+        self.one.cli("policy", "apply", "-f", path)
+        self.push("RUN echo built >/note")
+        self.set()
+        self.assertEqual(self.read("/note"), "built\n")
+
+    def test_steps_are_cached_in_no_volume(self):
+        (self.repo.work / "web").mkdir()
+        (self.repo.work / "web/busybox").write_bytes(Path("/bin/busybox").read_bytes())
+        (self.repo.work / "web/busybox").chmod(0o755)
+        steps = ["COPY busybox /bin/", 'RUN ["/bin/busybox", "--install", "/bin"]']
+        steps.append("RUN cat /proc/sys/kernel/random/uuid >/id")
+        self.push(*steps, base="scratch")
+        self.set()
+        first = self.read("/id")
+        self.push(*steps, "RUN echo second >/note", base="scratch")
+        self.sync()
+        self.assertEqual((self.read("/id"), self.read("/note")), (first, "second\n"))
+        self.assertEqual(self.one.api("GET", f"/v1/volumes?namespace={self.team}")["items"], [])
+
+    def test_a_dockerfile_gets_no_image_of_another_team_and_no_file_of_the_node(self):
+        archive = busybox_image(self.repo.directory / "other.tar", "127.0.0.1:1/other:1")
+        self.one.run(
+            *("curl", "-sSf", "--unix-socket", self.one.socket, "-H", "Content-Type: application/x-tar"),
+            *("--data-binary", f"@{archive}", "http://localhost/v1/images/import?owner=other"),
+        )
+        for base in ("127.0.0.1:1/other:1", f"docker-archive:{archive}"):
+            commit = self.push("RUN true", base=base)
+            self.assertNotEqual(self.set(code=None).returncode, 0)
+            eventually(lambda commit=commit: commit in self.error() and "the build failed" in self.error(), base)
+
+    def test_the_team_can_cancel_its_build_but_not_enter_it(self):
+        (pid, *_) = self.hang()
+        self.assertGreater(Path(f"/proc/{pid}").stat().st_uid, 65535)
+        job = self.jobs()[0]["id"]
+        (task,) = self.one.api("GET", f"/v1/tasks?namespace={self.team}")["items"]
+        self.cli("exec", task["id"], "--", "/bin/sleep", "0", code=5)
+        self.cli("job", "cancel", job)
+        eventually(lambda: "the job was cancelled" in self.error(), "the failure")
+        eventually(lambda: not self.hanging(), "the end of the step")
+
+
+class ThreeNodes(BuildTest):
+    def setUp(self):
+        self.nodes = self.real_cluster(3, "--min-healthy", "100ms")
+        super().setUp()
+
+    def test_a_follower_builds_and_a_new_leader_leaves_no_job(self):
+        self.one.cli("node", "cordon", self.one.name)
+        self.hang()
+        (task,) = self.one.api("GET", f"/v1/tasks?namespace={self.team}")["items"]
+        self.assertNotEqual(task["node"], self.one.name)
+        first = self.jobs()[0]["id"]
+        commit = self.push("RUN echo second >/note")
+        old, self.one = self.one, self.nodes.followers()[0]
+        self.env["HIVEMIND_SERVER"] = f"{self.one.address}:{self.one.api_port}"
+        old.kill()
+        path = f"/v1/apps/shop/source?namespace={self.team}"
+        eventually(lambda: self.one.api("GET", path).get("commit") == commit, "the deploy of the next leader")
+        self.assertEqual(self.read("/note"), "second\n")
+        eventually(lambda: {job["id"]: job["state"] for job in self.jobs()}[first] == "failed", "the end of the job")
+        eventually(lambda: not self.hanging(), "the end of the step")
+        old.start()
+        for pattern in ("pods/*", "docker-builds/*"):
+            eventually(
+                lambda pattern=pattern: not [path for node in self.nodes.nodes for path in node.data.glob(pattern)],
+                f"the removal of {pattern}",
+            )
+
+
+class DuringAnUpgrade(BuildTest):
+    def setUp(self):
+        self.nodes = self.real_cluster(1, "--min-healthy", "100ms", programs=released("0.3.0"))
+        self.nodes.join(self.nodes.new_node().start())
+        self.nodes[0].programs = PROGRAMS
+        self.nodes[0].restart()
+        super().setUp()
+
+    def test_a_node_of_release_0_3_0_runs_the_job(self):
+        self.assertEqual((self.one, self.one.api("GET", "/v1/cluster")["feature_level"]), (self.nodes[0], 6))
+        self.one.cli("node", "cordon", self.one.name)
+        self.push("RUN echo built >/note")
+        self.set()
+        self.assertEqual((self.read("/note"), self.jobs()[0]["state"]), ("built\n", "completed"))
