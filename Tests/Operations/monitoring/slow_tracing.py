@@ -58,13 +58,12 @@ class Profiles(NodeTest):
 
     def test_short_threads_appear_in_the_cpu_profile(self):
         node = self.node()
-        text = "name: a\nservices:\n" + "".join(f"  s{number}: {{image: web}}\n" for number in range(4))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             command = pool.submit(node.json, "admin", "profile", "--duration", "10s", "--type", "cpu")
             while not command.done():
-                node.http("POST", "/v1/compose/check", {"text": text})
+                node.api("POST", "/v1/query", {"sql": "select 1"})
         graph = command.result()["graphs"][0]
-        self.assertGreater(test_profile.amount(graph, "ComposeDesk.check"), graph["total"] / 50)
+        self.assertGreater(test_profile.amount(graph, "Runner.supervise"), graph["total"] / 50)
 
     def test_a_released_node_gets_clear_errors(self):
         cluster = self.cluster(1, programs=released("0.2.0"))

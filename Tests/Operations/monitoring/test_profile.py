@@ -13,13 +13,13 @@ from security.test_rotation import call
 
 @contextlib.contextmanager
 def load(node):
-    """Keeps the node's Compose parser busy, which nothing else in an idle daemon uses."""
-    services = "".join(f"  s{number}:\n    image: web:1\n    environment: [A=1, B=2]\n" for number in range(50))
-    body, is_over = {"text": f"name: load\nservices:\n{services}"}, False
+    """Keeps the node's GraphQL parser busy, which nothing else in an idle daemon uses."""
+    fields = " ".join(f"a{number}: __typename" for number in range(200))
+    body, is_over = {"query": f"{{ {fields} }}"}, False
 
     def work():
         while not is_over:
-            node.api("POST", "/v1/compose/check", body)
+            node.api("POST", "/graphql", body)
 
     with concurrent.futures.ThreadPoolExecutor() as pool:
         worker = pool.submit(work)
@@ -39,7 +39,7 @@ def check_load_appears(test, asked, profiled):
     def record():
         result = asked.json("admin", "profile", "out/new", "--node", profiled.name, "--duration", "2s")
         # On a busy machine, the load may hardly run during a profile.
-        return amount(result["graphs"][0], ";Compose.") >= 20 and result
+        return amount(result["graphs"][0], ";Gateways.") >= 20 and result
 
     with load(profiled):
         result = eventually(record, "samples of the load")
@@ -50,9 +50,9 @@ def check_load_appears(test, asked, profiled):
         test.assertLessEqual(amount(graph, "$s"), graph["total"] / 10, "names are demangled")
         titles = [title.text for title in ElementTree.parse(graph["svg"]).findall(".//{*}title")]
         if name != "retained":
-            test.assertGreater(amount(graph, ";Compose."), graph["total"] / 50, name)
-            test.assertTrue(any(title.startswith("Compose.") for title in titles), name)
-    test.assertLess(amount(graphs["retained"], ";Compose."), amount(graphs["memory"], ";Compose.") / 2)
+            test.assertGreater(amount(graph, ";Gateways."), graph["total"] / 50, name)
+            test.assertTrue(any(title.startswith("Gateways.") for title in titles), name)
+    test.assertLess(amount(graphs["retained"], ";Gateways."), amount(graphs["memory"], ";Gateways.") / 2)
 
 
 def is_sampling(node):
