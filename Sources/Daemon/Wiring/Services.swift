@@ -223,7 +223,7 @@ struct Services {
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
-                    { _, _ in try await backend.grantAlerts() },
+                    AlertWatcher.paced { _, _ in try await backend.grantAlerts() },
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
             ResourceCollector(backend: backend),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Model
+import Store
 import TestSupport
 import Testing
 
@@ -13,6 +14,15 @@ import Testing
         #expect(AlertWatcher.pause(after: .milliseconds(3)) == .seconds(5))
         #expect(AlertWatcher.pause(after: .seconds(2)) == .seconds(20))
         #expect(AlertWatcher.pause(after: .seconds(60)) == .seconds(30))
+    }
+
+    @Test func `a slow source of alerts is not asked in every round`() async throws {
+        let source = AlertWatcher.paced { _, now in
+            try await Task.sleep(for: .milliseconds(200))
+            return [Alert(rule: "app_short", kind: "app", namespace: "", name: "\(now.milliseconds)", message: "")]
+        }
+        _ = try await source([], Timestamp(milliseconds: 1))
+        #expect(try await source([], Timestamp(milliseconds: 2)).map(\.name) == ["1"])
     }
 
     @Test func `a rule is switched by its name, for all namespaces`() async throws {

@@ -6,6 +6,7 @@ package import Model
 internal import Orchestrator
 package import Replication
 package import Store
+internal import Synchronization
 internal import WebRouting
 
 /// Evaluates the alert rules of the cluster and sends the notifications.
@@ -68,6 +69,19 @@ package struct AlertWatcher: Controller {
 
     /// Reading thousands of services takes a second or more: a cluster in which nothing happens is not to be kept busy by that.
     package static func pause(after reading: Duration) -> Duration { min(max(interval, reading * 10), .seconds(30)) }
+
+    /// Repeats the last result of a source that took long, so that it uses about a fiftieth of a core.
+    package static func paced(_ source: @escaping Source) -> Source {
+        let last = Mutex<(alerts: [Alert], until: ContinuousClock.Instant)>(([], .now))
+        return { known, now in
+            let begun = ContinuousClock.now
+            if let alerts = last.withLock({ begun < $0.until ? $0.alerts : nil }) { return alerts }
+            let alerts = try await source(known, now)
+            let until = begun + min((ContinuousClock.now - begun) * 50, .seconds(120))
+            last.withLock { $0 = (alerts, until) }
+            return alerts
+        }
+    }
 
     /// - Returns: how long it took to read the whole cluster.
     private func look(_ memory: inout Memory, as leader: Authority) async throws -> Duration {

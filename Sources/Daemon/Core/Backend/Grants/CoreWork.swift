@@ -44,20 +44,23 @@ package struct CoreWork: Sendable {
         return found
     }
 
-    /// All work that exists, or that the current services declare.
-    static func all(in view: StateView, namespace: String?) throws -> [CoreWork] {
+    /// The schedules, autoscaling commands and backup rules that exist. It decodes no app.
+    static func existing(in view: StateView, namespace: String?) throws -> [CoreWork] {
         var found = try view.crons(namespace: namespace).map { CoreWork($0.key, .schedule($0.spec.service)) }
         for row in try view.autoscalers() {
             guard let command = row.rule.command else { continue }
             found.append(CoreWork(row.app, .autoscale(service: row.service, command: command)))
         }
         found += try view.volumeBackups().map { CoreWork($0.volume, .backup($0.rule)) }
+        return found.filter { namespace == nil || $0.key.namespace == namespace }
+    }
+
+    /// All work that exists, or that the current services declare.
+    static func all(in view: StateView, namespace: String?) throws -> [CoreWork] {
+        var found = try existing(in: view, namespace: namespace)
         found += try view.services(namespace: namespace).filter { !$0.removed }.flatMap { all(of: $0.spec, in: $0.app) }
         var seen: Set<[String?]> = []
-        return found.filter {
-            (namespace == nil || $0.key.namespace == namespace)
-                && seen.insert([$0.ownKey.recordName, $0.part]).inserted
-        }
+        return found.filter { seen.insert([$0.ownKey.recordName, $0.part]).inserted }
     }
 
     var kind: WorkKind {
@@ -91,9 +94,17 @@ package struct CoreWork: Sendable {
     func grantKey(in view: StateView) throws -> ObjectPart {
         let own = ownKey
         guard case .backup(let rule) = content, rule.declared == true else { return own }
-        return try view.keys(StoredGrant.records, prefix: "\(key.namespace)/").last {
-            $0.part == own.part && ReplicaVolumes.stands($0.object.name, for: key.name)
-        } ?? own
+        // Any number in the name may be that of a replica. The newest grant counts.
+        var newest = (key: own, version: try view.version(StoredGrant.records, own) ?? 0)
+        for number in key.name.split(whereSeparator: { !$0.isNumber }) {
+            let name = key.name[..<number.startIndex] + ReplicaVolumes.placeholder + key.name[number.endIndex...]
+            let other = ObjectPart(ObjectKey(namespace: key.namespace, name: String(name)), own.part)
+            guard let version = try view.version(StoredGrant.records, other), version > newest.version,
+                ReplicaVolumes.stands(other.object.name, for: key.name)
+            else { continue }
+            newest = (other, version)
+        }
+        return newest.key
     }
 
     func work(grant: StoredGrant?) -> StoredWork {
@@ -129,7 +140,8 @@ package struct CoreWork: Sendable {
             if rule.before != nil || rule.after != nil {
                 try Authorization.judge(caller, .write, .exec, namespace: key.namespace)
             }
-            try Authorization.judge(caller, backupsIn: rule.directory, rule.bucket)
+            // The request that names an endpoint judges it. A rule may have inherited one that an admin saved.
+            try Authorization.judge(caller, backupsIn: rule.directory, nil)
         case .hook(_, let service):
             try Authorization.judge(caller, to: "run a hook", affecting: "service `\(service.name)`", [service])
         }

@@ -24,7 +24,7 @@ extension NodeBackend {
         try await state.read { [grants] view in
             guard try view.meta().level >= .level7 else { return [] }
             var alerts: [String: Alert] = [:]
-            for item in try grants.work(in: view, namespace: nil)
+            for item in try grants.alertingWork(in: view)
             where item.work.grant != nil && item.work.ending != .continuesSilently {
                 guard let reason = try grants.report(on: item, in: view).reason else { continue }
                 let (kind, key) = (item.work.kind, item.work.key)
@@ -57,6 +57,16 @@ extension NodeBackend {
 }
 
 extension Grants {
+    /// Like `work`, without the hooks and declarations of services, which raise no alert and would need all apps decoded.
+    fileprivate func alertingWork(in view: StateView) throws -> [WorkItem] {
+        let features = try kinds.filter { WorkKind(rawValue: $0) == nil }
+            .flatMap { try work(in: view, namespace: nil, kind: $0) }
+        let hooks = WorkKind.hook.rawValue + "/"
+        guard try view.keys(StoredGrant.records).contains(where: { !$0.part.hasPrefix(hooks) }) else { return features }
+        let cache = WorkloadCache(view)
+        return try features + CoreWork.existing(in: view, namespace: nil).map { try $0.item(in: view, cache) }
+    }
+
     fileprivate func report(on item: WorkItem, in view: StateView) throws -> GrantView {
         let work = item.work
         func result(_ state: GrantView.State, _ message: String?) -> GrantView {
