@@ -71,6 +71,17 @@ import Testing
         }
     }
 
+    @Test func `an edit by a token with other limits leaves the work with the limits of both`() async throws {
+        try await WorkScene.run { scene in
+            let other = try await scene.server.client("ops", without: [.forward])
+            try await scene.deploy(WorkScene.web(), by: scene.team)
+            try await scene.send(other, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
+            try await scene.send(scene.team, "PUT", "/v1/apps/web/autoscale", WorkScene.autoscaling)
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            #expect(try await scene.grant("autoscale", "web").state == .paused)
+        }
+    }
+
     @Test func `a deploy with a new token renews the grants of unchanged declarations`() async throws {
         try await WorkScene.run { scene in
             try await scene.deploy(Self.declaring(), by: scene.team)

@@ -63,7 +63,8 @@ enum StoredWorkTable {
                 + "removeRegistryLogin",
             removal
         ),
-        ("stageFile putConfig putSecret putVolume putRegistryLogin putBackupPlace answerAlert", data),
+        ("stageFile putConfig putSecret putVolume putRegistryLogin answerAlert", data),
+        ("putBackupPlace", .inert("it runs nothing, and `TargetChoice` limits who inherits its endpoint")),
         (
             "putWebRoute putNetworkPolicy setNetworkDefault changeEgress changeTenantPolicy putExternalService",
             .inert("it directs the traffic of the caller's namespace, and runs nothing")

@@ -10,6 +10,8 @@ package struct GrantSweeper: Controller {
     package static let name: String = "grants"
     /// A grant is written before its work, so a new one is not in use yet.
     private static let ageMinMilliseconds: Int64 = 600_000
+    /// A backup that is still running can save its target again.
+    private static let targetAgeMinMilliseconds: Int64 = 7 * 86_400_000
 
     private let backend: NodeBackend
 
@@ -33,8 +35,13 @@ package struct GrantSweeper: Controller {
 
     static func unused(in view: StateView, namespace: String, now: Timestamp) throws -> [ChangeRecords.Item] {
         var old = try view.list(StoredGrant.records, in: namespace).byKey
-            .filter { now - $0.value.updatedAt >= ageMinMilliseconds }
+            .filter {
+                now - $0.value.updatedAt >= (TargetChoice.isKey($0.key) ? targetAgeMinMilliseconds : ageMinMilliseconds)
+            }
         guard !old.isEmpty else { return [] }
+        for row in try view.backupPlaces(namespace: namespace) {
+            if let access = row.bucket { old[TargetChoice.key(row.volume, row.place, access)] = nil }
+        }
         for work in try CoreWork.all(in: view, namespace: namespace) { old[try work.grantKey(in: view)] = nil }
         for app in try view.apps() where app.key.namespace == namespace && !old.isEmpty {
             for service in try view.releases(of: app.key).flatMap({ $0.services + $0.inForce }) {

@@ -51,11 +51,14 @@ extension Grants {
             var (item, chosen) = (try work.item(in: view, cache), own)
             // A deploy changes the workloads too, so only the use of its work can be judged against them.
             if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
+            if context.caller.isRestricted { try item.judge(context.caller) }
             if let old = item.work.grant, own.exceeds(old), try isInUse(try work.grantKey(in: view)) {
-                try keep(old, for: item, context, in: view)
+                // Each may have a permission that the other lacks, and the work is now that of both.
                 chosen = old
-            } else if context.caller.isRestricted {
-                try item.judge(context.caller)
+                chosen.namespace = old.namespace ?? own.namespace
+                let added = (own.without ?? []).filter { old.without?.contains($0) != true }
+                if !added.isEmpty { chosen.without = (old.without ?? []) + added }
+                try keep(chosen, for: item, context, in: view)
             }
             found[key] = chosen
         }

@@ -90,7 +90,7 @@ extension NodeBackend {
         rule.schedule = schedule.description
         try await catchUp()
         let node = try await backupHome(of: key)
-        let use = try await bucketUse(of: rule.directory, rule.bucket, for: key)
+        let use = try await bucketUse(of: rule.directory, rule.bucket, for: key, schedule: rule)
         rule.bucket = use.access
         do {
             _ = try await calls.ask(VolumeCall.backups(.check(key, rule.order)), ofAny: node, deadline: Self.checkLimit)
@@ -220,16 +220,27 @@ extension NodeBackend {
 
     /// What opens a bucket or repository: what is said, or what was said of that place before, for any volume of the namespace. The
     /// state has it then: so the node with the volume is given the keys.
+    /// - Parameter schedule: the rule that will use the place; nil for a single backup or restore.
     func bucketUse(
-        of place: String, _ given: BucketAccess?, for key: ObjectKey
+        of place: String, _ given: BucketAccess?, for key: ObjectKey, schedule: VolumeBackupRule? = nil
     ) async throws -> BucketUse {
         guard VolumeBackupOrder.isSealed(place) else { return BucketUse() }
         let isBucket = place.hasPrefix(BucketPlace.scheme)
         let content = isBucket ? "the bucket's access keys" : "the repository password"
         let source = isBucket ? " <~/.aws/credentials" : ""
-        let known = try await state.read { try $0.backupPlaces(namespace: key.namespace) }
-        let own = known.first { $0.volume == key && $0.place == place }
-        guard let access = VolumeRecovery.access(to: place, given: given, for: key, known: known) else {
+        let caller = try await currentGrant()
+        let (own, choice) = try await state.read { [grants] view in
+            var user = caller
+            // The leader applies a declaration for whoever deployed it.
+            if user == nil, let schedule {
+                user = try view.get(StoredGrant.records, try CoreWork(key, .backup(schedule)).grantKey(in: view))?.value
+            }
+            return (
+                try view.backupPlaces(namespace: key.namespace, volume: key.name).first { $0.place == place },
+                try TargetChoice(place, given: given, for: key, by: user, isSchedule: schedule != nil, grants, in: view)
+            )
+        }
+        guard let access = choice.access else {
             throw Problem(
                 .badRequest, "no credentials are configured for `\(place)`",
                 hint: "add --credentials NAME, where NAME is a secret with \(content): hivemind secret set "
@@ -242,6 +253,7 @@ extension NodeBackend {
                 hint: "create it with \(content): hivemind secret set \(secret.name)\(source)"
             ).about(Problem.Subject(kind: "secret", secret))
         }
+        if let record = choice.record { try await writePrerequisite(.changeRecords(ChangeRecords([record]))) }
         if own?.bucket == access { return BucketUse(access: access) }
         try await write(.putBackupPlace(PutBackupPlace(volume: key, place: place, bucket: access)))
         let old = PutBackupPlace(volume: key, place: place, bucket: own?.bucket, forgets: own == nil ? true : nil)

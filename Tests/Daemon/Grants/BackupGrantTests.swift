@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import Model
+import Store
+import TestSupport
+import Testing
+
+@testable import Backend
+@testable import DaemonSupport
+@testable import HTTPAPI
+
+/// These tests stop before a node would connect to a bucket.
+@Suite struct BackupGrantTests {
+    private static let volume = WorkScene.key("data")
+    private static let place = "s3://backups/shop"
+    private static let teams = BucketAccess(credentials: "keys", endpoint: "https://127.0.0.1:1")
+    private static let team = Caller(kind: .socket, name: "ci", role: .operator, namespace: "team")
+
+    private static func request<Value>(by caller: Caller, _ body: () async throws -> Value) async throws -> Value {
+        let act = Act(by: caller, what: "backup", kind: .volume, namespace: "team", name: "data")
+        return try await RequestContext(caller: caller, act: act, isAudited: false).perform(body)
+    }
+
+    private static func access(
+        _ scene: WorkScene, by caller: Caller, _ given: BucketAccess? = nil, to place: String = place,
+        isSchedule: Bool = false
+    ) async throws -> BucketAccess? {
+        let rule = isSchedule ? VolumeBackupRule(schedule: "@yearly", directory: place, bucket: given) : nil
+        return try await request(by: caller) {
+            try await scene.backend.bucketUse(of: place, given, for: volume, schedule: rule).access
+        }
+    }
+
+    private static func prepare(_ scene: WorkScene) async throws {
+        try await scene.deploy(WorkScene.web(), by: scene.team)
+        try await scene.send(scene.team, "PUT", "/v1/secrets/keys", #"{"data":"x"}"#)
+    }
+
+    @Test func `an admin inherits a team's endpoint only for data that the team could send there`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            _ = try await Self.access(scene, by: Self.team, Self.teams)
+            #expect(try await Self.access(scene, by: Self.team, isSchedule: true) == Self.teams)
+            #expect(try await Self.access(scene, by: .root, to: "s3://backups/once") == Self.teams)
+            await #expect(throws: Problem.self) { try await Self.access(scene, by: .root, isSchedule: true) }
+
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            for given in [nil, BucketAccess(credentials: "keys")] {
+                for place in [Self.place, "s3://backups/once", "s3://backups/new"] {
+                    await #expect(throws: Problem.self) { try await Self.access(scene, by: .root, given, to: place) }
+                }
+            }
+            let later = Clock.now() + 30 * 86_400_000
+            let unused = try await scene.backend.state.read {
+                try GrantSweeper.unused(in: $0, namespace: "team", now: later)
+            }
+            #expect(unused.isEmpty)
+
+            _ = try await Self.access(scene, by: .root, Self.teams)
+            #expect(try await Self.access(scene, by: .root, isSchedule: true) == Self.teams)
+        }
+    }
+
+    @Test func `a team cannot redirect an admin's bucket, and can use its plain HTTP endpoint`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            let admins = BucketAccess(credentials: "keys", endpoint: "http://127.0.0.1:2")
+            _ = try await Self.access(scene, by: .root, admins, to: "s3://backups/admin")
+            #expect(try await Self.access(scene, by: Self.team, to: "s3://backups/team", isSchedule: true) == admins)
+            let rule = VolumeBackupRule(schedule: "@yearly", directory: "s3://backups/team", bucket: admins)
+            try CoreWork(Self.volume, .backup(rule)).judgeContent(Self.team)
+
+            _ = try await Self.access(scene, by: Self.team, Self.teams)
+            #expect(try await Self.access(scene, by: .root, isSchedule: true) == admins)
+        }
+    }
+
+    @Test func `a team's backup hook does not run after an admin has added a host mount`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            let rule = VolumeBackupRule(
+                schedule: "@yearly", directory: Self.place, bucket: Self.teams, before: "touch /host/ran")
+            func store(dueIn milliseconds: Int64) throws -> Change {
+                .putVolumeBackup(
+                    PutVolumeBackup(
+                        volume: Self.volume, rule: rule, zoneRule: try ZoneFile.rule(of: "UTC").description,
+                        nextAt: Clock.now() + milliseconds, place: Self.place))
+            }
+            _ = try await Self.request(by: Self.team) { try await scene.backend.write(try store(dueIn: 86_400_000)) }
+            #expect(try await scene.grant("backup", "data").state == .active)
+            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+
+            // A duty stores no grant, so this only makes the backup due.
+            try await scene.server.node.write(try store(dueIn: 0))
+            let reason = try await eventually("the backup was tried") { () -> Reason? in
+                try await scene.backend.state.read { try $0.volumeBackup(of: Self.volume)?.reason }
+            }
+            #expect(reason.message.contains("is paused") && reason.message.contains("host path"), "\(reason)")
+            // A single backup to the same target would run the schedule's hook.
+            let manual = try await scene.admin.send(
+                "POST", "/v1/volumes/data/backups?namespace=team", #"{"directory":"\#(Self.place)"}"#)
+            #expect(manual.status == 403, "\(manual.text)")
+        }
+    }
+
+    @Test func `one declared grant covers the volumes of all replicas`() async throws {
+        try await WorkScene.run { scene in
+            var rule = VolumeBackupRule(schedule: "@yearly", directory: Self.place)
+            rule.declared = true
+            let work = { [rule] (name: String) in CoreWork(WorkScene.key(name), .backup(rule)) }
+            let declared = work("pg16-{replica}-data").ownKey
+            let grant = StoredGrant(kind: "socket", name: "ci", role: .operator, namespace: "team")
+            try await scene.server.node.write(
+                .changeRecords(ChangeRecords([try StoredGrant.records.put(declared, grant)])))
+            for (name, isCovered) in [("pg16-12-data", true), ("pg17-12-data", false), ("pg16-0-data", false)] {
+                let item = work(name)
+                let key = try await scene.backend.state.read { try item.grantKey(in: $0) }
+                #expect(key == (isCovered ? declared : item.ownKey), "\(name)")
+            }
+        }
+    }
+}
