@@ -49,7 +49,8 @@ struct SimulatedNode: Sendable {
         model: { request in ServedModelReport(model: "chat", items: [.init("file", .fail, request.text)]) })
 
     /// Each node has threads and a preallocated log, and all tests of a run start at the same time.
-    fileprivate static let slots = Slots(4)
+    fileprivate static let slots = FairSlots(
+        of: "nodes", limits: FairQueue.Limits(slots: 4, slotsPerShare: 4, waitingPerShare: .max, waiting: .max))
     /// The second node of a cluster must not wait for a slot that the first one holds.
     @TaskLocal fileprivate static var holdsSlot = false
 
@@ -61,7 +62,7 @@ func withSimulatedNode(
     _ options: SimulatedNode.Options = SimulatedNode.Options(), _ body: @Sendable (SimulatedNode) async throws -> Void
 ) async throws {
     guard !SimulatedNode.holdsSlot else { return try await runNode(options, body) }
-    try await SimulatedNode.slots.use {
+    try await SimulatedNode.slots.withSlot(for: "tests", within: nil) {
         try await SimulatedNode.$holdsSlot.withValue(true) { try await runNode(options, body) }
     }
 }
