@@ -301,19 +301,26 @@ package final class Agent: Service {
             // Of a schedule: each run takes what the tag means then.
             request.service.imageDigest = try await effects.runtime.resolve(image: request.service.storedImage).digest
         }
-        // The registry decides how long a pull takes, so it holds no slot.
-        try await effects.runtime.pull(image: request.service.storedImage, digest: request.service.imageDigest ?? "")
+        let (image, digest): (String, String) = (request.service.storedImage, request.service.imageDigest ?? "")
+        let held: HeldImage? = try? await effects.runtime.held(image: image)
+        let isStored: Bool = held?.digest == digest && held?.arrival == nil
+        // The registry decides how long a download takes, so it holds no slot.
+        if !isStored { try await effects.runtime.pull(image: image, digest: digest) }
         let slot: FairSlots.Slot = try await slot(for: request)
         defer { slot.release() }
-        return try await start(request)
+        return try await start(request, checkingImage: isStored)
     }
 
-    private func start(_ request: StartRequest) async throws -> StartedContainer {
+    /// - Parameter checkingImage: completes the stored image, if necessary, while the network is set up.
+    private func start(_ request: StartRequest, checkingImage: Bool) async throws -> StartedContainer {
+        let (image, digest): (String, String) = (request.service.storedImage, request.service.imageDigest ?? "")
         async let attachment = attach(request)
+        async let pulled: Void = checkingImage ? effects.runtime.pull(image: image, digest: digest) : ()
         let (mounts, unseeded) = try await mounts(for: request)
         let given = try await files.files(for: request)
         // Containers of earlier attempts use the files that the new one goes on with.
         for container in request.discard { try await effects.runtime.remove(container) }
+        try await pulled
         let network = try await attachment
         try Task.checkCancellation()
         let asking = RunOf(request.service).map { ObjectKey(namespace: request.app.namespace, name: $0.app) }
