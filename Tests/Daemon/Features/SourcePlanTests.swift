@@ -108,6 +108,39 @@ import Testing
         #expect(schedule.wakeAt == 30_100)
     }
 
+    @Test func `the hung checks, deploys and previews of other namespaces delay no namespace's first`() {
+        func sources(in namespace: String, count: Int, branches: [String]) -> [Source] {
+            (0..<count).map { number in
+                let key = ObjectKey(namespace: namespace, name: "app\(number)")
+                var source = Source(key, id: "\(key)", settings: Self.source().settings, grant: Self.source().grant)
+                let heads = Dictionary(uniqueKeysWithValues: branches.map { ($0, Self.commit(1)) })
+                source.observe(.success(Self.branches(heads)), revision: 1, now: Timestamp(milliseconds: 0))
+                return source
+            }
+        }
+        var schedule = SourceSchedule(), all: [Source] = []
+        /// Nothing ends, so this counts the work that starts beside all earlier work.
+        func add(_ more: [Source]) -> Int {
+            all += more
+            return schedule.step(all, paused: [], now: 0).start.count
+        }
+        // A check, production and two previews.
+        #expect(add(sources(in: "hung", count: 1, branches: ["main", "a", "b", "c"])) == 4)
+        // The other 7 checks, and the last deploy.
+        #expect(add(sources(in: "stuck", count: 9, branches: ["main"])) == 8)
+        // A check and a deploy.
+        #expect(add(sources(in: "shop", count: 1, branches: ["main"])) == 2)
+
+        // Production is up to date in this namespace, so only its check and its preview are due.
+        var blog = sources(in: "blog", count: 1, branches: ["main", "a"])[0]
+        let (key, success) = (
+            blog.key, Deployment.Success(commit: Self.commit(1), subject: "", at: Timestamp(milliseconds: 0))
+        )
+        blog[key]?.begin("run", revision: 1)
+        blog[key]?.end("run", .success(success))
+        #expect(add([blog]) == 2)
+    }
+
     /// Work of a former leader keeps running and reports late.
     @Test(arguments: UInt64(1)...20)
     func `apps reach their branches through pushes, outages, syncs and new leaders`(seed: UInt64) {

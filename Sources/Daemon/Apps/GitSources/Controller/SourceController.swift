@@ -73,7 +73,7 @@ package final class SourceController: Controller {
 
     /// The schedule starts fewer jobs than this and is fair between namespaces. Git and the CLI have their own deadlines.
     package var limits: WorkLimits {
-        WorkLimits(workers: 16, workersPerNamespace: 15, deadline: nil, backoff: .seconds(2) ... .seconds(5))
+        WorkLimits(workers: 32, workersPerNamespace: 15, deadline: nil, backoff: .seconds(2) ... .seconds(5))
     }
 
     package func allKeys(in view: StateView) throws -> [Key] {

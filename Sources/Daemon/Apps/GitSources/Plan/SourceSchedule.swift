@@ -103,12 +103,15 @@ package struct SourceSchedule: Sendable {
         return true
     }
 
-    /// Previews leave capacity for production, and one namespace leaves capacity for the others.
+    /// Previews leave capacity for production. The common limits are twice as high for a namespace's first work of a kind, so that
+    /// the hung work of others does not delay it.
     private func hasCapacity(for work: Work) -> Bool {
         let alike: [Work] = running.values.filter { $0.isCheck == work.isCheck }
         let limit: Int = work.isCheck ? Self.checksMax : Self.changesMax
-        let neighbours: Int = alike.count { $0.source.key.namespace == work.source.key.namespace }
-        return alike.count < limit && neighbours < limit - 1 && (!work.isPreview || alike.count(where: \.isPreview) < 2)
+        let own: [Work] = alike.filter { $0.source.key.namespace == work.source.key.namespace }
+        let factor: Int = own.contains { $0.isPreview == work.isPreview } ? 1 : 2
+        guard own.count < limit - 1, alike.count < factor * limit else { return false }
+        return !work.isPreview || alike.count(where: \.isPreview) < factor * 2
     }
 }
 

@@ -8,7 +8,7 @@ internal import Synchronization
 /// Each kind of work has its own slots, so that slow repositories delay no query.
 package final class Runner: Sendable {
     /// A deploy holds its slot during the whole rollout. `SourceSchedule` starts no more work than this.
-    package static let git = Runner(of: "git commands", slots: 12, perShare: 10, patience: nil)
+    package static let git = Runner(of: "git commands", slots: 24, perShare: 10, patience: nil)
 
     private final class Cancellation: Sendable {
         let isSet = Atomic<Bool>(false)
