@@ -114,6 +114,21 @@ import Testing
         }
     }
 
+    @Test func `replies that a namespace does not read fill only its own share of memory`() async throws {
+        try await withTokens { server, tokens in
+            let data = String(repeating: "a", count: 1_000_000)
+            for namespace in ["team", "shop"] { try await server.node.putConfig("large", data, namespace: namespace) }
+            let target = "/v1/configs/large?namespace="
+            let held = try await Self.hold(40, target + "team", tokens.team, server)
+            #expect(held.map(\.status) == Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
+            #expect(try await Self.hold(1, target + "shop", tokens.shop, server).first?.status == 200)
+            for item in held { item.connection.hangUp() }
+            try await eventually("the share is free again") {
+                try await Self.hold(1, target + "team", tokens.team, server).first?.status == 200
+            }
+        }
+    }
+
     @Test func `connections that send nothing make way for new ones`() async throws {
         var limits = RequestLimits()
         limits.connectionsMax = 32

@@ -69,10 +69,7 @@ package final class CallerPool: Sendable {
 
 extension Caller {
     /// The name under which `FairSlots` counts this caller's work. Each request of an administrator has its own.
-    package var share: String {
-        guard case .user(let group, _) = poolClient else { return "administrator \(UInt64.random(in: 0 ... .max))" }
-        return namespace ?? group
-    }
+    package var share: String { shareName ?? "administrator \(UInt64.random(in: 0 ... .max))" }
 
     var poolClient: SharedPool.Client {
         if role == .admin, namespace == nil { return .administrator }

@@ -58,10 +58,15 @@ struct Responder: Sendable {
         var reply: APIReply
         var stream: CallerPool.Slot?
         defer { stream?.release() }
+        var unread: UnreadReply?
         do {
             ListeningSockets.requestsInProgress.add(1, ordering: .relaxed)
             defer { ListeningSockets.requestsInProgress.subtract(1, ordering: .relaxed) }
             reply = try await answer(request, id, &body, &attempt, &stream, writer, channel, started)
+            // A write has already taken effect, so it must get its reply. Public replies are the same for everybody.
+            if let attempt, attempt.route.verb == .read, !attempt.route.isPublic {
+                unread = try UnreadReply.counting(reply, for: attempt.request.caller)
+            }
         } catch let broken as BodyReader.Broken {
             throw broken.cause
         } catch {
@@ -94,6 +99,7 @@ struct Responder: Sendable {
                 "status": "\(reply.status.code)", "microseconds": "\(micros)",
             ])
         try await write(reply, request, id, attempt?.request.caller ?? .nobody, &body, writer, channel)
+        try await unread?.waitUntilSent(on: channel)
     }
 
     /// The log with the request's id. Made when there is something to say: most requests say nothing.
