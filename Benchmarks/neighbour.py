@@ -83,7 +83,7 @@ class Shop:
 
     def __init__(self, team: Team, image: str) -> None:
         self.team, self.node, self.image, self.count = team, team.node, image, 0
-        self.constraint = f"node.name=={self.node.name}"
+        self.constraint = f"node.hostname=={self.node.name}"
         flags = ["--image", image, "--constraint", self.constraint, "--volume", "data:/data"]
         self.node.cli("app", "deploy", "store", "-n", "shop", *flags)
         (self.node.data / "volumes/shop/data/data/file").write_bytes(os.urandom(VOLUME_MEGABYTES << 20))
@@ -222,6 +222,10 @@ def main() -> int:
                 times = shop.measure(SECONDS)
             got = ", ".join(f"{answer}: {count}" for answer, count in sorted(answers.items())) or "none"
             results.append(row(name, times, usual, term(cluster) - before, peak_megabytes(cluster), got))
+            # Input that is denied or fails early costs nothing, so its row would prove nothing.
+            if max(answers, key=answers.__getitem__, default="failed") in ("401", "403", "404", "failed"):
+                print(f"error: most of the input `{name}` did not reach the work that it should cause", file=sys.stderr)
+                results.append(False)
     return int(not all(results))
 
 

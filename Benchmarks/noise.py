@@ -21,7 +21,7 @@ CLIENTS = 8
 
 @dataclass(frozen=True)
 class Team:
-    """An operator's token for one namespace, which calls one node over TLS."""
+    """A token that calls one node over TLS."""
 
     node: Any
     token: str
@@ -82,9 +82,12 @@ def compose(setting: Setting) -> Iterator[Work]:
 
 
 def sql(setting: Setting) -> Iterator[Work]:
+    """A token for one namespace may not query, so this one may read all."""
+    node = setting.team.node
+    viewer = Team(node, node.api("POST", "/v1/tokens", {"name": "viewer", "role": "viewer"})["token"])
     endless = "with recursive r(n) as (values (1) union all select n + 1 from r) select"
     ends = ["count(*) from r", "randomblob(9000) b from r order by b", "hex(zeroblob(400)) from r", "n, n, n from r"]
-    yield [setting.team.request("POST", "/v1/query", {"sql": f"{endless} {end}"}) for end in ends] * (CLIENTS // 4)
+    yield [viewer.request("POST", "/v1/query", {"sql": f"{endless} {end}"}) for end in ends] * (CLIENTS // 4)
 
 
 def sources(setting: Setting, repository: Any, count: int) -> Iterator[Work]:
@@ -119,7 +122,7 @@ def builds(setting: Setting) -> Iterator[Work]:
 def hooks(setting: Setting) -> Iterator[Work]:
     team, volumes = setting.team, [f"hooked{number}" for number in range(CLIENTS)]
     mounts = [word for volume in volumes for word in ("--volume", f"{volume}:/{volume}")]
-    flags = ["--image", setting.image, "--constraint", f"node.name=={team.node.name}", "--stop-timeout", "1s"]
+    flags = ["--image", setting.image, "--constraint", f"node.hostname=={team.node.name}", "--stop-timeout", "1s"]
     team.node.cli("app", "deploy", "hooked", "-n", "noisy", *flags, *mounts)
     team.node.cli("secret", "set", "keys", "-n", "noisy", stdin="testkeyid\ntestsecretkey\n")
     rule = {"schedule": "0 3 1 1 *", "before": "sleep 3000", "directory": "s3://backups/noisy"}
@@ -127,7 +130,7 @@ def hooks(setting: Setting) -> Iterator[Work]:
     paths = [f"/v1/volumes/{volume}/backups" for volume in volumes]
     for path in paths:
         team.call("PUT", f"{path}?now=true", {**rule, "bucket": bucket})
-    yield [team.watch(path, lambda view: "due" if view.get("running_since") else "ended") for path in paths]
+    yield [team.watch(path, lambda view: "running" if view.get("running_since") else "not running") for path in paths]
     for path in paths:
         team.call("DELETE", path)
     team.call("DELETE", "/v1/apps/hooked")
