@@ -7,7 +7,7 @@ import time
 import unittest
 
 from hubs import ControlPlane, Hub, TLSProxy, audit, connect, stamp
-from nodes import Node, NodeTest, eventually, free_port
+from nodes import Cluster, Node, NodeTest, eventually, free_port
 
 QUICK = ("--min-healthy", "0s")
 
@@ -149,6 +149,8 @@ class Commands(SharedNode):
         self.assertEqual(self.link()["role"], "operator")
 
     def test_commands_pause_when_the_admin_who_connected_loses_access(self):
+        # Tokens need a node that serves the API over TCP.
+        self.one = self.enterContext(Cluster(1))[0]
         made = self.one.json("auth", "token", "create", "--role", "admin")
         server = f"https://127.0.0.1:{self.one.api_port}"
         token = ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]

@@ -208,8 +208,8 @@ class Simulated(HelmTest):
         chart(self.path, {"a.yaml": data("ConfigMap", "a", "x") + job("hook", "true", hook="pre-delete,pre-rollback")})
         self.helm("install", "shop", self.path, *team)
         self.first.cli("auth", "token", "revoke", token)
-        self.assertIn("auth grant take helm/shop", self.helm("rollback", "shop", 1, code=5).stderr)
-        self.assertIn("hooks are skipped", self.helm("uninstall", "shop").stderr)
+        self.assertIn("auth grant take helm/shop", self.helm("rollback", "shop", 1, "--timeout=10s", code=5).stderr)
+        self.assertIn("hooks are skipped", self.helm("uninstall", "shop", "--timeout=10s").stderr)
         self.assertEqual(self.names("configs", "jobs", "helm-releases"), [])
 
     def test_size_limit(self):

@@ -82,7 +82,7 @@ class Helm(HelmTest):
         hook = job("hook", "true", mount, claim, hook="pre-delete,pre-rollback")
         self.helm("install", "shop", chart(self.path, {"a.yaml": data("ConfigMap", "a", "x") + hook}), *team)
         for verb in [("uninstall", "shop"), ("rollback", "shop", 1)]:
-            self.assertIn("cannot mount volume `private`", self.helm(*verb, "--yes", code=5).stderr)
+            self.assertIn("cannot mount volume `private`", self.helm(*verb, "--yes", "--timeout=10s", code=5).stderr)
         self.assertEqual(self.names("jobs"), [])
 
         # The header makes these requests with the permissions of a team.
