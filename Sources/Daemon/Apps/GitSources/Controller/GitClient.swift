@@ -41,7 +41,6 @@ struct GitClient: Sendable {
     ]
 
     init(_ source: Source, _ store: SourceStore, in directory: String) async throws {
-        try await store.checkOwner(of: source)
         let settings: SourceSettings = source.settings
         url = try settings.url()
         nodeName = store.backend.identity.name
