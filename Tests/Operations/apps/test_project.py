@@ -167,9 +167,13 @@ class Declarations(NodeTest):
         self.assertEqual(grant(), ("ci", "paused"))
         command = "auth grant take schedule/news-tidy"
         self.assertIn(command, self.one.cli("cron", "trigger", "news-tidy", code=5).stderr)
+        for words in (["cron", "ls"], ["cron", "info", "news-tidy"]):
+            self.assertIn(command, self.one.cli(*words).stderr)
+        self.assertIn(command, str(self.one.json("why", "news")))
         eventually(lambda: any(command in item.get("hint", "") for item in self.one.api("GET", "/v1/alerts")["items"]))
         self.one.cli(*command.split())
         self.assertEqual(grant(), ("root", "active"))
+        self.assertNotIn(command, self.one.cli("cron", "ls").stderr + str(self.one.json("why", "news")))
         news.cli("down")
 
     def test_a_rejected_declaration_deploys_nothing(self):

@@ -20,10 +20,11 @@ struct CronInfo: AsyncParsableCommand {
         let names = try crons.required("schedule")
         let output = try global.result(namespace: scope.namespace)
         try await EachOf.show(names, output) { name in
-            let view = try await global.client(namespace: scope.namespace)
-                .call(CronAPI.get, name, query: read.query)
+            let client = global.client(namespace: scope.namespace)
+            let view = try await client.call(CronAPI.get, name, query: read.query)
             let now = output.terminal.now()
             try output.show(json: view.body, names: [name]) { CronText.block(view.value, now: now).rendered($0) }
+            await PausedSchedules.warn(of: [view.value], client, output)
             output.next("cron history \(name)", afterReading: true)
         }
     }

@@ -19,12 +19,13 @@ struct CronList: AsyncParsableCommand {
 
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
-        let crons = try await global.client(namespace: scope.namespace)
-            .call(CronAPI.list, query: read.query)
+        let client = global.client(namespace: scope.namespace)
+        let crons = try await client.call(CronAPI.list, query: read.query)
         let now = output.terminal.now()
         try output.show(json: crons.body, names: crons.value.items.map(\.name)) {
             CronText.table(crons.value.items, now: now).rendered($0)
         }
+        await PausedSchedules.warn(of: crons.value.items, client, output)
         guard let first = crons.value.items.first else {
             return output.next("cron create NAME --schedule \"0 3 * * *\" --image IMAGE")
         }

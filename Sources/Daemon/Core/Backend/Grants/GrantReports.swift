@@ -37,6 +37,33 @@ extension NodeBackend {
         }
     }
 
+    /// For `why`: the paused schedules that an app declares, and the paused backups of its volumes.
+    func pausedWork(of app: ObjectKey) async throws -> [WhyView.Item] {
+        try await state.read { [grants] view -> [WhyView.Item] in
+            guard try view.meta().level >= .level7 else { return [] }
+            let specs: [ServiceSpec] = try view.services(of: app).filter { !$0.removed }.map(\.spec)
+            let schedules: [String] = specs.flatMap { $0.automation?.schedules ?? [] }.map(\.name)
+            let volumes: [String] = specs.flatMap(\.mounts).compactMap { mount -> String? in
+                if case .volume(let name) = mount.source { name } else { nil }
+            }
+            if schedules.isEmpty, volumes.isEmpty { return [] }
+            let cache = WorkloadCache(view)
+            return try CoreWork.existing(in: view, namespace: app.namespace).compactMap { work -> WhyView.Item? in
+                let name: String = work.key.name
+                let isOwn: Bool =
+                    switch work.kind {
+                    case .schedule: schedules.contains(name)
+                    case .backup: volumes.contains { $0 == name || ReplicaVolumes.stands($0, for: name) }
+                    case .autoscale, .hook: false
+                    }
+                guard isOwn else { return nil }
+                let report: GrantView = try grants.report(on: try work.item(in: view, cache), in: view)
+                return report.state == .paused
+                    ? WhyView.Item(about: "\(report.kind) \(name)", reason: report.reason) : nil
+            }
+        }
+    }
+
     /// Gives stored work the grant of a caller who could store it now.
     package func takeOver(_ wanted: GrantTakeRequest, in namespace: String, by caller: Caller) async throws
         -> ItemList<GrantView>

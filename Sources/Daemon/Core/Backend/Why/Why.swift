@@ -119,6 +119,7 @@ extension NodeBackend {
         items += try await standbyFaults { volume, _ in
             volume.key.namespace == key.namespace && volume.users.contains(key.name)
         }
+        items += try await pausedWork(of: key)
         items += WhyApp.taken(publisher.refusedPorts, of: app, on: identity.name)
         for (node, ports) in await portsTakenElsewhere(among: WhyApp.published(app)) {
             items += WhyApp.taken(ports, of: app, on: node)
