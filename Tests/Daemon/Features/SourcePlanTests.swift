@@ -23,6 +23,14 @@ import Testing
         return Source(shop, id: "id", settings: settings, grant: StoredGrant(kind: "socket", name: "ana", role: .admin))
     }
 
+    @Test func `a build memory of 0 removes the setting`() throws {
+        var (stored, request) = (SourceSettings(git: "https://git.test/shop"), SourceSettings())
+        stored.buildMemoryBytes = 64 << 20
+        #expect(try stored.applying(request).buildMemoryBytes == stored.buildMemoryBytes)
+        request.buildMemoryBytes = 0
+        #expect(try stored.applying(request).buildMemoryBytes == nil)
+    }
+
     @Test func `only addresses of servers and absolute paths are git URLs`() throws {
         for text in ["https://a.test/b%20c.git", "git://[::1]:9418/b", "git@a.test:b/c.git", "ssh://git@a.test:22/~b"] {
             _ = try GitURL(text)

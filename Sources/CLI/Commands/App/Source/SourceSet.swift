@@ -87,7 +87,11 @@ struct SourceSet: AsyncParsableCommand {
         (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
         body.env = try text(envFile).map { Secret($0) }
         body.previewEnv = try text(previewEnvFile).map { Secret($0) }
-        body.buildMemoryBytes = try buildMemory.map { try SizeParser.bytes($0, flag: "--build-memory") }
+        if let buildMemory {
+            // In the API, 0 removes the setting. A size of 0 must still be rejected as too small.
+            body.buildMemoryBytes =
+                buildMemory.isEmpty ? 0 : max(1, try SizeParser.bytes(buildMemory, flag: "--build-memory"))
+        }
         let answer: Answer<SourceView> = try await watch.client.call(SourceAPI.set, watch.name, body: body)
         watch.output.note("saved the source of app `\(watch.name)`")
         if answer.value.settings.credentials != nil, answer.value.settings.git?.hasPrefix("http://") == true {

@@ -46,7 +46,7 @@ extension SourceSettings {
         new.branch = new.branch.map { String($0.trimmingPrefix("refs/heads/")) }
         if request.previewDomain == "" { (new.previewBranches, new.previewTtl, new.previewSecrets) = (nil, nil, nil) }
         take([\SourceSettings.previewBranches, \SourceSettings.previewSecrets])
-        new.buildMemoryBytes = request.buildMemoryBytes ?? buildMemoryBytes
+        if let bytes: Int64 = request.buildMemoryBytes { new.buildMemoryBytes = bytes == 0 ? nil : bytes }
         new.previewDomain = new.previewDomain?.lowercased()
         let files: [String?] = [request.env?.text, request.previewEnv?.text, request.ca, request.knownHosts]
         guard files.allSatisfy({ ($0 ?? "").utf8.count <= 65_536 }) else {
