@@ -170,7 +170,7 @@ struct BuildRun: Sendable {
         }
         return Problem(
             .runtimeUnavailable,
-            "job `\(job.key.name)` ended before its build: \(job.reason?.message ?? job.state.rawValue)",
+            "the build in job `\(job.key.name)` did not finish: \(job.reason?.message ?? job.state.rawValue)",
             hint: "see `hivemind job info \(job.key.name) --namespace \(job.key.namespace)`")
     }
 }
