@@ -86,7 +86,9 @@ struct Workloads: Sendable {
         let current = try view.services(namespace: namespace).map { (app: $0.app, service: $0.spec) }
         items =
             try (current + view.unsettledServices(namespace: namespace)).map {
-                Item(text: "app `\($0.app.name)`", key: $0.app, spec: $0.service)
+                // A job that has started keeps its service until it is deleted.
+                let kind: String = try view.job($0.app) == nil ? "app" : "job"
+                return Item(text: "\(kind) `\($0.app.name)`", key: $0.app, spec: $0.service)
             }
             + view.comingJobs(namespace: namespace).map {
                 Item(text: $0.text, key: $0.key, isSchedule: $0.isSchedule, spec: $0.spec)
