@@ -141,12 +141,12 @@ import Testing
         #expect(problem.code == .busy)
         let left = try #require(try fire(key, 1, fixture))
         #expect(left.state == .cancelled && left.reason?.message.contains("(10000 jobs)") == true)
-        let other = Change.putJob(PutJob(namespace: "other", name: "a", spec: Self.spec()))
-        #expect(try fixture.refusal(other) == nil, "the reserve is for other namespaces")
         #expect(try fixture.state.read { try $0.jobs(state: .cancelled, limit: 5) }.map(\.key) == [left.key])
         let first = try #require(try fixture.state.read { try $0.nextJobs(limit: 1) }.first)
         try end(first, .cancelled, fixture)
         #expect(try fixture.apply(more, request: "r").outcome == .done(.created), "later is not for ever")
+        let other = Change.putJob(PutJob(namespace: "other", name: "a", spec: Self.spec()))
+        #expect(try fixture.refusal(other) == nil, "the reserve is for other namespaces")
     }
 
     @Test func `a job that cannot begin has failed, and leaves nothing behind`() throws {

@@ -32,7 +32,7 @@ import Testing
 
     @Test(
         arguments: [
-            ["memory", "tail -n 999999999 /dev/urandom"], ["disk", "cat /dev/zero > file"],
+            ["memory", "tail -n 999999999 /dev/urandom"], ["disk", "cat /dev/urandom > file"],
             ["disk", "i=0; while :; do : > $i; i=$((i + 1)); done"], ["output", "yes"], ["output", "yes >&2"],
             ["processes", "for i in $(seq 20); do sleep 600 & done; wait"], ["time", "trap '' TERM; sleep 600"],
         ], [false, true])

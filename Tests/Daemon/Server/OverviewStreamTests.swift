@@ -80,10 +80,10 @@ import Testing
             let task = try await server.node.startJob("load").container.task
             server.node.runtime.write("::progress 10", by: task)
             let connection = try await opened(server)
-            let first = try await told(["job"], by: connection)
+            let first = try await told(by: connection) { $0["job"]?.contains(#""progress":10"#) == true }
             #expect(first["job"]?.contains(#""progress":10"#) == true)
             server.node.runtime.write("::progress 42", by: task)
-            let then = try await told(["job"], by: connection)
+            let then = try await told(by: connection) { $0["job"]?.contains(#""progress":42"#) == true }
             #expect(then["job"]?.contains(#""progress":42"#) == true)
             connection.hangUp()
         }

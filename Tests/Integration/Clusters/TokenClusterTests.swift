@@ -39,7 +39,7 @@ extension BlackBox {
                 // By name and address from inside of a container, on another node than those that answer.
                 for task in try await first.ask("/v1/tasks?app=hello").items {
                     let pid = task["pid"].int ?? 0
-                    let name = try await Shell.run(["nsenter", "-t", "\(pid)", "-n", "-m", "--", "nslookup", "hello"])
+                    let name = try await Shell.run(["nsenter", "-t", "\(pid)", "-n", "-m", "/bin/nslookup", "hello"])
                     #expect(name.stdout.contains(vip), "its name from \(task["node"].string ?? ""): \(name)")
                     for _ in 0..<3 {
                         let answer = try await Shell.run(
