@@ -23,7 +23,7 @@ struct BuildTests {
                 == Resources(cpuMillis: 2_000, memoryBytes: (2 << 30) + BuildJob.overheadBytes))
         #expect(
             BuildJob.resources(Self.request(), quota: quota, use: use)
-                == Resources(cpuMillis: 750, memoryBytes: 768 << 20)
+                == Resources(cpuMillis: 561, memoryBytes: 576 << 20)
         )
         #expect(
             BuildJob.resources(Self.request(memory: 4 << 30), quota: quota, use: use).memoryBytes

@@ -25,7 +25,7 @@ class OneNode(BuildTest):
         self.assertEqual(self.jobs(), [])
         self.one.cli("quota", "set", self.team, "--memory", "512m")
         self.sync()
-        self.assertEqual(self.jobs()[0]["spec"]["service"]["resources"]["memory_bytes"], 512 << 20)
+        self.assertEqual(self.jobs()[0]["spec"]["service"]["resources"]["memory_bytes"], 384 << 20)
 
     def test_egress_policies_apply_to_the_steps(self):
         gateway = self.nodes.network.gateway

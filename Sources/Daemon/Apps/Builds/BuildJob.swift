@@ -38,8 +38,9 @@ enum BuildJob {
 
     /// The job's limits, which the quota counts in full. They may still exceed it.
     static func resources(_ request: BuildRequest, quota: NamespaceQuota?, use: NamespaceUse) -> Resources {
-        let freeMemory: Int64? = quota?.memoryBytes.map { max(memoryBytesMin, $0 - use.memoryBytes) }
-        let freeCPU: Int? = quota?.cpuMillis.map { max(cpuMillisMin, $0 - use.cpuMillis) }
+        // A quarter stays free, so that a hung build does not stop the namespace's schedules.
+        let freeMemory: Int64? = quota?.memoryBytes.map { max(memoryBytesMin, ($0 - use.memoryBytes) / 4 * 3) }
+        let freeCPU: Int? = quota?.cpuMillis.map { max(cpuMillisMin, ($0 - use.cpuMillis) / 4 * 3) }
         func withOverhead(_ bytes: Int64?) -> Int64? { bytes.map { min($0, .max / 2) + overheadBytes } }
         return Resources(
             cpuMillis: [request.ceiling.cpuMillis, freeCPU].compactMap(\.self).min(),

@@ -26,7 +26,7 @@ package struct BuildRequest: Sendable {
     package var pulls: Bool = false
     /// For base images that the cluster provides.
     package var basePull: PullPolicy = .missing
-    /// The memory that a step must get. If it is nil, the job takes as much of `ceiling` as the quota has left.
+    /// The memory that a step must get. If it is nil, the job takes as much of `ceiling` as the quota allows.
     package var memoryBytes: Int64?
     package var ceiling: Resources = Resources()
 
