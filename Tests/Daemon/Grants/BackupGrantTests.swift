@@ -36,6 +36,23 @@ import Testing
         try await scene.send(scene.team, "PUT", "/v1/secrets/keys", #"{"data":"x"}"#)
     }
 
+    @Test func `a team cannot end, replace or take over an admin's schedule`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            let rule = VolumeBackupRule(schedule: "@yearly", directory: Self.place, bucket: Self.teams)
+            let change = PutVolumeBackup(
+                volume: Self.volume, rule: rule, zoneRule: "UTC0", nextAt: Clock.now() + 86_400_000, place: Self.place)
+            _ = try await Self.request(by: .root) { try await scene.backend.write(.putVolumeBackup(change)) }
+            let replaced = await #expect(throws: Problem.self) {
+                try await Self.request(by: Self.team) { try await scene.backend.write(.putVolumeBackup(change)) }
+            }
+            #expect(replaced?.code == .forbidden)
+            #expect(try await scene.team.send("DELETE", "/v1/volumes/data/backups?namespace=team").status == 403)
+            #expect(try await scene.takeOver("backup", "data", by: scene.team) == 403)
+            #expect(try await scene.admin.send("DELETE", "/v1/volumes/data/backups?namespace=team").status < 300)
+        }
+    }
+
     @Test func `an admin inherits a team's endpoint only for data that the team could send there`() async throws {
         try await WorkScene.run { scene in
             try await Self.prepare(scene)

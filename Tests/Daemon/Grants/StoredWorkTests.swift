@@ -61,7 +61,8 @@ import Testing
             }
             #expect(try await !work.runs(scene))
             #expect(try await scene.takeOver(work.kind, work.name, by: scene.admin) == 200)
-            #expect(try await work.runs(scene))
+            // The team can still push to a source, so that keeps its limits.
+            #expect(try await work.runs(scene) == (work.kind != "source"))
             #expect(try await scene.backend.grantAlerts().isEmpty)
         }
     }

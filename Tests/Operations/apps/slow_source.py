@@ -87,7 +87,7 @@ class Simulated(SourceTest):
         for flags in (["--interval", "2s"], ["--git", self.repo.url, "--branch", "main"]):
             self.assertIn("keeps the permissions of `team`", self.source("set", *flags, code=None).stderr)
             self.failed("may not run a privileged container")
-        self.assertIn("auth grant take", self.source("set", "--preview-domain", "preview.test", code=5).stderr)
+        self.assertIn("app source set", self.source("set", "--preview-domain", "preview.test", code=5).stderr)
         self.assertEqual((self.view()["owner"], len(self.history())), ("team", 1))
         self.assertIn("you now own the source", self.source("set").stderr)
         self.assertEqual(len(self.history()), 2)

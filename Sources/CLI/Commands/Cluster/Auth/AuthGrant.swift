@@ -72,7 +72,7 @@ struct AuthGrantTake: AsyncParsableCommand {
             let request = GrantTakeRequest(kind: words[0], name: words[1], part: part)
             let reply = try await client.call(GrantAPI.take, body: request)
             try output.show(json: reply.body, names: [text]) { _ in
-                "\(words[0]) `\(words[1])` now runs with your permissions\n"
+                "you have taken over \(words[0]) `\(words[1])`\n"
             }
         }
         output.next("auth grant ls")

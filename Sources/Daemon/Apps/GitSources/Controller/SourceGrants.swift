@@ -17,7 +17,10 @@ struct SourceGrants: StoredWorkSource {
                 assign: { grant in
                     var source: Source = record.value
                     try Self.permit(grant, toChange: source)
-                    source.change(to: source.settings, for: SourceSettings(), by: grant)
+                    // Nobody can review future commits, so the pushers keep the limits that they had.
+                    var limited: StoredGrant = grant
+                    (limited.namespace, limited.without) = (source.grant.namespace, source.grant.without)
+                    source.change(to: source.settings, for: SourceSettings(), by: limited)
                     return [try record.replaced(by: source)]
                 })
         }

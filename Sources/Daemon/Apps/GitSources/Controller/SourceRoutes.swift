@@ -138,7 +138,10 @@ package enum SourceRoutes {
 
     /// Checks the edit of a source whose owner has fewer permissions than the caller, and says who owns it afterwards.
     private static func checkEdit(from old: Source, to new: Source, of owner: Caller, keepsEnv: Bool) throws(Problem) {
-        let hint: String = SourceGrants.work(of: old).takeOverHint, name: String = "`\(old.grant.name)`"
+        let name: String = "`\(old.grant.name)`"
+        let hint: String =
+            "give everyone who can push your permissions: hivemind app source set \(old.key.name) "
+            + "--namespace \(old.key.namespace)"
         guard new.grant != old.grant else {
             do throws(Problem) { try SourceGrants.permit(owner, toRun: new) } catch {
                 throw Problem(.forbidden, "the source keeps the permissions of \(name): \(error.detail)", hint: hint)

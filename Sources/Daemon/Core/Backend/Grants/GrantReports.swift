@@ -120,7 +120,13 @@ extension Grants {
                 hint: "run `hivemind auth grant ls` to list the stored work")
         }
         var seen: Set<RecordID> = []
-        for item in items { try item.judge(caller) }
+        for item in items {
+            try item.judge(caller)
+            guard let old = item.work.grant, old.exceeds(grant) else { continue }
+            throw Problem(
+                .forbidden, "\(caller) has fewer permissions than `\(old.name)`, who stored \(item.work.text)",
+                hint: "ask an operator whose token has no limits")
+        }
         return ChangeRecords(try items.flatMap { try $0.assign(grant) }.filter { seen.insert($0.id).inserted })
     }
 }

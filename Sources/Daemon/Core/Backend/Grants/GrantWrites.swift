@@ -20,6 +20,16 @@ extension NodeBackend {
         try await writePrerequisite(.changeRecords(ChangeRecords(items)))
     }
 
+    /// - Parameter place: nil for all targets.
+    /// - Throws: `forbidden` if a user with more permissions than the running request has set such a schedule.
+    func permit(changingBackupsOf volume: ObjectKey, to place: String?) async throws {
+        guard try RequestContext.required()?.caller.isRestricted == true, let own = try await currentGrant() else {
+            return
+        }
+        try await catchUp()
+        try await state.read { try $0.permit(own, changingBackupsOf: volume, to: place) }
+    }
+
     /// A rename copies grants, and the state machine does not count the copies.
     private func requireRoomForGrants(in namespace: String) async throws {
         let count = try await state.read { try $0.keys(StoredGrant.records, prefix: "\(namespace)/").count }
@@ -48,6 +58,9 @@ extension Grants {
         var found: [ObjectPart: StoredGrant] = [:]
         for work in try impact.storedWork(in: view) {
             let key = work.ownKey
+            if case .backup(let rule) = work.content {
+                try view.permit(own, changingBackupsOf: work.key, to: rule.directory)
+            }
             var (item, chosen) = (try work.item(in: view, cache), own)
             // A deploy changes the workloads too, so only the use of its work can be judged against them.
             if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
@@ -72,6 +85,22 @@ extension Grants {
             throw Problem(.conflict, "\(fact): \(problem.detail)", hint: item.work.takeOverHint)
         }
         if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(item.work.takeOverHint)") }
+    }
+}
+
+extension StateView {
+    /// A declared schedule belongs to its app, so everyone who may deploy the app may change it.
+    fileprivate func permit(_ own: StoredGrant, changingBackupsOf volume: ObjectKey, to place: String?) throws {
+        for rule in try volumeBackups(of: volume).map(\.rule)
+        where rule.declared != true && (place == nil || rule.directory == place) {
+            let record = CoreWork(volume, .backup(rule)).ownKey
+            guard let grant = try get(StoredGrant.records, record)?.value, grant.exceeds(own) else { continue }
+            throw Problem(
+                .forbidden,
+                "`\(own.name)` has fewer permissions than `\(grant.name)`, who set the backups of volume `\(volume)` to "
+                    + Validation.shown(rule.directory),
+                hint: "use another target with --to, or ask an operator whose token has no limits")
+        }
     }
 }
 

@@ -89,6 +89,7 @@ extension NodeBackend {
         var rule = rule
         rule.schedule = schedule.description
         try await catchUp()
+        try await permit(changingBackupsOf: key, to: rule.directory)
         let node = try await backupHome(of: key)
         let use = try await bucketUse(of: rule.directory, rule.bucket, for: key, schedule: rule)
         rule.bucket = use.access
@@ -123,6 +124,7 @@ extension NodeBackend {
     ///   - place: the target whose schedule ends; nil for all.
     ///   - forgets: the cluster also forgets the target, with its endpoint and its list of backups.
     package func endVolumeBackups(_ key: ObjectKey, to place: String?, forgets: Bool) async throws -> UInt64 {
+        try await permit(changingBackupsOf: key, to: place)
         var change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)
         let isOnly = try await state.read { view in
             try view.meta().level < .level6 && view.volumeBackup(of: key)?.rule.directory == place
@@ -141,6 +143,10 @@ extension NodeBackend {
         let node = try await backupHome(of: key)
         let rule = try await state.read { try $0.volumeBackup(of: key, to: asked.directory)?.rule }
         var order = VolumeBackupPlan.order(asked, among: rule)
+        // This would replace the saved endpoint of the schedule's target.
+        if let rule, let bucket = order.bucket, bucket != rule.bucket {
+            try await permit(changingBackupsOf: key, to: rule.directory)
+        }
         // The hooks of a schedule have the permissions of whoever stored them.
         if let rule, order != asked { try await permit(running: CoreWork(key, .backup(rule))) }
         let use = try await bucketUse(of: order.directory, order.bucket, for: key)
