@@ -29,10 +29,10 @@ class OneNode(BuildTest):
 
     def test_egress_policies_apply_to_the_steps(self):
         gateway = self.nodes.network.gateway
-        self.push(f"RUN wget -q -T 3 -O /head {self.repo.serve_http(static=True)}/HEAD")
+        self.push(f"RUN timeout 3 wget -q -O /head {self.repo.serve_http(static=True)}/HEAD")
         self.one.cli("security", "network-policy", "default", "deny", "--egress", "--namespace", self.team)
         self.assertNotEqual(self.set(code=None).returncode, 0)
-        self.assertIn("wget:", self.error())
+        self.assertIn("building at STEP", self.error())
         self.cli("security", "network-policy", "create", "out", "--egress", "--from", "build", "--to", f"{gateway}/32")
         self.sync()
         self.assertIn("ref:", self.read("/head"))
