@@ -33,7 +33,8 @@ class OneNode(BuildTest):
         self.one.cli("security", "network-policy", "default", "deny", "--egress", "--namespace", self.team)
         self.assertNotEqual(self.set(code=None).returncode, 0)
         self.assertIn("building at STEP", self.error())
-        self.cli("security", "network-policy", "create", "out", "--egress", "--from", "build", "--to", f"{gateway}/32")
+        rule = ["--egress", "--from", "build", "--to", f"{gateway}/32", "--namespace", self.team]
+        self.one.cli("security", "network-policy", "create", "out", *rule)
         self.sync()
         self.assertIn("ref:", self.read("/head"))
 
