@@ -4,6 +4,7 @@
 import contextlib
 import http.client
 import json
+import os
 import shutil
 import socket
 import ssl
@@ -103,6 +104,8 @@ def sources(setting: Setting, repository: Any, count: int) -> Iterator[Work]:
 
 def git(setting: Setting) -> Iterator[Work]:
     repository = setting.repository()
+    # A team's git server does not use the CPUs of a node.
+    os.setpriority(os.PRIO_PROCESS, repository.daemon.pid, 19)
     services = {"web": {"image": setting.image, "restart": "always", "deploy": {"replicas": 0}}}
     commit = repository.push({"compose.yaml": json.dumps({"services": services})})
     branches = "".join(f"{commit} refs/heads/feature/ticket-{number:06}\n" for number in range(400_000))
