@@ -89,7 +89,7 @@ package struct OwnedApp: Hashable, Codable, Sendable {
     /// Such as `websites.example.com/blog`.
     package var owner: String
     package var ownerUid: String
-    /// Of the caller that set the owner. It is stored, and never sent.
+    /// The grant of the caller that set the owner. It is stored, and never sent.
     package var grant: StoredGrant?
 
     package init(_ key: ObjectKey, createdAt: Timestamp, owner: String, ownerUid: String) {

@@ -6,7 +6,7 @@ public import Model
 public enum WorkKind: String, Sendable, CaseIterable {
     case autoscale, backup, hook, schedule
 
-    /// The key of a grant includes what the work does. A rollback therefore finds the grant of whoever stored the old
+    /// The key of a grant includes what the work does. A rollback therefore finds the grant of the author of the old
     /// content, and a grant can be written before its work without affecting the work that it replaces.
     public func grantKey(of object: ObjectKey, content: [String]) -> ObjectPart {
         let hash = StableHash.of(content.flatMap { Array($0.utf8) + [0] })

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Backend
 
-/// Work that a limited token has stored can do no more than that token, whoever triggers it.
+/// Work that a limited token has stored can do no more than that token, also when an admin triggers it.
 @Suite struct StoredWorkTests {
     private static func names(_ table: [(names: String, verdict: StoredWorkTable.Verdict)]) -> Set<String> {
         Set(table.flatMap { $0.names.split(separator: " ").map(String.init) })

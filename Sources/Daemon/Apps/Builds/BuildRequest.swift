@@ -3,7 +3,7 @@ package import APIModel
 package import HTTPAPI
 package import Model
 
-/// What to build, and for whom. The front end has checked that the caller may read the two paths.
+/// The input, options and caller of a build. The front end has checked that the caller may read the two paths.
 package struct BuildRequest: Sendable {
     /// Decides which images and registry logins the build can use, and who owns the result.
     package var caller: Caller

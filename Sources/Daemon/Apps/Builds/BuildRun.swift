@@ -15,7 +15,7 @@ struct BuildRun: Sendable {
 
     let backend: NodeBackend
     let request: BuildRequest
-    /// Of the builder's image.
+    /// The digest of the builder's image.
     let digest: String
     let log: BuildLog
 

@@ -23,7 +23,7 @@ struct StoredLink: Codable, Sendable {
     var connectedAt: Timestamp
     /// Differs for every `fleet connect`, so that the leader starts again with the new settings.
     var key: String
-    /// Of the admin who connected the cluster.
+    /// The grant of the admin who connected the cluster.
     var grant: StoredGrant?
 
     init(_ request: FleetRequest, agentId: String) throws(Problem) {

@@ -17,7 +17,7 @@ struct SourceGrants: StoredWorkSource {
                 assign: { grant in
                     var source: Source = record.value
                     try Self.permit(grant, toChange: source)
-                    // Nobody can review future commits, so the pushers keep the limits that they had.
+                    // A review cannot cover future commits, so the pushers keep the limits that they had.
                     var limited: StoredGrant = grant
                     (limited.namespace, limited.without) = (source.grant.namespace, source.grant.without)
                     source.change(to: source.settings, for: SourceSettings(), by: limited)

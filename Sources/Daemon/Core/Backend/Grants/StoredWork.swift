@@ -5,7 +5,7 @@ package import Store
 
 /// Something that a caller has stored and that acts later, such as a schedule or a git source.
 package struct StoredWork: Hashable, Sendable {
-    /// What happens when the user who stored the work loses access to the cluster.
+    /// The effect when the user who stored the work loses access to the cluster.
     package enum Ending: Hashable, Sendable {
         /// The work pauses, and an alert fires.
         case pauses

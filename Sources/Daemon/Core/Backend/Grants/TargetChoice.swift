@@ -27,7 +27,7 @@ struct TargetChoice: Sendable {
     }
 
     /// - Parameters:
-    ///   - user: the grant of whoever uses the target; nil for all permissions.
+    ///   - user: the grant of the caller that uses the target; nil for all permissions.
     ///   - isSchedule: the use outlasts the request, so the volume may gain privileges meanwhile.
     /// - Throws: `conflict` if only an endpoint would fit that the user must confirm.
     init(

@@ -147,7 +147,7 @@ extension NodeBackend {
         if let rule, let bucket = order.bucket, bucket != rule.bucket {
             try await permit(changingBackupsOf: key, to: rule.directory)
         }
-        // The hooks of a schedule have the permissions of whoever stored them.
+        // The hooks of a schedule have the permissions of the user who stored them.
         if let rule, order != asked { try await permit(running: CoreWork(key, .backup(rule))) }
         let use = try await bucketUse(of: order.directory, order.bucket, for: key)
         order.bucket = use.access
@@ -237,7 +237,7 @@ extension NodeBackend {
         let caller = try await currentGrant()
         let (own, choice) = try await state.read { [grants] view in
             var user = caller
-            // The leader applies a declaration for whoever deployed it.
+            // The leader applies a declaration for the user who deployed it.
             if user == nil, let schedule {
                 user = try view.get(StoredGrant.records, try CoreWork(key, .backup(schedule)).grantKey(in: view))?.value
             }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// What a child process of the runner may use, together with all processes that it starts.
+/// The limits of a child process of the runner, together with all processes that it starts.
 package struct RunLimits: Sendable {
     package var time: Duration
     package var memoryBytes: Int
@@ -24,7 +24,7 @@ package struct RunLimitError: Error, Sendable {
     /// The raw values are those that the launcher reports.
     package enum Limit: String, Sendable {
         case time, memory, disk, output, processes
-        /// The disk is nearly full, whoever has filled it.
+        /// The disk is nearly full, for any reason.
         case freeSpace = "free_space"
     }
 

@@ -24,7 +24,7 @@ package struct RunnerJob: Sendable {
     private let directory: String
     private let command: [String]
 
-    /// Of the daemon's variables, the program gets only those for proxies and certificates.
+    /// The program gets only the daemon's environment variables for proxies and certificates.
     /// - Parameter directory: the only place where it can write. The program owns it afterwards, so follow no link in it.
     package init(_ words: [String], in directory: String, limits: RunLimits) {
         self.limits = limits
@@ -52,7 +52,7 @@ package struct RunnerJob: Sendable {
         directory = ""
         command = [files.isEmpty ? "--call" : "--call-as-root", name]
         visiblePaths = files + ["/dev/urandom"]
-        // A backtrace takes seconds, and nobody would read it.
+        // A backtrace takes seconds, and the daemon would discard it.
         environment = ["SWIFT_BACKTRACE": "enable=no"]
     }
 

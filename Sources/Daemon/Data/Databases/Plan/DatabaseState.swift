@@ -50,7 +50,7 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var order: Order?
     /// The creation times of the volumes that the operator must delete. A later volume with the same name stays.
     package var discarded: [Timestamp]?
-    /// Of the callers that chose the bucket of `backup`, gave `order`, and requested `discarded`.
+    /// The grants of the callers that chose the bucket of `backup`, gave `order`, and requested `discarded`.
     package var backupGrant: StoredGrant?
     package var orderGrant: StoredGrant?
     package var removalGrant: StoredGrant?
