@@ -19,6 +19,10 @@ public struct AppPlanView: Hashable, Codable, Sendable {
     public var acceptsFiles: Bool?
     /// Secrets and configs of which running services would get another version: `config/NAME`, `secret/NAME`.
     public var changedFiles: [String]?
+    /// For a project: the verdict on each key of its Compose files.
+    public var findings: [ComposeCheckView.Finding]?
+    /// For a project: the images that the deploy builds first.
+    public var builds: [String]?
 
     public init(
         id: String, name: String, namespace: String, version: UInt64?, services: [ServicePlanView],

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIClient
+package import APIModel
+package import Compose
+internal import Console
+internal import Model
+
+/// The deploy request for a Compose project. `hivemind up` and the daemon both create it here, so they store the same
+/// state and reject the same files. Pure.
+package struct ProjectRelease: Sendable {
+    /// The findings, the builds and the directories to create.
+    package let plan: ProjectPlan
+    /// Every file has its content, whatever its size.
+    package let request: PutAppRequest
+    /// The deployed services that stay as they are, because they belong to another profile or were not chosen.
+    package let kept: Set<String>
+    private let missingVolumes: [String]
+
+    /// - Parameters:
+    ///   - pull: overrides every `pull_policy`.
+    ///   - recreates: all tasks are replaced anyway, so no service keeps the mounts of version 0.2.0.
+    /// - Throws: for a chosen service that the project does not have. `check` throws the other refusals.
+    package init(
+        _ project: Project, on ground: ProjectPlan.Ground, chosen: ChosenServices = ChosenServices(),
+        pull: PullPolicy? = nil, recreates: Bool = false
+    ) throws(CLIError) {
+        var plan: ProjectPlan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
+        for old in recreates ? [] : plan.oldForms(of: ground.present)
+        where Self.isUnchanged(old, of: plan, project: project.name, on: ground) {
+            plan.keep(oldForm: old, of: ground.present)
+        }
+        var services: [ServiceSpec] = plan.services
+        for index in services.indices { services[index].labels[OriginLabel.compose] = project.name }
+        // As with Docker, the services of another profile keep running.
+        let others: Set<String> = Set(project.leftOut.map { ObjectName.make($0) })
+        let own: Set<String> = Set(services.map(\.name))
+        let rest: [ServiceSpec] = ground.present.filter { service in
+            !own.contains(service.name) && (!chosen.names.isEmpty || others.contains(service.name))
+        }
+        services += rest
+        if !chosen.names.isEmpty {
+            // No service waits for one that was left out and has never run.
+            let all: Set<String> = Set(services.map(\.name))
+            for index in services.indices {
+                let needed = services[index].dependsOn?.filter { all.contains($0.service) } ?? []
+                services[index].dependsOn = needed.isEmpty ? nil : needed
+            }
+        }
+        var request: PutAppRequest = PutAppRequest(services: services)
+        request.pull = plan.pull.mapValues { pull ?? $0 }
+        request.volumes = plan.volumeClaims
+        let files: [AppFile] = plan.files.map {
+            AppFile(kind: $0.kind, name: $0.name, data: $0.content, shared: $0.isShared ? true : nil)
+        }
+        request.files = files.isEmpty ? nil : files
+        (self.plan, self.request, kept) = (plan, request, Set(rest.map(\.name)))
+        missingVolumes = plan.externalVolumes.filter { name in
+            !ground.volumes.contains { ReplicaVolumes.stands(name, for: $0) }
+        }
+    }
+
+    /// The configs whose stored content must be in `ground.configs`.
+    package static func comparedConfigs(of project: Project, on ground: ProjectPlan.Ground) -> Set<String> {
+        guard ground.present.contains(where: { !$0[.config].isEmpty }) else { return [] }
+        return Set(ProjectPlan(project, on: ground).oldForms(of: ground.present).flatMap { $0[.config].map(\.name) })
+    }
+
+    /// - Parameter outcome: starts the message.
+    /// - Throws: a usage error that lists the refused keys, or `notFound` for a missing external volume.
+    package func check(_ outcome: String = "nothing was deployed") throws(CLIError) {
+        let refused: [KeyFinding] = plan.refused
+        guard refused.isEmpty else {
+            let hint: String =
+                if refused.allSatisfy({ $0.remedy == .setVariable }) {
+                    "set the environment variable in the shell or in the .env file"
+                } else if refused.allSatisfy({ $0.remedy == .importVolume }) {
+                    "run the `volume import` command above; the Compose file does not need to change"
+                } else {
+                    "edit the Compose file, or add an override file: -f compose.yaml -f override.yaml"
+                }
+            throw .usage("\(outcome): \(refused.prefix(20).map(\.text).joined(separator: "\n"))", hint: hint)
+        }
+        if let name: String = missingVolumes.first {
+            throw CLIError(
+                .notFound, "external volume `\(name)` does not exist", hint: "hivemind volume create \(name)")
+        }
+    }
+
+    /// Whether only the way of mounting directories distinguishes the deployed service from the project's.
+    private static func isUnchanged(
+        _ old: ServiceSpec, of plan: ProjectPlan, project: String, on ground: ProjectPlan.Ground
+    ) -> Bool {
+        var labelled: ServiceSpec = old
+        labelled.labels[OriginLabel.compose] = project
+        guard var deployed: ServiceSpec = ground.present.first(where: { $0.name == old.name }),
+            let wanted: ServiceSpec = try? Validation.service(labelled)
+        else { return false }
+        deployed.imageDigest = nil
+        deployed.mounts.removeAll { mount in
+            ImageVolumes.made(mount, service: old.name, app: plan.app, formerly: ground.formerNames)
+                && !wanted.mounts.contains { $0.target == mount.target }
+        }
+        for kind in FileKind.allCases {
+            for place in deployed[kind].indices { deployed[kind][place].version = nil }
+        }
+        guard deployed.taskFields == wanted.taskFields else { return false }
+        return plan.files.allSatisfy { file in
+            guard file.kind == .config, old[.config].contains(where: { $0.name == file.name }) else { return true }
+            guard let stored: String = ground.configs[file.name] else { return false }
+            return file.isShared || stored.utf8.elementsEqual(file.content.bytes)
+        }
+    }
+}
+
+extension KeyFinding {
+    /// `web: volumes[/data]: … (compose.yaml:7)`
+    package var text: String {
+        let name: Substring = file.split(separator: "/").last ?? ""
+        return "\(service.map { "\($0): " } ?? "")\(key): \(message) (\(name):\(line))".printable
+    }
+}
