@@ -2,6 +2,7 @@
 """Docker's API for deployed apps, images and volumes, and the limited socket of a Compose service."""
 
 import json
+import re
 import socket
 import time
 
@@ -15,15 +16,22 @@ x-base: &base {{image: "{IMAGE}", stop_grace_period: 1s}}
 services:
   web_site:
     <<: *base
-    labels: {{tier: "a=b", traefik.enable: "true"}}
+    labels: {{tier: "a=b", traefik.enable: "true", hivemind.visible-env: "REGION, ZONE"}}
     expose: ["3000"]
     ports: ["8080:8080"]
     volumes: [data:/data]
-    environment: {{PASSWORD: plain-password}}
+    environment:
+      PASSWORD: plain-password
+      ACME_EAB_HMAC_KEY: plain-password
+      VIRTUAL_HOST: shop.test
+      NETWORK_ACCESS: internal
+      HTTPS_METHOD: nohttp
+      ZONE: north
   viewer:
     <<: *base
     container_name: dashboard
     read_only: true
+    environment: {{SERVER_TOKENS: plain-password}}
     entrypoint: [httpd, -f, -p, "8080", -r, plain-password]
     volumes: [/var/run/docker.sock:/var/run/docker.sock]
   writer:
@@ -252,6 +260,14 @@ class Containers(NodeTest):
             self.assertEqual(status, 403)
             self.assertIn("docker_socket: write", reply["message"])
         eventually(lambda: "shop/viewer" in self.one.cli("audit", "export").stdout)
+
+    def test_a_proxy_sees_the_settings_of_a_host_and_finds_its_own_container(self):
+        viewer = self.socket_of("dashboard")
+        shown = {"VIRTUAL_HOST=shop.test", "NETWORK_ACCESS=internal", "HTTPS_METHOD=nohttp", "ZONE=north"}
+        self.assertLessEqual(shown, set(viewer.get(f"/containers/{WEB}/json")["Config"]["Env"]))
+        mounts = self.one.cli("exec", "shop/viewer", "--", "cat", "/.dockerenv", "/proc/self/mountinfo").stdout
+        (own,) = set(re.findall(r"containers/([0-9a-f]{64})/hostname /etc/hostname ", mounts))
+        self.assertEqual(viewer.get(f"/containers/{own}/json")["Name"], "/dashboard")
 
     def test_a_socket_with_write_access_changes_only_its_namespace(self):
         writer = self.socket_of("shop-writer-1")

@@ -183,10 +183,15 @@ struct OCISpec {
             mounts[index].options.removeAll { $0.hasPrefix("size=") }
             mounts[index].options.append("size=\(size)")
         }
+        let etc: String = TaskFiles.etcDirectory(of: container.task, beside: filesDirectory)
+        mounts.append(
+            .init(
+                destination: DockerIdentity.markerPath, type: "bind", source: etc + DockerIdentity.markerPath,
+                options: ["bind", "rprivate", "ro"]))
         for name in TaskFiles.names {
             mounts.append(
                 .init(
-                    destination: "/etc/\(name)", type: "bind", source: "\(filesDirectory)/\(name)",
+                    destination: "/etc/\(name)", type: "bind", source: "\(etc)/\(name)",
                     options: ["rbind", "rprivate", "rw"]))
         }
         // Parents before children; the container's own take the place of ours.

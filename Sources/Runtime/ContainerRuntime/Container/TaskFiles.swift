@@ -13,13 +13,24 @@ struct TaskFiles: Sendable {
 
     func directory(_ id: ContainerID) -> String { "\(root)/\(id.raw)" }
 
+    /// The directory of the files in `names`. Programs such as docker-gen read their container's id from this path in
+    /// `/proc/self/mountinfo`. It is outside `directory`, which version 0.3.0 must be able to remove after a downgrade.
+    static func etcDirectory(of task: TaskID, beside directory: String) -> String {
+        "\(directory)\(etcSuffix)/docker/containers/\(DockerIdentity.id(of: task.pod.raw))"
+    }
+
+    private static let etcSuffix: String = "-etc"
+
     /// Where its image is looked into; the mount itself is seen by one thread only.
     func mountPoint(_ id: ContainerID) -> String { "\(directory(id))/image" }
 
     /// Writes them anew; a few small files, no fsync: a machine that crashed has no containers left to read them.
     func write(_ container: ContainerSpec) throws(RuntimeError) {
         let directory = directory(container.id)
+        let etc: String = Self.etcDirectory(of: container.task, beside: directory)
         try Self.makeDirectories(directory)
+        try Self.makeDirectories(etc)
+        try Self.write("", to: etc + DockerIdentity.markerPath)
         for (name, text) in zip(
             Self.names,
             [
@@ -28,7 +39,7 @@ struct TaskFiles: Sendable {
                     container.nameServers, searching: container.searchDomains, options: container.service.options),
             ])
         {
-            try Self.write(text, to: "\(directory)/\(name)")
+            try Self.write(text, to: "\(etc)/\(name)")
         }
         if let size = container.service.options?.logSize {
             try Self.write("\(size)", to: "\(directory)/\(Self.logSizeName)")
@@ -88,6 +99,12 @@ struct TaskFiles: Sendable {
     /// No error when there is nothing.
     func remove(_ id: ContainerID) throws(RuntimeError) {
         let directory = directory(id)
+        let etc: String = directory + Self.etcSuffix
+        do { if access(etc, F_OK) == 0 { try FileManager.default.removeItem(atPath: etc) } } catch {
+            // Another removal of the same container may have been faster.
+            if access(etc, F_OK) == 0 { throw RuntimeError(.internal, "cannot remove `\(etc)`: \(error)") }
+        }
+        // Version 0.3.0 wrote the files in `names` here.
         for name in Self.names + [Self.readiness, Self.logSizeName, Self.nextHookName] {
             unlink("\(directory)/\(name)")
         }

@@ -21,7 +21,8 @@ extension ContainerdRuntime {
         guard let upper = snapshot.directories("upperdir").first else {
             throw RuntimeError(.runtimeUnavailable, "listing changed files requires the overlayfs snapshotter")
         }
-        let hidden: [String] = ["/dev", "/proc", "/sys"] + TaskFiles.names.map { "/etc/\($0)" }
+        let hidden: [String] =
+            ["/dev", "/proc", "/sys", DockerIdentity.markerPath] + TaskFiles.names.map { "/etc/\($0)" }
         let skipped: Set<String> = Set(hidden + service.mounts.map(\.target))
         return try await Blocking.run { () -> Result<[FileChange], any Error> in
             let layers: [Int32] = ([upper] + snapshot.directories("lowerdir")).map {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
-internal import Crypto
+internal import ContainerRuntime
 internal import FoundationEssentials
 package import Model
 
@@ -39,7 +39,7 @@ extension JSONValue {
 
 package enum DockerID {
     /// 64 hexadecimal digits that are the same on every node.
-    package static func of(_ text: String) -> String { Hexadecimal.text(SHA256.hash(data: Data(text.utf8))) }
+    package static func of(_ text: String) -> String { DockerIdentity.id(of: text) }
 
     package static func random() -> String { Hexadecimal.text((0..<32).map { _ in UInt8.random(in: 0...255) }) }
 
