@@ -107,6 +107,7 @@ extension Validation {
         spec.service.restart = .no
         spec.service.dependsOn = nil
         spec.service.automation = nil
+        spec.service.routes = nil
         spec.service.standalone = nil
         (spec.service.update, spec.service.rollback, spec.service.beforeRelease) = (nil, nil, nil)
         if spec.service.isGlobal {

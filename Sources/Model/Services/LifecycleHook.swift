@@ -25,6 +25,7 @@ extension ServiceSpec {
     /// Prepares the spec for a container that runs another command once. Hooks and declarations belong to the replicas.
     mutating func removeAutomation() {
         automation = nil
+        routes = nil
         options?.postStartHooks = nil
         options?.preStopHooks = nil
         if options?.isEmpty == true { options = nil }

@@ -4,7 +4,7 @@ extension ServiceSpec {
     /// The JSON names of the fields of feature level 7 that are set, in any container of the service.
     var level7Fields: [String] {
         var fields: [(name: String, isSet: Bool)] = [
-            ("routes", routes != nil),
+            ("routes", routes?.isEmpty == false),
             ("depends_on.required", dependsOn?.contains { $0.required != nil } == true),
             ("mounts.propagation", mounts.contains { $0.propagation != nil }),
             ("mounts.no_copy", mounts.contains { $0.noCopy != nil }),
@@ -31,7 +31,7 @@ extension ServiceSpec {
     ///
     /// They are declared ahead of their features, because a new field in this module recompiles the whole product. A feature
     /// that honours a field removes it here, and adds its rules, its check of privileges and its entry in `AppSchema`.
-    var reservedFields: [String] { level7Fields }
+    var reservedFields: [String] { level7Fields.filter { $0 != "routes" } }
 }
 
 extension Validation {

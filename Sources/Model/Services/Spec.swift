@@ -92,7 +92,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var pod: PodSpec?
     /// Nil for a service whose tasks the scheduler places and replaces.
     public var standalone: StandaloneSpec?
-    /// The web routes that belong to the release; nil for none. See `reservedFields`.
+    /// The web routes to this service. In a deploy, nil keeps the present ones and an empty list removes them.
     public var routes: [DeclaredRoute]?
 
     public init(

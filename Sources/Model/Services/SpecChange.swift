@@ -85,19 +85,30 @@ public struct SpecChange: Hashable, Codable, Sendable {
 /// here.
 private enum SpecFields {
     static let environment = "env "
-    static let plurals = ["port": "ports", "volume": "volumes", "label": "labels", "container": "containers"]
+    static let plurals = [
+        "port": "ports", "volume": "volumes", "label": "labels", "container": "containers", "route": "routes",
+    ]
 
     static func of(_ spec: ServiceSpec) throws -> [String: String] {
         var fields: [String: String] = [:]
         guard case .object(var top) = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(spec)) else {
             return fields
         }
-        for key in ["name", "environment", "labels", "ports", "mounts", "automation"] { top[key] = nil }
+        for key in ["name", "environment", "labels", "ports", "mounts", "automation", "routes"] { top[key] = nil }
         if case .object(var options)? = top["options"] {
             for key in ["post_start_hooks", "pre_stop_hooks"] { options[key] = nil }
             top["options"] = .object(options)
         }
         try addAutomation(of: spec, to: &fields)
+        for route in spec.routes ?? [] {
+            let field: String = "route \(route.address)"
+            fields[field] = spec.name
+            guard case .object(let members) = try JSONDecoder().decode(JSONValue.self, from: JSON.encode(route.spec))
+            else { continue }
+            for (key, member) in members where key != "app" && key != "service" {
+                add(member, "\(field) \(key)", to: &fields)
+            }
+        }
         // Listed below, so that the values of their environment variables stay hidden.
         if case .object(var pod)? = top["pod"] {
             pod["containers"] = nil

@@ -86,7 +86,7 @@ extension Validation {
             (service.pod != nil, "a pod"), (service.placement != nil, "placement rules"),
             (service.resources.isReserving, "reservations"), (service.hasReplicaVolumes, "per-replica volumes"),
             (service.secrets != nil || service.configs != nil, "secrets or configs"),
-            (service.beforeRelease != nil, "a before-release command"),
+            (service.beforeRelease != nil, "a before-release command"), (service.routes != nil, "routes"),
             (service.health?.separate != nil, "separate probes"),
             (service.attach != nil && service.attach != .console, "an attach mode other than `console`"),
             (service.ports.contains { $0.mode != .host }, "ports in ingress mode"),

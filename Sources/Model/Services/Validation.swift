@@ -96,6 +96,7 @@ public enum Validation {
             services.append(normalised(service, "services.\(service.name)", &faults))
         }
         checkDependencies(of: services, &faults)
+        checkRoutes(of: &services, app: spec.key.name, &faults)
         for (name, fault) in automationFaults(of: services) { faults.add("services.\(name).automation", fault) }
         // A standalone container names the task of another app.
         checkSharedNetworks(of: services.filter { $0.standalone == nil }, &faults)

@@ -153,6 +153,9 @@ extension Applier {
         if try StateMachine.level(db) >= .level6 {
             try db.run("UPDATE audit_records SET app = ? WHERE namespace = ? AND app = ?", place)
         }
+        if try StateMachine.level(db) >= .level7 {
+            try db.run("UPDATE declared_routes SET app = ? WHERE namespace = ? AND app = ?", place)
+        }
         try db.run("UPDATE apps SET name = ? WHERE namespace = ? AND name = ?", place)
         try db.run(
             "UPDATE apps SET version = ?, updated_at = ? WHERE namespace = ? AND name = ?",
@@ -189,29 +192,17 @@ extension Applier {
                     [try encodeText(spec), app.namespace, app.name, new, row.integer("generation")])
             }
         }
-        for (table, column) in [("releases", "services"), ("release_notes", "given_up")] {
-            let rows = try db.rows(
-                """
-                SELECT release, \(column) AS services FROM \(table)
-                WHERE namespace = ? AND app = ? AND \(column) IS NOT NULL ORDER BY release
-                """, [app.namespace, app.name])
-            for row in rows {
-                var services = try ReleaseService.all(row.text("services"))
-                for index in services.indices {
-                    services[index].name = names.service(services[index].name)
-                    services[index].spec.name = services[index].name
-                }
-                try db.run(
-                    "UPDATE \(table) SET \(column) = ? WHERE namespace = ? AND app = ? AND release = ?",
-                    [try encodeText(services), app.namespace, app.name, row.integer("release")])
+        try editReleases(of: app) { services in
+            for index in services.indices {
+                services[index].name = names.service(services[index].name)
+                services[index].spec.name = services[index].name
             }
         }
     }
 
     private func renameRoutes(_ names: Names) throws {
-        for route in try StateView(db: db).webRoutes(namespace: names.old.namespace)
-        where route.spec.goals.contains(where: { $0.app == names.old.name }) {
-            var spec = route.spec
+        func renamed(_ old: WebRouteSpec) -> WebRouteSpec {
+            var spec = old
             if spec.app == names.old.name {
                 (spec.app, spec.service) = (names.new.name, spec.service.map(names.service))
             }
@@ -222,8 +213,13 @@ extension Applier {
                 }
                 return share
             }
-            try putSpec(spec, of: route.address)
+            return spec
         }
+        for route in try StateView(db: db).webRoutes(namespace: names.old.namespace)
+        where route.spec.goals.contains(where: { $0.app == names.old.name }) {
+            try putSpec(renamed(route.spec), of: route.address)
+        }
+        try editDeclaredRoutes(naming: names.old, renamed)
     }
 
     /// Policies name apps of their own namespace.

@@ -49,6 +49,12 @@ final class Applier {
     var version: Int64 { Int64(bitPattern: index) }
 
     func apply(_ change: Change) throws -> Applied.Outcome {
+        let outcome: Applied.Outcome = try dispatch(change)
+        if case .done = outcome { try advanceRoutes() }
+        return outcome
+    }
+
+    private func dispatch(_ change: Change) throws -> Applied.Outcome {
         switch change {
         case .initializeCluster(let change): try initializeCluster(change)
         case .putNode(let change): try putNode(change)
@@ -118,8 +124,10 @@ final class Applier {
         case .switchAlertRule(let change): try switchAlertRule(change)
         case .putNotifyTarget(let change): try putNotifyTarget(change)
         case .removeNotifyTarget(let change): try removeNotifyTarget(change)
-        case .putWebRoute(let change): try putWebRoute(change)
-        case .removeWebRoute(let change): try removeWebRoute(change)
+        case .putWebRoute(let change):
+            try followManualRoute(change.address, change.spec, in: change.namespace, after: try putWebRoute(change))
+        case .removeWebRoute(let change):
+            try followManualRoute(change.address, nil, in: change.namespace, after: try removeWebRoute(change))
         case .putWebCertificate(let change): try putWebCertificate(change)
         case .setACME(let change): try setACME(change)
         case .setWebFronts(let change): try setWebFronts(change)

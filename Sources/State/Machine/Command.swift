@@ -342,6 +342,8 @@ public struct PutApp: Hashable, Codable, Sendable {
 
     /// The highest level that the command's own fields or one of its services need.
     fileprivate var level: FeatureLevel {
+        // Older nodes would also store an empty list differently.
+        if spec.services.contains(where: { $0.routes != nil }) { return .level7 }
         let own: FeatureLevel =
             files != nil || skipApps != nil || exactSize != nil ? .level6 : canary != nil ? .level5 : .first
         return spec.services.reduce(own) { max($0, $1.level) }

@@ -27,6 +27,9 @@ extension Applier {
         if let outcome = try putStandalone(change, over: existing) { return outcome }
         let present = Present(
             services: try serviceRows(key), rollout: try currentRollout(key), broken: try servicesWithFailedTasks(key))
+        if try StateMachine.level(db) >= .level7 {
+            change.spec = change.spec.keepingRoutes(of: present.services.filter { !$0.removed }.map(\.spec))
+        }
         // Who deploys an app wants it to run.
         let wasStopped = try forgetStop(of: key)
         if existing != nil, !wasStopped, !present.lastFailed, present.broken.isEmpty,
@@ -41,6 +44,7 @@ extension Applier {
         if let problem = try putServices(key, change.spec.services, present, isShare: isShare, finished) {
             return .refused(problem)
         }
+        if let problem = try claimRoutes(of: key) { return .refused(problem) }
         let id = try beginRelease(release, change, after: present, isWhole: isWhole)
         touched.apps.insert(key)
         return .done(.rollout(id: id, created: existing == nil))

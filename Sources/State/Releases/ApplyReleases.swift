@@ -109,6 +109,8 @@ extension Applier {
         let present = try serviceRows(key).filter { !$0.removed }
         let services = try withFiles(of: key, in: release.services, present: present.map(\.spec)).map { service in
             var spec = service
+            // Without a list, the service would keep its present routes.
+            if level >= .level7 { spec.routes = spec.routes ?? [] }
             if !spec.isGlobal,
                 let replicas = present.first(where: { $0.name == spec.name && !$0.spec.isGlobal })?.replicas
             {

@@ -162,6 +162,7 @@ extension Applier {
             }
             try takeFinished(of: service.name, service.generation, key)
         }
+        try markRoutes(of: key)
         // It had its commands, and what runs of it has the traffic from here on.
         try forgetReleaseCommands(of: key)
         try forgetQuietGenerations(of: key, present: true)

@@ -27,18 +27,7 @@ extension Applier {
                         was: "`hivemind app info \(key.name)` shows what it has")))
         }
         let known = try view.webRoute(address)
-        if let other = try owner(of: address, besides: change.namespace) {
-            let isSame = other.domain == address.domain
-            return .refused(
-                Problem(
-                    .conflict,
-                    "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
-                        + (isSame ? "" : ", which has `\(other.domain)`"),
-                    hint: worded(
-                        "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
-                        was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
-                ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace)))
-        }
+        if let problem = try view.refusal(ofDomain: address, in: change.namespace) { return .refused(problem) }
         if let known, known.spec == change.spec { return .done(.unchanged) }
         if known == nil {
             let count = try db.row("SELECT count(*) AS n FROM web_routes")?.integer("n") ?? 0
@@ -96,27 +85,6 @@ extension Applier {
             ])
     }
 
-    /// Whoever has a domain keeps it: another namespace could else take its visitors. A wildcard has those right below it, too, also
-    /// for paths that their own routes are not for.
-    /// - Returns: a domain that stands in the way, and whose it is.
-    private func owner(
-        of address: WebAddress, besides namespace: String
-    ) throws -> (domain: String, namespace: String)? {
-        let rows = try db.rows("SELECT DISTINCT namespace FROM web_routes WHERE domain = ?", [address.domain])
-        let same: [String] = rows.map { $0.text("namespace") }
-        if let other = same.first(where: { $0 != namespace }) { return (domain: address.domain, namespace: other) }
-        // What it has it may change.
-        guard same.isEmpty else { return nil }
-        let row = try db.row(
-            """
-            SELECT domain, namespace FROM web_routes
-            WHERE namespace <> ? AND (domain = ? OR (? AND '*' || substr(domain, instr(domain, '.')) = ?))
-            ORDER BY domain LIMIT 1
-            """, [namespace, address.wildcard, address.isWildcard, address.wildcard])
-        guard let row else { return nil }
-        return (domain: row.text("domain"), namespace: row.text("namespace"))
-    }
-
     func removeWebRoute(_ change: WebRouteChange) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
@@ -145,6 +113,10 @@ extension Applier {
         ).map(WebRouteRow.init)
         for route in shared {
             if let rest = route.spec.without(app.name), rest != route.spec { try putSpec(rest, of: route.address) }
+        }
+        if try StateMachine.level(db) >= .level7 {
+            try db.run("DELETE FROM declared_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
+            try editDeclaredRoutes(naming: app) { $0.app == app.name ? $0 : $0.without(app.name) ?? $0 }
         }
         try db.run("DELETE FROM web_routes WHERE namespace = ? AND app = ?", [app.namespace, app.name])
         if db.changesCount > 0 { try forgetCertificates() }
@@ -246,5 +218,41 @@ extension Applier {
             [WebTables.acme, String(decoding: try JSON.encodeExact(settings), as: UTF8.self)])
         try forgetCertificates()
         return .done(.changed)
+    }
+}
+
+extension StateView {
+    func refusal(ofDomain address: WebAddress, in namespace: String) throws -> Problem? {
+        guard let other = try owner(of: address, besides: namespace) else { return nil }
+        let isSame = other.domain == address.domain
+        return Problem(
+            .conflict,
+            "domain `\(address.domain)` belongs to namespace `\(other.namespace)`"
+                + (isSame ? "" : ", which has `\(other.domain)`"),
+            hint: worded(
+                "delete its routes in that namespace first: hivemind route ls --namespace \(other.namespace)",
+                was: "take its routes away there first: hivemind route ls --namespace \(other.namespace)")
+        ).about(Problem.Subject(kind: "domain", name: address.domain), ownedBy: .namespace(other.namespace))
+    }
+
+    /// Whoever has a domain keeps it: another namespace could else take its visitors. A wildcard has those right below it, too, also
+    /// for paths that their own routes are not for.
+    /// - Returns: a domain that stands in the way, and whose it is.
+    private func owner(
+        of address: WebAddress, besides namespace: String
+    ) throws -> (domain: String, namespace: String)? {
+        let rows = try db.rows("SELECT DISTINCT namespace FROM web_routes WHERE domain = ?", [address.domain])
+        let same: [String] = rows.map { $0.text("namespace") }
+        if let other = same.first(where: { $0 != namespace }) { return (domain: address.domain, namespace: other) }
+        // What it has it may change.
+        guard same.isEmpty else { return nil }
+        let row = try db.row(
+            """
+            SELECT domain, namespace FROM web_routes
+            WHERE namespace <> ? AND (domain = ? OR (? AND '*' || substr(domain, instr(domain, '.')) = ?))
+            ORDER BY domain LIMIT 1
+            """, [namespace, address.wildcard, address.isWildcard, address.wildcard])
+        guard let row else { return nil }
+        return (domain: row.text("domain"), namespace: row.text("namespace"))
     }
 }

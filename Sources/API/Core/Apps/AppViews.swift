@@ -258,6 +258,14 @@ public struct OperationView: Hashable, Codable, Sendable {
     public var rollout: RolloutView
     /// Set once every replica serves the new release: how much longer they must stay healthy for the rollout to succeed.
     public var watchRemainingMs: Int64?
+    /// The parts of the release that are not in effect although its rollout succeeded. The deploy has then failed.
+    public var failures: [Reason]?
+    /// Problems that do not fail the deploy, such as a node that did not respond.
+    public var warnings: [Reason]?
+    /// One line for each route and declaration of the release.
+    public var notes: [String]?
+    /// The URLs of the release's routes that exist already.
+    public var urls: [String]?
 
     public init(id: String, kind: String, app: String, namespace: String, rollout: RolloutView) {
         self.id = id

@@ -19,6 +19,8 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var strict: Bool?
     /// Set for a Compose project.
     public var volumes: VolumeClaims?
+    /// Domains to route to the app's main service, in addition to its routes. A route that exists stays as it is.
+    public var domains: [String]?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

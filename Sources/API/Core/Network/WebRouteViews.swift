@@ -35,6 +35,8 @@ public struct WebRouteView: Hashable, Sendable {
     public var certificateReason: Reason?
     /// Nil if the route is not traced.
     public var traceState: TraceState?
+    /// True if the route is part of its app's release; nil for a route that was created manually.
+    public var declared: Bool?
     public var createdAt: Timestamp
     public var version: UInt64
 
@@ -63,7 +65,7 @@ public struct WebRouteView: Hashable, Sendable {
 extension WebRouteView: Codable {
     private enum Key: String, CodingKey {
         case domain, path, match, namespace, url, state, reason, certificateSource, certificateEndsAt
-        case certificateReason, traceState, createdAt, version
+        case certificateReason, traceState, declared, createdAt, version
     }
 
     public init(from decoder: any Decoder) throws {
@@ -80,6 +82,7 @@ extension WebRouteView: Codable {
         certificateEndsAt = try values.decodeIfPresent(Timestamp.self, forKey: .certificateEndsAt)
         certificateReason = try values.decodeIfPresent(Reason.self, forKey: .certificateReason)
         traceState = try values.decodeIfPresent(TraceState.self, forKey: .traceState)
+        declared = try values.decodeIfPresent(Bool.self, forKey: .declared)
         createdAt = try values.decode(Timestamp.self, forKey: .createdAt)
         version = try values.decode(UInt64.self, forKey: .version)
     }
@@ -98,6 +101,7 @@ extension WebRouteView: Codable {
         try values.encodeIfPresent(certificateEndsAt, forKey: .certificateEndsAt)
         try values.encodeIfPresent(certificateReason, forKey: .certificateReason)
         try values.encodeIfPresent(traceState, forKey: .traceState)
+        try values.encodeIfPresent(declared, forKey: .declared)
         try values.encode(createdAt, forKey: .createdAt)
         try values.encode(version, forKey: .version)
     }

@@ -229,7 +229,8 @@ public struct WebPlan: Hashable, Sendable {
 
     public static func service(named name: String?, of app: String, _ services: [ServiceRow]) -> ServiceRow? {
         let present = services.filter { !$0.removed }
-        if let name { return present.first { $0.name == name } }
+        // A service that left the app serves until its tasks stop, and its routes move only when their new service is ready.
+        if let name { return services.first { $0.name == name } }
         return present.first { $0.name == app } ?? (present.count == 1 ? present.first : nil)
             ?? {
                 let open = present.filter { !$0.spec.ports.isEmpty }; return open.count == 1 ? open.first : nil

@@ -36,6 +36,7 @@ public struct Rollout: Sendable {
     public static let minHealthyMillisecondsStandard: Int64 = 10_000
     /// Clocks of nodes, and those of leaders one after the other, may differ by so much.
     static let clockDifferenceMilliseconds: Int64 = 5_000
+    private static let proxyReloadMilliseconds: Int64 = 2_000
     /// So many restarts of one task during a rollout are a crash loop.
     public static let restartsUntilCrashLoop = 4
     /// Ended tasks kept per service, with their logs, to explain what happened.
@@ -95,7 +96,8 @@ public struct Rollout: Sendable {
         let isReplaced = picture.services.allSatisfy { $0.removed || hasConverged($0) }
         for service in picture.services where service.removed {
             // Nor does it end while some replicas have the release before, which may need it.
-            if (isReplaced || service.spec.hasWritableVolume) && !isHeld || runningRollout?.rollingBack ?? true {
+            let isFree: Bool = isReplaced && (routesMovedAt(from: service).map { now >= $0 } ?? true)
+            if (isFree || service.spec.hasWritableVolume) && !isHeld || runningRollout?.rollingBack ?? true {
                 converge(service, &step)
             } else if isHeld, !isStopped(service), let former = standIn(for: service) {
                 // As long as it is needed, it is made up for.
@@ -108,6 +110,14 @@ public struct Rollout: Sendable {
             return creation.nodes.map { $0.isSubset(of: picture.globals[creation.service.name]?.full ?? []) } ?? false
         }
         if step.changes.isEmpty, isWaiting, let end = success() { step.changes.append(end) }
+    }
+
+    /// When the proxies have had time to load the routes that left a removed service; nil if it had none.
+    /// Its address stops answering sooner than a proxy reloads.
+    private func routesMovedAt(from service: ServiceRow) -> Timestamp? {
+        guard service.removed, service.spec.routes != nil, let rollout = runningRollout else { return nil }
+        let times: [Timestamp] = picture.tasks.filter { $0.goal == .run }.compactMap(since) + [rollout.startedAt]
+        return times.filter { !isAhead($0) }.max().map { $0 + Self.proxyReloadMilliseconds }
     }
 
     // MARK: - What is there
@@ -463,6 +473,7 @@ public struct Rollout: Sendable {
             wakes.append(progressAt(of: rollout) + (deadline(of: rollout) + 1))
         }
         wakes += picture.services.compactMap(pauseEnd)
+        wakes += picture.services.compactMap(routesMovedAt).filter { $0 > now }
         for task in picture.tasks where task.goal == .run {
             guard let started = task.runsSince else { continue }
             if task.status.ready, !isStable(task) {
