@@ -29,7 +29,20 @@ extension Table {
     func findBelowService(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
         if Self.isKubeDNS(name) { return .nameServer }
         if let ports = findPorts(name, client: client, key: &key) { return ports }
-        return findReplica(name, client: client, key: &key)
+        return findReplica(name, client: client, key: &key) ?? findContainer(name, client: client, key: &key)
+    }
+
+    /// A generated host name, or Compose's name for a further replica, such as `shop-web-2`.
+    private func findContainer(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {
+        guard let first = DNSName.split(name[...]), first.rest.isEmpty else { return nil }
+        let text: String = String(decoding: first.label, as: UTF8.self)
+        if let host = taskNames.host(text, client: client) { return .replica(host) }
+        guard let end = text.lastIndex(where: { $0 == "-" || $0 == "_" }),
+            let number = Int(text[end...].dropFirst()), let label = DNSName.label("\(text[...end])1"),
+            case .service(let found, _) = find(label, client: client, key: &key),
+            TaskNames.isContainerName("\(text[...end])1", of: found.service)
+        else { return nil }
+        return found.service.replicas[number].map { .replica($0.value) }
     }
 
     private func findPorts(_ name: [UInt8], client: UInt32?, key: inout [UInt8]) -> Further? {

@@ -125,12 +125,16 @@ final class Responder: Sendable {
                 } else {
                     answer.finishEmpty(DNSRcode.noError, serial: table.serial)
                 }
+            } else if let own = table.taskNames.addresses(
+                scratch.name, of: addresses.service, tasks: tasks, client: client)
+            {
+                answer.finishEndpoints(own, startingAt: 0)
             } else if let vip = addresses.vip, !tasks {
                 answer.finishAddress(vip)
             } else if addresses.endpoints.isEmpty {
                 answer.finishEmpty(DNSRcode.noError, serial: table.serial)
             } else {
-                answer.finishEndpoints(addresses)
+                answer.finishEndpoints(addresses.endpoints, startingAt: addresses.nextStart())
             }
         }
         return .answer(answer.buffer)
@@ -182,11 +186,10 @@ final class Responder: Sendable {
         }
 
         /// As many as fit; a cut answer is never empty, for old musl takes what is there and never asks again by TCP.
-        mutating func finishEndpoints(_ addresses: ServiceAddresses) {
-            let all = addresses.endpoints
+        mutating func finishEndpoints(_ all: [UInt32], startingAt first: Int) {
             let room = limit - buffer.writerIndex - (query.edns == nil ? 0 : Responder.optLength)
             let count = min(all.count, room / (Responder.recordLength + (twins == nil ? 4 : 16)))
-            var index = addresses.nextStart()
+            var index = first
             for _ in 0..<count {
                 writeAddress(all[index], ttl: Responder.endpointTTL)
                 index = index + 1 == all.count ? 0 : index + 1

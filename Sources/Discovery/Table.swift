@@ -22,6 +22,7 @@ final class Table: Sendable {
     private let aliases: ByName<ServiceAddresses>
     private let clients: [UInt32: Client]
     private let networkNames: NetworkNames
+    let taskNames: TaskNames
     private let hasExternals: Bool
     /// Namespaces that other namespaces reach only by names in the zone. Otherwise the tenant of `shop` could answer for every
     /// public domain below `.shop`.
@@ -61,6 +62,7 @@ final class Table: Sendable {
         ranges = table.ranges
         services = table.services
         networkNames = NetworkNames(table)
+        taskNames = TaskNames(table)
         var nodes = ByName<Node>()
         var aliases = ByName<ServiceAddresses>()
         for service in table.services where service.standalone?.contains(where: \.isOpen) ?? true {

@@ -366,8 +366,7 @@ actor NetworkEngine {
             try removeTwins(handles)
             isRidOfTwins = true
         }
-        let published = state.published
-        ports.release { published[$0] == nil }
+        ports.release(except: state.services.flatMap(\.ports) + state.pinned.values.map(\.port) + state.further.keys)
         // Those that cannot be had are tried again, and said, by whoever looks after the network.
         unrelayed = relay.serve(state.relayed, home(node))
 
@@ -431,7 +430,7 @@ actor NetworkEngine {
         let handles = try handles()
         try removeTwins(handles)
         try handles.firewall.removeTable()
-        ports.release { _ in true }
+        ports.release(except: [])
         relay.stop()
         unrelayed = [:]
         let known = Set(try folder.tasks())

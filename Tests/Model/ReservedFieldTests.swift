@@ -12,7 +12,6 @@ import Testing
     private static let mount = #""type": "bind", "source": "/a", "target": "/a""#
     private static let fields: [(name: String, json: String)] =
         [
-            ("depends_on.required", #""depends_on": [{"service": "db", "condition": "started", "required": false}]"#),
             ("mounts.propagation", #""mounts": [{\#(mount), "propagation": "rshared"}]"#),
             ("mounts.no_copy", #""mounts": [{\#(mount), "no_copy": true}]"#),
         ] + options.map { ("options.\($0.key)", #""options": {"\#($0.key)": \#($0.value)}"#) }

@@ -411,7 +411,6 @@ struct Services {
         let (duties, follower) = (peers?.duties, peers?.follower)
         var gated: Effects = effects
         gated.volumes = standbyHost.volumes(forContainers: true)
-        let agent = Agent(effects: gated, files: files, sockets: sockets, log: log, report: { core.observed($0) })
         let publisher = Publisher(
             networking: effects.networking, names: effects.names, log: log,
             hasSharedIPv6: { follower?.hasSharedIPv6 ?? true },
@@ -419,6 +418,9 @@ struct Services {
                 core.programmed(index)
                 follower?.isInForce(index)
             })
+        let agent = Agent(
+            effects: gated, files: files, sockets: sockets, publisher: publisher, log: log,
+            report: { core.observed($0) })
         follower?.onSharedIPv6 { publisher.refresh() }
         let release = EndpointRelease(duties: duties, log: log, released: { core.released($0) })
         core.start(

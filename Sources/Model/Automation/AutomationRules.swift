@@ -80,6 +80,11 @@ extension Validation {
 
     public static func standby(_ item: DeclaredStandby, of spec: ServiceSpec) throws(Problem) {
         try requireVolume(at: item.mount, of: spec)
+        guard !spec.isGlobal else {
+            throw Problem(
+                .invalidSpec, "the volumes of a global service belong to their nodes and cannot fail over",
+                hint: "declare a backup instead")
+        }
         guard (1...7 * 86_400).contains(item.everySeconds) else {
             throw Problem(.invalidSpec, "the interval of a standby must be between 1 second and 7 days")
         }

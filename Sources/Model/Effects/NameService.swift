@@ -50,7 +50,7 @@ public struct NamedService: Hashable, Codable, Sendable {
     public var isAppDefault: Bool
     /// Nil for `dnsrr`.
     public var vip: IPv4Address?
-    /// Ready, sorted.
+    /// The ready tasks, or the starting ones while none is ready; sorted.
     public var endpoints: [IPv4Address]
     /// Other names, in lower case; they may have points.
     public var aliases: [String]
@@ -102,11 +102,36 @@ public struct NameClient: Hashable, Codable, Sendable {
     public var networks: [String]?
     /// The private names of a standalone container, each for a name on those networks; nil for other containers.
     public var links: [String: String]?
+    /// Nil if the names of its own service resolve as they do for other containers.
+    public var own: OwnNames?
 
     public init(address: IPv4Address, app: ObjectKey, servers: OwnNameServers? = nil) {
         self.address = address
         self.app = app
         self.servers = servers
+    }
+}
+
+/// The answers that a container gets for the names of its own service. Its own address always comes first.
+public struct OwnNames: Hashable, Codable, Sendable {
+    public var service: String
+    public var aliases: [String]
+    /// The generated host name, by which the other containers of its app find it; nil if the service sets one.
+    public var hostname: String?
+    /// The addresses of the service's tasks, ready or not. They may include the container's own.
+    public var peers: [IPv4Address]
+    /// True if the names resolve to the container alone, so that no peer can pass its health check for it.
+    public var hidesPeers: Bool
+
+    public init(
+        service: String, aliases: [String] = [], hostname: String? = nil, peers: [IPv4Address] = [],
+        hidesPeers: Bool = false
+    ) {
+        self.service = service
+        self.aliases = aliases
+        self.hostname = hostname
+        self.peers = peers
+        self.hidesPeers = hidesPeers
     }
 }
 

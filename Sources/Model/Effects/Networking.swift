@@ -287,6 +287,11 @@ public struct BalancedService: Hashable, Codable, Sendable {
     public var forwarded: [ServiceDiscovery.Port]?
     /// True if connections are reset when their endpoint leaves, so that clients do not wait for a lost primary.
     public var isExclusive: Bool?
+    /// True if no task is ready, and `endpoints` are starting tasks. Only containers reach them.
+    public var isStarting: Bool?
+
+    /// The endpoints for published ports and web routes.
+    public var publicEndpoints: [IPv4Address] { isStarting == true ? [] : endpoints }
 
     public init(
         vip: IPv4Address, endpoints: [IPv4Address], ports: [PublishedPort], balance: BalanceMode? = nil,

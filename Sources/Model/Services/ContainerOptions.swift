@@ -225,10 +225,11 @@ public struct ServiceDependency: Hashable, Codable, Sendable {
     public var condition: Condition
     /// New tasks of that one bring new ones of this. Nil for no.
     public var restart: Bool?
-    /// False if this service starts even when that one fails; nil for true. See `ServiceSpec.reservedFields`.
+    /// False if this service starts even when that one fails; nil for true.
     public var required: Bool?
 
-    public init(service: String, condition: Condition = .started, restart: Bool? = nil) {
+    public init(service: String, condition: Condition = .started, restart: Bool? = nil, required: Bool? = nil) {
+        self.required = required
         self.service = service
         self.condition = condition
         self.restart = restart

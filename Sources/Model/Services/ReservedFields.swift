@@ -5,7 +5,6 @@ extension ServiceSpec {
     var level7Fields: [String] {
         var fields: [(name: String, isSet: Bool)] = [
             ("routes", routes?.isEmpty == false),
-            ("depends_on.required", dependsOn?.contains { $0.required != nil } == true),
             ("mounts.propagation", mounts.contains { $0.propagation != nil }),
             ("mounts.no_copy", mounts.contains { $0.noCopy != nil }),
         ]

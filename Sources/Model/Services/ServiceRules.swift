@@ -33,12 +33,7 @@ extension Validation {
                     "cannot be \(spec.replicas) for a global service, which has one task on every node",
                     hint: "omit either replicas or the mode")
             }
-            for case .volume(let name) in spec.mounts.map(\.source) {
-                faults.add(
-                    field("mounts"),
-                    "volume \(shown(name)) is stored on one node, but a global service runs on every node",
-                    hint: "mount a host path, or omit the mode")
-            }
+            spec.useNodeVolumes()
         }
         if spec.mode == .replicated { spec.mode = nil }
         if spec.noNewPrivileges == false { spec.noNewPrivileges = nil }
@@ -91,7 +86,7 @@ extension Validation {
         spec.dependsOn = spec.dependsOn?.map { dependency in
             ServiceDependency(
                 service: dependency.service, condition: dependency.condition,
-                restart: dependency.restart == true ? true : nil)
+                restart: dependency.restart == true ? true : nil, required: dependency.required == false ? false : nil)
         }
         if spec.dependsOn?.isEmpty == true { spec.dependsOn = nil }
         spec.networks = networks(spec, field("networks"), &faults)
@@ -251,9 +246,13 @@ extension Validation {
     }
 
     private static func checkPorts(_ ports: [PortSpec], _ field: String, _ faults: inout SpecFaults) {
-        if ports.count > 200 { faults.add(field, "has \(ports.count) entries, more than 200") }
-        var published: Set<String> = []
-        for port in ports.prefix(200) {
+        if ports.count > portsMax {
+            faults.add(
+                field, "has \(ports.count) entries, more than \(portsMax)",
+                hint: "use the host network for so many ports")
+        }
+        var published: [String: [PortSpec]] = [:]
+        for port in ports.prefix(portsMax) {
             if port.containerPort == 0 || port.hostPort == 0 {
                 faults.add(field, "`\(port)` has a port that is not between 1 and 65535")
             }
@@ -266,9 +265,11 @@ extension Validation {
                     hint: "omit the address to publish on all addresses of the node")
             }
             let hostPort = port.hostPort.map(String.init) ?? "any:\(port.containerPort)"
-            if !published.insert("\(hostPort)/\(port.protocol.rawValue)").inserted {
+            let key: String = "\(hostPort)/\(port.protocol.rawValue)"
+            if published[key]?.contains(where: port.overlaps) == true {
                 faults.add(field, "`\(port)` is published twice")
             }
+            published[key, default: []].append(port)
         }
     }
 

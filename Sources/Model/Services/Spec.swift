@@ -199,6 +199,9 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
 
     public var isGlobal: Bool { mode == .global }
 
+    /// The host name of a task's containers if `hostname` is nil.
+    public func generatedHostname(of task: TaskID) -> String { "\(name)-\(task.raw.prefix(6))" }
+
     /// What one task of it takes of its node, and of that node alone.
     public var hostPorts: [PublishedPort] {
         ports.compactMap { port in
@@ -207,17 +210,6 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
                 hostPort: hostPort, containerPort: port.containerPort, protocol: port.protocol,
                 hostAddress: port.hostAddress)
         }
-    }
-
-    /// `port` as the spec publishes it on every node: with its address, if it has but one.
-    public func addressed(_ port: PublishedPort) -> PublishedPort {
-        var port = port
-        port.hostAddress =
-            ports.first {
-                $0.mode == .ingress && $0.protocol == port.protocol && $0.containerPort == port.containerPort
-                    && ($0.hostPort ?? port.hostPort) == port.hostPort
-            }?.hostAddress
-        return port
     }
 
     /// Start-first updates are safe only where two replicas may run side by side on the same data.
@@ -428,6 +420,15 @@ public struct PortSpec: Hashable, Codable, Sendable, CustomStringConvertible {
         `protocol` = try container.decodeIfPresent(PortProtocol.self, forKey: .protocol) ?? .tcp
         mode = try container.decodeIfPresent(PortMode.self, forKey: .mode) ?? .ingress
         hostAddress = try container.decodeIfPresent(IPAddress.self, forKey: .hostAddress)
+    }
+
+    /// Whether two entries with the same host port and protocol conflict. They do not on two different addresses, of which at
+    /// most one is IPv6: the relay has one listener for each port.
+    public func overlaps(_ other: PortSpec) -> Bool {
+        guard hostPort != nil, mode == .ingress, other.mode == .ingress, let own = hostAddress,
+            let theirs = other.hostAddress
+        else { return true }
+        return own == theirs || own.v4 == nil && theirs.v4 == nil
     }
 
     public var description: String {

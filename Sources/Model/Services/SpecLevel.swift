@@ -5,6 +5,8 @@ extension ServiceSpec {
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
         if !level7Fields.isEmpty { return .level7 }
+        if dependsOn?.contains(where: { $0.required != nil }) == true { return .level7 }
+        if hasNodeVolumes || ports.count > 200 || sharesHostPorts { return .level7 }
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if operatorName != nil { return .level6 }
@@ -21,6 +23,11 @@ extension ServiceSpec {
             asksForPlatform,
         ]
         return fifth.contains(true) ? .level5 : .first
+    }
+
+    private var sharesHostPorts: Bool {
+        let named: [HostPort] = ports.compactMap { port in port.hostPort.map { HostPort($0, protocol: port.protocol) } }
+        return Set(named).count < named.count
     }
 
     private var asksForPlatform: Bool {

@@ -6,6 +6,8 @@
 public enum Validation {
     public static let replicasMax = 1000
     public static let servicesMax = 100
+    /// Per service. Every node holds sockets and firewall entries for each port.
+    public static let portsMax: Int = 4096
     public static let memoryBytesMin: Int64 = 4 << 20
     public static let stopTimeoutMillisecondsMax = 3_600_000
     public static let configBytesMax = 1 << 20
@@ -77,17 +79,18 @@ public enum Validation {
                 "services", "has \(plural(spec.services.count, "entry", "entries")), but must have 1 to \(servicesMax)")
         }
         var names: Set<String> = []
-        var hostPorts: [String: String] = [:]
+        var hostPorts: [String: [(service: String, port: PortSpec)]] = [:]
         for service in spec.services {
             if !names.insert(service.name).inserted {
                 faults.add("services", "two services are named \(shown(service.name))")
             }
-            for port in service.ports {
+            for port in service.ports.prefix(portsMax) {
                 guard let hostPort = port.hostPort else { continue }
                 let text = "\(hostPort)/\(port.protocol.rawValue)"
-                if let other = hostPorts.updateValue(service.name, forKey: text), other != service.name {
-                    faults.add("services", "\(shown(other)) and \(shown(service.name)) both publish \(text)")
+                if let other = hostPorts[text]?.last(where: { $0.service != service.name && $0.port.overlaps(port) }) {
+                    faults.add("services", "\(shown(other.service)) and \(shown(service.name)) both publish \(text)")
                 }
+                hostPorts[text, default: []].append((service.name, port))
             }
         }
         var services: [ServiceSpec] = []
@@ -97,6 +100,7 @@ public enum Validation {
         }
         checkDependencies(of: services, &faults)
         checkRoutes(of: &services, app: spec.key.name, &faults)
+        checkNodeVolumes(of: Array(spec.services.prefix(servicesMax)), &faults)
         for (name, fault) in automationFaults(of: services) { faults.add("services.\(name).automation", fault) }
         // A standalone container names the task of another app.
         checkSharedNetworks(of: services.filter { $0.standalone == nil }, &faults)

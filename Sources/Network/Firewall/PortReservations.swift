@@ -6,36 +6,35 @@ internal import Model
 /// Ports published by IPv4, held by bound sockets, so that translation never takes a port from a program of the host unseen,
 /// and no program gets one that would never be reached.
 final class PortReservations {
-    private struct Reservation {
-        /// Nil: every one of the node.
-        var address: IPv4Address?
-        var sockets: [Int32]
-    }
+    /// The sockets of each port, by address; nil stands for every address of the node.
+    private var held: [HostPort: [IPv4Address?: [Int32]]] = [:]
 
-    private var held: [HostPort: Reservation] = [:]
-
-    deinit { release { _ in true } }
-
-    private func holds(_ port: PublishedPort) -> Bool {
-        held[HostPort(port)].map { $0.address == port.hostAddress?.v4 } ?? false
-    }
+    deinit { release(except: []) }
 
     /// False when something of the host has the port, on any address where it would be published.
     func reserve(_ port: PublishedPort) throws(NetworkError) -> Bool {
         guard port.isOnIPv4 else { return true }
-        if holds(port) { return true }
-        // Its own sockets for other addresses would be in the way.
-        release { $0 == HostPort(port) }
+        let (key, address): (HostPort, IPv4Address?) = (HostPort(port), port.hostAddress?.v4)
+        if held[key]?[address] != nil { return true }
+        // A socket for all addresses conflicts with one for a single address.
+        release(key) { $0 == nil || address == nil }
         guard let sockets = try Self.bound(port) else { return false }
-        held[HostPort(port)] = Reservation(address: port.hostAddress?.v4, sockets: sockets)
+        held[key, default: [:]][address] = sockets
         return true
     }
 
-    func release(where unwanted: (HostPort) -> Bool) {
-        for (key, reservation) in held where unwanted(key) {
-            for socket in reservation.sockets { close(socket) }
-            held[key] = nil
+    func release(except wanted: [PublishedPort]) {
+        var kept: [HostPort: Set<IPv4Address?>] = [:]
+        for port in wanted where port.isOnIPv4 { kept[HostPort(port), default: []].insert(port.hostAddress?.v4) }
+        for key in held.keys { release(key) { kept[key]?.contains($0) != true } }
+    }
+
+    private func release(_ key: HostPort, where isUnwanted: (IPv4Address?) -> Bool) {
+        for (address, sockets) in held[key] ?? [:] where isUnwanted(address) {
+            for socket in sockets { close(socket) }
+            held[key]?[address] = nil
         }
+        if held[key]?.isEmpty == true { held[key] = nil }
     }
 
     /// True when a socket of the host is in the way.

@@ -9,6 +9,8 @@ struct RuleElements: Equatable, Sendable {
     enum Collection: String, CaseIterable, Sendable {
         /// VIP : chain
         case svc
+        /// VIPs without a ready endpoint. The node's own programs, such as the web proxy, are refused there.
+        case starting
         /// VIP . slot : endpoint
         case ep
         /// VIP . protocol . port : chain, for ports that are forwarded to another container port
@@ -59,7 +61,8 @@ struct RuleElements: Equatable, Sendable {
         var isSet: Bool {
             switch self {
             case .svc, .ep, .svc_port, .ep_tcp, .ep_udp, .hostport, .hp_tcp, .hp_udp, .bound, .guards, .limits: false
-            case .hp_none, .bound_none, .port_led, .port_refused, .hairpin, .antispoof, .callers, .port_callers,
+            case .starting, .hp_none, .bound_none, .port_led, .port_refused, .hairpin, .antispoof, .callers,
+                .port_callers,
                 .clients, .port_clients, .confined, .goals, .port_goals, .ranges, .port_ranges:
                 true
             }
@@ -107,6 +110,7 @@ struct RuleElements: Equatable, Sendable {
             let chain = use(.virtual, endpoints.count, spreadBy: service.vip.value, service.balance)
             let vip = family.text(service.vip)
             add(.svc, vip, "goto \(chain)")
+            if service.isStarting == true { add(.starting, vip) }
             for (slot, endpoint) in endpoints.enumerated() { add(.ep, "\(vip) . \(slot)", family.text(endpoint)) }
             for port in service.forwarded ?? [] {
                 let chain = use(
@@ -119,7 +123,21 @@ struct RuleElements: Equatable, Sendable {
                 }
             }
         }
-        for port in service.ports { add(port, endpoints, service.balance) }
+        for port in service.ports { add(port, service.publicEndpoints.prefix(Self.endpointsMax), service.balance) }
+    }
+
+    /// The maps for published ports have no address in their key, so it uses those for forwarded ports, and is not counted.
+    mutating func add(_ port: PublishedPort, _ further: RuleState.FurtherAddress) {
+        guard family == .v4, let address = port.hostAddress?.v4 else { return }
+        let key: String = "\(address) . \(Self.element(HostPort(port)))"
+        let endpoints: ArraySlice<IPv4Address> = further.endpoints.prefix(Self.endpointsMax)
+        guard !endpoints.isEmpty else { return add(.bound_none, key) }
+        add(.bound, key, "goto \(use(.forwarded, endpoints.count, spreadBy: UInt32(port.hostPort), further.balance))")
+        for (slot, endpoint) in endpoints.enumerated() {
+            add(
+                port.protocol == .tcp ? .ep_tcp : .ep_udp, "\(address) . \(port.hostPort) . \(slot)",
+                "\(endpoint) . \(port.containerPort)")
+        }
     }
 
     mutating func add(_ pin: PinnedPort) { add(pin.port, [pin.endpoint], nil) }

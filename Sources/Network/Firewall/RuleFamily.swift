@@ -30,7 +30,8 @@ enum RuleFamily: Hashable, Sendable {
         self == .v4
             ? RuleElements.Collection.allCases
             : [
-                .svc, .ep, .svc_port, .ep_tcp, .ep_udp, .hairpin, .antispoof, .guards, .callers, .port_callers,
+                .svc, .starting, .ep, .svc_port, .ep_tcp, .ep_udp, .hairpin, .antispoof, .guards, .callers,
+                .port_callers,
                 .confined, .limits, .goals,
                 .port_goals, .ranges, .port_ranges,
             ]

@@ -6,6 +6,8 @@ struct RuleState: Equatable, Sendable {
     /// Sorted by VIP, so that two states are compared in one pass; with ports nobody else has.
     private(set) var services: [BalancedService] = []
     private(set) var pinned: [HostPort: PinnedPort] = [:]
+    /// Ports whose number one of `services` already publishes on another address.
+    private(set) var further: [PublishedPort: FurtherAddress] = [:]
     var attachments: [LinkName: IPv4Address] = [:]
     /// Of the table that holds it.
     var family = RuleFamily.v4
@@ -15,6 +17,12 @@ struct RuleState: Equatable, Sendable {
     /// By their numbers.
     private(set) var limits: [UInt32: NetworkLimit] = [:]
 
+    struct FurtherAddress: Equatable, Sendable {
+        var vip: IPv4Address
+        var endpoints: [IPv4Address]
+        var balance: BalanceMode?
+    }
+
     /// - Parameter refused: ports not to publish.
     /// - Returns: the state, and the ports left out because an earlier service (by VIP) has them.
     static func make(
@@ -23,7 +31,7 @@ struct RuleState: Equatable, Sendable {
         refused: Set<PublishedPort> = []
     ) -> (state: RuleState, doubled: [PublishedPort]) {
         var state = RuleState(attachments: attachments)
-        var taken: Set<HostPort> = []
+        var taken: [HostPort: [IPAddress?]] = [:]
         var doubled: [PublishedPort] = []
         var all = table.services
         if all.indices.dropFirst().contains(where: { all[$0].vip.value < all[$0 - 1].vip.value }) {
@@ -33,13 +41,24 @@ struct RuleState: Equatable, Sendable {
         for var service in all where state.services.last?.vip.value != service.vip.value {
             var kept: [PublishedPort] = []
             for port in service.ports where !refused.contains(port) {
-                if taken.insert(HostPort(port)).inserted { kept.append(port) } else { doubled.append(port) }
+                let others: [IPAddress?] = taken[HostPort(port)] ?? []
+                if others.isEmpty {
+                    kept.append(port)
+                } else if port.hostAddress != nil, !others.contains(nil), !others.contains(port.hostAddress) {
+                    state.further[port] = FurtherAddress(
+                        vip: service.vip, endpoints: service.publicEndpoints, balance: service.balance)
+                } else {
+                    doubled.append(port)
+                    continue
+                }
+                taken[HostPort(port)] = others + [port.hostAddress]
             }
             service.ports = kept
             state.services.append(service)
         }
         for pin in table.pinned where !refused.contains(pin.port) {
-            if taken.insert(HostPort(pin.port)).inserted {
+            if taken[HostPort(pin.port)] == nil {
+                taken[HostPort(pin.port)] = [pin.port.hostAddress]
                 state.pinned[HostPort(pin.port)] = pin
             } else {
                 doubled.append(pin.port)
@@ -61,6 +80,8 @@ struct RuleState: Equatable, Sendable {
         }
         for (port, pin) in pinned where new.pinned[port] != pin { gone.add(pin) }
         for (port, pin) in new.pinned where pinned[port] != pin { come.add(pin) }
+        for (port, goal) in further where new.further[port] != goal { gone.add(port, goal) }
+        for (port, goal) in new.further where further[port] != goal { come.add(port, goal) }
         for (link, address) in attachments where new.attachments[link] != address { gone.add(link, address) }
         for (link, address) in new.attachments where attachments[link] != address { come.add(link, address) }
         for (number, item) in guards where new.guards[number] != item { gone.add(item) }
@@ -128,9 +149,12 @@ struct RuleState: Equatable, Sendable {
             guard let next else { return true }
             let ports: [PublishedPort] = old?.ports ?? []
             if !Set(old?.endpoints ?? []).isSubset(of: next.endpoints) { return true }
-            if !Set(ports).isSubset(of: next.ports) { return true }
-            if next.ports.contains(where: { $0.protocol == .udp && !ports.contains($0) }) { return true }
+            if old?.publicEndpoints.isEmpty == false, next.isStarting == true { return true }
+            let known: Set<PublishedPort> = Set(ports)
+            if !known.isSubset(of: next.ports) { return true }
+            if next.ports.contains(where: { $0.protocol == .udp && !known.contains($0) }) { return true }
         }
+        if further != new.further { return true }
         if pinned.contains(where: { new.pinned[$0.key] != $0.value }) { return true }
         return new.pinned.contains { $0.key.protocol == .udp && pinned[$0.key] == nil }
     }
@@ -159,9 +183,13 @@ struct RuleState: Equatable, Sendable {
         if ranges.virtual.contains(flow.destination) {
             return service(flow.destination)?.endpoints.contains(flow.answering) != true
         }
-        let goal = published[HostPort(flow.destinationPort, protocol: isTCP ? .tcp : .udp)].flatMap { goal in
-            goal.address == nil || goal.address == flow.destination ? goal : nil
-        }
+        let port: HostPort = HostPort(flow.destinationPort, protocol: isTCP ? .tcp : .udp)
+        let goal: Publication? =
+            published[port].flatMap { $0.address == nil || $0.address == flow.destination ? $0 : nil }
+            ?? further.first { HostPort($0.key) == port && $0.key.hostAddress?.v4 == flow.destination }.map {
+                Publication(
+                    endpoints: $0.value.endpoints, containerPort: $0.key.containerPort, address: flow.destination)
+            }
         if flow.isTranslated {
             guard ranges.containers.contains(flow.answering) else { return false }
             return goal?.endpoints.contains(flow.answering) != true || goal?.containerPort != flow.answeringPort
@@ -187,7 +215,8 @@ struct RuleState: Equatable, Sendable {
         for service in services {
             for port in service.ports where port.isOnIPv4 {
                 found[HostPort(port)] = Publication(
-                    endpoints: service.endpoints, containerPort: port.containerPort, address: port.hostAddress?.v4)
+                    endpoints: service.publicEndpoints, containerPort: port.containerPort, address: port.hostAddress?.v4
+                )
             }
         }
         return found

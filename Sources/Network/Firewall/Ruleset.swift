@@ -191,6 +191,7 @@ struct Ruleset: Hashable, Sendable {
     private var balancing: String {
         """
         map svc { type ipv4_addr : verdict; }
+        set starting { type ipv4_addr; }
         map ep { typeof ip daddr . numgen inc mod 1024 : ip daddr; }
         map svc_port { type ipv4_addr . inet_proto . inet_service : verdict; }
         map ep_tcp { typeof ip daddr . tcp dport . numgen inc mod 1024 : ip daddr . tcp dport; }
@@ -232,6 +233,7 @@ struct Ruleset: Hashable, Sendable {
         }
         chain nat_output {
             type nat hook output priority -105; policy accept;
+            ip daddr @starting accept
             jump balance
         }
         chain nat_postrouting {

@@ -18,6 +18,7 @@ struct TwinRules {
         let astray = "iifname \(links) ip6 daddr != \(space) ct state new fib daddr oif missing"
         return """
             map svc { type ipv6_addr : verdict; }
+            set starting { type ipv6_addr; }
             map ep { typeof ip6 daddr . numgen inc mod 1024 : ip6 daddr; }
             map svc_port { type ipv6_addr . inet_proto . inet_service : verdict; }
             map ep_tcp { typeof ip6 daddr . tcp dport . numgen inc mod 1024 : ip6 daddr . tcp dport; }
@@ -46,6 +47,7 @@ struct TwinRules {
             }
             chain nat_output {
                 type nat hook output priority -105; policy accept;
+                ip6 daddr @starting accept
                 jump balance
             }
             chain nat_postrouting {

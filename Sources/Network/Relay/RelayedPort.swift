@@ -60,10 +60,15 @@ extension RuleState {
         }
         for pin in pinned.values { add(pin.port, to: pin.endpoint, [pin.endpoint], isBySource: false) }
         for service in services {
-            let endpoints = service.endpoints.prefix(RuleElements.endpointsMax)
+            let endpoints = service.publicEndpoints.prefix(RuleElements.endpointsMax)
             for port in service.ports {
                 add(port, to: service.vip, endpoints, isBySource: service.balance == .source)
             }
+        }
+        for (port, goal) in further {
+            add(
+                port, to: goal.vip, goal.endpoints.prefix(RuleElements.endpointsMax),
+                isBySource: goal.balance == .source)
         }
         return found
     }
@@ -72,6 +77,7 @@ extension RuleState {
         guard !guards.isEmpty else { return [:] }
         var published = Set(pinned.values.map(\.endpoint))
         for service in services where !service.ports.isEmpty { published.formUnion(service.endpoints.prefix(1)) }
+        for goal in further.values { published.formUnion(goal.endpoints.prefix(1)) }
         var found: [IPv4Address: NetworkGuard] = [:]
         for item in guards.values {
             for address in item.addresses where published.contains(address) { found[address] = item }

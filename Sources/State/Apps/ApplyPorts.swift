@@ -7,15 +7,18 @@ extension Applier {
     static let automaticPorts: ClosedRange<Int> = 30_000...32_767
 
     func portConflict(_ key: ObjectKey, _ spec: AppSpec) throws -> Problem? {
-        var seen: [HostPort: PortMode] = [:]
+        var seen: [HostPort: [PortSpec]] = [:]
+        let separatesAddresses: Bool = try StateMachine.level(db) >= .level7
         for service in spec.services {
             for port in service.ports {
                 guard let number = port.hostPort else { continue }
                 let name = HostPort(number, protocol: port.protocol)
                 // Services with the same port of their nodes are kept apart by placement.
-                if let other = seen.updateValue(port.mode, forKey: name), other == .ingress || port.mode == .ingress {
+                for other in seen[name] ?? [] where other.mode == .ingress || port.mode == .ingress {
+                    if separatesAddresses, !port.overlaps(other) { continue }
                     return Problem(.invalidSpec, "port \(name) is published twice in app `\(key)`")
                 }
+                seen[name, default: []].append(port)
                 if let owner = try owner(of: name, for: port.mode, besides: key) {
                     return Problem(
                         .portConflict, "port \(name) is published by app `\(owner)`",
@@ -62,10 +65,17 @@ extension Applier {
         }
         var services = services
         var isPublished = services.map { $0.ports.map { _ in false } }
+        let separatesAddresses: Bool = try StateMachine.level(db) >= .level7
+        var named: [HostPort: [PortSpec]] = [:]
         for (index, service) in services.enumerated() {
             for (portIndex, port) in service.ports.enumerated() {
                 guard let hostPort = port.hostPort else { continue }
-                isPublished[index][portIndex] = try publish(hostPort, port, service.name)
+                let name: HostPort = HostPort(hostPort, protocol: port.protocol)
+                // One row reserves the port for the app on all addresses.
+                let isReserved: Bool = separatesAddresses && named[name]?.contains(where: port.overlaps) == false
+                guard try isReserved || publish(hostPort, port, service.name) else { continue }
+                isPublished[index][portIndex] = true
+                named[name, default: []].append(port)
             }
         }
         for keepsChosen in [true, false] {

@@ -27,6 +27,30 @@ extension Applier {
         return numbers
     }
 
+    /// The number of a node in a global service with volumes: that of the volumes it has, else the first one that no node has.
+    func nodeNumber(of service: ServiceRow, on node: NodeID) throws -> Int {
+        let rows = try db.rows(
+            "SELECT name, node FROM volumes WHERE namespace = ? AND node IS NOT NULL ORDER BY name",
+            [service.app.namespace])
+        let here: [String] = rows.filter { $0.text("node") == node.raw }.map { $0.text("name") }
+        let own: [Int] = service.spec.replicaNumbers(among: here)
+        // A node may have several, such as after a restore. It keeps the one that it used last.
+        if own.count > 1, let last = try replicaNumbers(of: service).last[node], own.contains(last) { return last }
+        let taken: Set<Int> = Set(service.spec.replicaNumbers(among: rows.map { $0.text("name") }))
+        return own.first ?? (1...taken.count + 1).first { !taken.contains($0) } ?? 1
+    }
+
+    /// The numbers whose volumes a service needs. Those of a global service exist already, on nodes of the cluster.
+    func volumeNumbers(of spec: ServiceSpec, replicas: Int, in namespace: String) throws -> [Int] {
+        guard spec.hasNodeVolumes else { return Array(ReplicaVolumes.numbers(of: replicas)) }
+        let rows = try db.rows(
+            """
+            SELECT name FROM volumes WHERE namespace = ? AND deleting = 0 AND node IN (SELECT id FROM nodes)
+            ORDER BY name
+            """, [namespace])
+        return spec.replicaNumbers(among: rows.map { $0.text("name") })
+    }
+
     /// Whether all of these volumes are on a node, or nowhere yet, and none of them is about to go.
     func canMount(_ volumes: [String], in namespace: String, on node: NodeID) throws -> Bool {
         try volumes.allSatisfy { name in
@@ -51,7 +75,7 @@ struct ReplicaNumbers {
     /// Of tasks that others are to replace, oldest first.
     private var replaced: [Int] = []
     /// Of the youngest task of each node, ended ones too.
-    private var last: [NodeID: Int] = [:]
+    private(set) var last: [NodeID: Int] = [:]
     /// Nothing below is free.
     private var free = 1
     private var nextReplaced = 0

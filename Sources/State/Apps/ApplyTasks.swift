@@ -15,7 +15,7 @@ extension Applier {
         let keepsNumbers = try StateMachine.level(db) >= .level5
         var numbers: [ObjectKey: [String: ReplicaNumbers]] = [:]
         let moved = try StateView(db: db).movedVolumes()
-        for task in change.tasks {
+        for var task in change.tasks {
             if apps[task.app] == nil {
                 let isStopped = try StateView(db: db).stopTime(of: task.app) != nil
                 apps[task.app] = .some(
@@ -23,8 +23,10 @@ extension Applier {
             }
             if nodes[task.node] == nil { nodes[task.node] = try takesTasks(task.node, change.decidedAt) }
             guard let (app, services) = apps[task.app] ?? nil, !app.deleting, services.first?.spec.standalone == nil,
-                let (service, release) = try self.release(of: task, services, app),
-                try mayStart(task, service.spec, moved, isTaken: nodes[task.node] == true),
+                let (service, release) = try self.release(of: task, services, app)
+            else { continue }
+            if service.spec.hasNodeVolumes { task.replica = try nodeNumber(of: service, on: task.node) }
+            guard try mayStart(task, service.spec, moved, isTaken: nodes[task.node] == true),
                 try mayHave(task.devices, service.spec, on: task.node),
                 try taskHead(task.id) == nil,
                 try isFree(task.address)
@@ -37,7 +39,8 @@ extension Applier {
                 }
                 let own = task.replica.map { service.spec.volumes(of: [$0]) } ?? []
                 guard try canMount(own, in: task.app.namespace, on: task.node),
-                    let replica = numbers[task.app]?[task.service]?.take(for: task)
+                    let replica = service.spec.hasNodeVolumes
+                        ? task.replica : numbers[task.app]?[task.service]?.take(for: task)
                 else { continue }
                 try recordReplica(replica, of: task.id)
                 if service.spec.hasReplicaVolumes { mounts = service.spec.replica(replica).mounts }
@@ -45,6 +48,7 @@ extension Applier {
                 for name in own {
                     let volume = ObjectKey(namespace: task.app.namespace, name: name)
                     _ = try putVolume(PutVolume(volume: volume, node: task.node))
+                    if service.spec.hasNodeVolumes { try use(name, by: task.app) }
                 }
             }
             try take(task.address, kind: "task", owner: "task/\(task.id)")

@@ -115,7 +115,8 @@ extension Applier {
         try db.run("DELETE FROM volume_users WHERE namespace = ? AND app = ?", [app.namespace, app.name])
         var users: [(spec: ServiceSpec, replicas: [Int])] = []
         for service in try serviceRows(app) where !service.removed {
-            users.append((service.spec, Array(ReplicaVolumes.numbers(of: service.replicas))))
+            users.append(
+                (service.spec, try volumeNumbers(of: service.spec, replicas: service.replicas, in: app.namespace)))
         }
         let living = try db.rows(
             """
@@ -134,7 +135,8 @@ extension Applier {
         }
         if let rollout = try currentRollout(app), rollout.state == .running, let previous = rollout.previousRelease {
             for service in try releaseServices(app, previous) {
-                users.append((service.spec, Array(ReplicaVolumes.numbers(of: service.replicas))))
+                users.append(
+                    (service.spec, try volumeNumbers(of: service.spec, replicas: service.replicas, in: app.namespace)))
             }
         }
         for (spec, replicas) in users {
@@ -151,7 +153,7 @@ extension Applier {
         }
     }
 
-    private func use(_ volume: String, by app: ObjectKey) throws {
+    func use(_ volume: String, by app: ObjectKey) throws {
         try db.run(
             "INSERT INTO volume_users VALUES (?, ?, ?) ON CONFLICT DO NOTHING", [app.namespace, volume, app.name])
     }

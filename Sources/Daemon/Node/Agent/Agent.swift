@@ -32,6 +32,7 @@ package final class Agent: Service {
     private let effects: Effects
     private let files: GivenFiles
     private let sockets: any SocketProvider
+    private let publisher: Publisher
     private let log: Logger
     private let report: @Sendable (Observation) -> Void
     private let actions: AsyncStream<Action>
@@ -50,12 +51,13 @@ package final class Agent: Service {
     private static let firstLookMilliseconds: Int64 = 200
 
     package init(
-        effects: Effects, files: GivenFiles, sockets: any SocketProvider, log: Logger,
+        effects: Effects, files: GivenFiles, sockets: any SocketProvider, publisher: Publisher, log: Logger,
         report: @escaping @Sendable (Observation) -> Void
     ) {
         self.effects = effects
         self.files = files
         self.sockets = sockets
+        self.publisher = publisher
         self.log = log
         self.report = report
         // Bounded by construction: the reconciler has at most one action under way per task.
@@ -315,6 +317,8 @@ package final class Agent: Service {
     private func start(_ request: StartRequest, checkingImage: Bool) async throws -> StartedContainer {
         let (image, digest): (String, String) = (request.service.storedImage, request.service.imageDigest ?? "")
         async let attachment = attach(request)
+        // The first instruction of a container may look up its own name.
+        async let published: Void = publisher.settle()
         async let pulled: Void = checkingImage ? effects.runtime.pull(image: image, digest: digest) : ()
         let (mounts, unseeded) = try await mounts(for: request)
         let given = try await files.files(for: request)
@@ -322,6 +326,7 @@ package final class Agent: Service {
         for container in request.discard { try await effects.runtime.remove(container) }
         try await pulled
         let network = try await attachment
+        await published
         try Task.checkCancellation()
         let asking = RunOf(request.service).map { ObjectKey(namespace: request.app.namespace, name: $0.app) }
         let domains = SearchDomains.list(
@@ -332,7 +337,7 @@ package final class Agent: Service {
             app: request.app, mounts: mounts, files: given, networkNamespace: network?.namespacePath,
             address: request.address,
             nameServers: [AddressRanges.nameServer], searchDomains: domains,
-            hostname: request.service.hostname ?? "\(request.service.name)-\(request.task.raw.prefix(6))")
+            hostname: request.service.hostname ?? request.service.generatedHostname(of: request.task))
         container.networkOf = request.networkOf
         let started = try await effects.runtime.start(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }

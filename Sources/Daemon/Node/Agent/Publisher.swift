@@ -20,6 +20,8 @@ package final class Publisher: Service {
     private let latest = Mutex<(names: NameTable, balancing: BalancingTable)?>(nil)
     private let changes: AsyncStream<Void>
     private let changed: AsyncStream<Void>.Continuation
+    /// The index of the newest tables that were applied, or that failed to apply.
+    private let attempted: Mutex<UInt64> = Mutex(0)
     private let refused = Mutex<[PublishedPort]>([])
 
     /// - Parameter hasSharedIPv6: whether the containers of all nodes are reached by IPv6; `refresh` when that changes.
@@ -43,6 +45,15 @@ package final class Publisher: Service {
     package func publish(_ names: NameTable, _ balancing: BalancingTable) {
         latest.withLock { $0 = (names, balancing) }
         changed.yield()
+    }
+
+    /// Waits for the tables that were published so far, for at most two seconds.
+    func settle() async {
+        guard let wanted = latest.withLock({ $0?.balancing.index }) else { return }
+        let end: ContinuousClock.Instant = .now + .seconds(2)
+        while attempted.withLock({ $0 < wanted }), ContinuousClock.now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(2))
+        }
     }
 
     /// Publishes the same again: what else counts has changed.
@@ -74,7 +85,9 @@ package final class Publisher: Service {
             // Clients try such an address first, and wait long where nobody answers.
             if hasSharedIPv6() { tables.names.twins = await networking.twins() }
             await names.publish(tables.names)
+            let index: UInt64 = tables.balancing.index
             do {
+                defer { attempted.withLock { $0 = index } }
                 let refused = try await networking.program(tables.balancing)
                 let before = self.refused.withLock { old in
                     defer { old = refused }
@@ -83,7 +96,7 @@ package final class Publisher: Service {
                 for port in refused where !before.contains(port) {
                     log.error("cannot publish port: another program uses it", metadata: ["port": "\(port)"])
                 }
-                done(tables.balancing.index)
+                done(index)
             } catch {
                 log.warning("cannot apply network rules; will retry", metadata: ["error": "\(error)"])
                 try? await Task.sleep(for: .milliseconds(500))

@@ -67,6 +67,12 @@ extension NodeBackend {
         let scheduler = Scheduler(try ClusterPicture(view), now: now)
         let keys = Set(group.map { ObjectKey(namespace: key.namespace, name: $0) })
         for service in services {
+            if service.spec.hasNodeVolumes, !service.spec.replicaNumbers(among: [key.name]).isEmpty {
+                throw Problem(
+                    .conflict,
+                    "volume `\(key.name)` belongs to its node: app `\(service.app.name)` is global and has one on "
+                        + "each node", hint: "back it up, and restore the backup into the other node's volume")
+            }
             let numbers = service.spec.hasReplicaVolumes ? Array(ReplicaVolumes.numbers(of: service.replicas)) : []
             guard !group.isDisjoint(with: service.spec.volumes(of: numbers)) else { continue }
             let hasPath = service.spec.mounts.contains { mount in

@@ -88,7 +88,7 @@ extension NodeBackend {
                 guard wanted.count(where: { !$0.isQuiet }) < service.replicas, !picture.isStopped,
                     !picture.stoppedServices.contains(service.name)
                 else { continue }
-                if service.spec.hasReplicaVolumes {
+                if service.spec.hasReplicaVolumes, !service.spec.isGlobal {
                     items += picture.missingReplicas(of: service).map { number in
                         WhyView.Item(
                             about: "replica \(number) of service \(service.name)",

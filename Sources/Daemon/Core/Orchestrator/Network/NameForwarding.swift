@@ -19,7 +19,11 @@ struct NameForwarding {
     static func permitted(_ clients: [NameClient], _ balancing: BalancingTable) -> [NameClient] {
         guard clients.contains(where: { $0.servers != nil }) else { return clients }
         let forwarding = NameForwarding(clients, balancing)
-        return clients.map { NameClient(address: $0.address, app: $0.app, servers: forwarding.servers(of: $0)) }
+        return clients.map { client in
+            var permitted: NameClient = client
+            permitted.servers = forwarding.servers(of: client)
+            return permitted
+        }
     }
 
     private init(_ clients: [NameClient], _ balancing: BalancingTable) {

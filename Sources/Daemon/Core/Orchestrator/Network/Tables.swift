@@ -98,7 +98,12 @@ public enum Tables {
             }
         }
         endpoints.merge(doubtful) { serving, _ in serving }
-        let published = Dictionary(grouping: ports) { ServiceKey(app: $0.app, service: $0.service) }
+        let published: [ObjectKey: [PortRow]] = Dictionary(grouping: ports, by: \.app)
+        var ownNames: [TaskID: OwnNames] = [:]
+        for service in services where roles[service.app]?[service.name] == nil {
+            let own: [TaskRow] = tasksOf[ServiceKey(app: service.app, service: service.name)] ?? []
+            ownNames.merge(StartingTasks.ownNames(of: service, among: own, silent: silent)) { $1 }
+        }
         // A service that left the app keeps its name as long as something of it serves.
         let services = services.filter {
             !$0.removed || endpoints[ServiceKey(app: $0.app, service: $0.name)] != nil
@@ -115,11 +120,13 @@ public enum Tables {
             let ready: [IPv4Address] =
                 assigned.map { roles in own.filter { $0.id == roles.primary && $0.goal == .run }.map(\.address) }
                 ?? (endpoints[key] ?? []).sorted()
+            let starting: [IPv4Address] =
+                ready.isEmpty && assigned == nil ? StartingTasks.endpoints(of: service, among: own, silent: silent) : []
             let siblings = perApp[service.app] ?? []
             let isDefault = service.name == service.app.name || (siblings.count == 1 && !service.removed)
             var name = NamedService(
                 app: service.app, service: service.name, isAppDefault: isDefault,
-                vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready,
+                vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready + starting,
                 aliases: service.removed ? [] : service.spec.aliases ?? [], ports: listening(service.spec))
             name.replicas = replicas(own, silent: silent)
             name.hosts = hosts(service.spec, name.replicas)
@@ -142,10 +149,11 @@ public enum Tables {
                 let canary: CanaryWeight? = assigned == nil ? canaries[service.app]?[service.name] : nil
                 balanced.append(
                     BalancedService(
-                        vip: vip, endpoints: canary?.slots(ready, of: own) ?? ready,
-                        ports: (published[key] ?? []).map { service.spec.addressed($0.port) }.sorted(),
+                        vip: vip, endpoints: starting.isEmpty ? canary?.slots(ready, of: own) ?? ready : starting,
+                        ports: publishedPorts(of: service, published[service.app] ?? []),
                         balance: service.spec.balance, forwarded: service.spec.discovery?.forwarded))
                 if assigned != nil { balanced[balanced.count - 1].isExclusive = true }
+                if !starting.isEmpty { balanced[balanced.count - 1].isStarting = true }
             }
         }
         let pinned = tasks.filter { $0.node == node && isEndpoint($0) }.flatMap { task in
@@ -159,6 +167,7 @@ public enum Tables {
                     address: task.address, app: app ?? task.app, servers: NameForwarding.named(by: task.spec))
                 client.networks = task.spec.standalone?.endpoints.map(\.network) ?? task.spec.networks
                 client.links = task.spec.standalone.map { $0.links ?? [:] }
+                client.own = ownNames[task.id]
                 return client
             }
             .sorted { $0.address < $1.address }
@@ -168,6 +177,23 @@ public enum Tables {
                 index: index, services: balanced.sorted { $0.vip < $1.vip },
                 pinned: pinned.sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) })
         )
+    }
+
+    /// - Parameter rows: those of its app. A row reserves a port for the app; the specs say on which addresses it is published.
+    private static func publishedPorts(of service: ServiceRow, _ rows: [PortRow]) -> [PublishedPort] {
+        var bound: [HostPort: [PublishedPort]] = [:]
+        for port in service.spec.ports where port.mode == .ingress && port.hostAddress != nil {
+            guard let number = port.hostPort else { continue }
+            bound[HostPort(number, protocol: port.protocol), default: []].append(
+                PublishedPort(
+                    hostPort: number, containerPort: port.containerPort, protocol: port.protocol,
+                    hostAddress: port.hostAddress))
+        }
+        return rows.flatMap { (row: PortRow) -> [PublishedPort] in
+            let own: [PublishedPort]? = bound.isEmpty ? nil : bound[HostPort(row.port)]
+            if row.service == service.name { return own ?? [row.port] }
+            return service.removed ? [] : own ?? []
+        }.sorted()
     }
 
     /// The endpoints of a standalone container, with its name and host name among the aliases.

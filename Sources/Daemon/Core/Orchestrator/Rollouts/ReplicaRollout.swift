@@ -107,7 +107,8 @@ extension Rollout {
 
     /// Why a release does not get further where nothing went wrong with it.
     var closedNode: Reason? {
-        for service in picture.services where service.spec.hasReplicaVolumes && !service.removed {
+        for service in picture.services
+        where service.spec.hasReplicaVolumes && !service.spec.isGlobal && !service.removed {
             let old = tasks(of: service).first {
                 $0.goal == .run && $0.generation != service.generation && picture.closed[$0.node] != nil
             }

@@ -179,7 +179,8 @@ public struct Rollout: Sendable {
             // What a node that is down has of it, no other can mount.
             .filter { !$0.status.state.isTerminal && !picture.down.contains($0.node) }
         guard !leaving.isEmpty else { return false }
-        let numbers = service.spec.hasReplicaVolumes ? ReplicaVolumes.numbers(of: service.replicas) : 1..<2
+        var numbers: [Int] = service.spec.hasReplicaVolumes ? Array(ReplicaVolumes.numbers(of: service.replicas)) : [1]
+        if service.spec.hasNodeVolumes { numbers = leaving.map { $0.replica ?? 1 } }
         let mine = Set(numbers.flatMap { service.spec.replica($0).writableSources })
         return leaving.contains { !mine.isDisjoint(with: $0.ownSpec.writableSources) }
     }

@@ -18,7 +18,7 @@ extension Rollout {
 
     /// Nothing fails by itself while somebody has the release rest.
     func judgement() -> Judgement {
-        var judgement = Judgement()
+        var judgement = Judgement(forgiven: failedOptionalTasks)
         guard let rollout = runningRollout, !isPaused else { return judgement }
         if !rollout.rollingBack {
             for service in picture.services {
@@ -31,6 +31,7 @@ extension Rollout {
                         return judgement
                     }
                 }
+                failures.removeAll { judgement.forgiven.contains($0.task.id) }
                 let rules = service.spec.update
                 let tolerated = (rules?.maxFailurePermille ?? 0) * service.replicas / 1000
                 if failures.count <= tolerated || rules?.failureAction == .continue {
@@ -100,6 +101,8 @@ extension Rollout {
         }
         return .endRollout(EndRollout(id: rollout.id, outcome: .failed(reason, task: task?.id)))
     }
+
+    func hasFailed(_ task: TaskRow) -> Bool { failure(task) != nil }
 
     private func failure(_ task: TaskRow) -> Failure? {
         if let reason = reloadFault(task) { return Failure(reason: reason, task: task) }

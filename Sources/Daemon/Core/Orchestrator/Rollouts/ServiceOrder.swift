@@ -36,6 +36,7 @@ extension Rollout {
         // Whoever stopped it knows that the others lack it.
         if isStopped(other) { return true }
         let tasks = current(other.name)
+        if dependency.required == false, tasks.contains(where: hasFailed) { return true }
         if let roles = picture.roles[other.name], other.replicas > 0, dependency.condition != .completed {
             return tasks.contains { $0.id == roles.primary && $0.status.ready }
         }
@@ -50,6 +51,29 @@ extension Rollout {
             case .completed: task.isCompleted
             }
         }
+    }
+
+    /// The failed tasks of services that others need only with `required: false`. They do not fail the release, unless they
+    /// replace a version that may have worked.
+    var failedOptionalTasks: Set<TaskID> {
+        let dependencies: [ServiceDependency] = picture.services.filter { !$0.removed }.flatMap {
+            $0.spec.dependsOn ?? []
+        }
+        let optional: Set<String> = Set(dependencies.filter { $0.required == false }.map(\.service))
+            .subtracting(dependencies.filter { $0.required != false }.map(\.service))
+        var failed: Set<TaskID> = []
+        for service in picture.services where optional.contains(service.name) {
+            let before: TaskStatus? = tasks(of: service).last { $0.generation != service.generation }?.status
+            let hasServed: Bool =
+                before.map {
+                    $0.state != .failed && $0.reason?.code != .completed && $0.restarts < Self.restartsUntilCrashLoop
+                } ?? false
+            for task in current(service.name) where hasFailed(task) {
+                let isNew: Bool = runningRollout.map { !$0.rollingBack && task.renewedAt >= $0.startedAt } ?? false
+                if !hasServed || !isNew { failed.insert(task.id) }
+            }
+        }
+        return failed
     }
 
     /// Its tasks of the present release.

@@ -42,7 +42,7 @@ extension Scheduler {
 
     /// Why no node takes one more task of what an app lacks; nil when one does.
     public func refusal(of service: ServiceRow, in picture: AppPicture) -> Reason? {
-        guard service.spec.hasReplicaVolumes else { return refusal(of: service) }
+        guard service.spec.hasReplicaVolumes, !service.spec.isGlobal else { return refusal(of: service) }
         return picture.missingReplicas(of: service).lazy.compactMap { refusal(of: service, replica: $0) }.first
     }
 

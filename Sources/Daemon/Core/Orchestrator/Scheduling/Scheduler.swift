@@ -386,6 +386,8 @@ public struct Scheduler: Sendable {
             memoryBytes = service.spec.totalResources.reservedMemoryBytes ?? 0
             volumes = service.spec.mounts.compactMap { mount in
                 guard case .volume(let name) = mount.source else { return nil }
+                // Every node has its own.
+                if service.spec.isGlobal, ReplicaVolumes.isOwn(name) { return nil }
                 return ObjectKey(namespace: service.app.namespace, name: name)
             }
             constraints = (service.spec.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }

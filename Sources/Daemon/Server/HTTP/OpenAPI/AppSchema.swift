@@ -294,6 +294,7 @@ package enum AppSchema {
                     "Condition that the other service must meet before this one starts.",
                     isRequired: true),
                 Field("restart", .flag, "Replace this service's tasks when those of the other service are replaced."),
+                Field("required", .flag, "False to start this service even if the other one fails. Default: true."),
             ]
         case .rules:
             [
@@ -375,7 +376,7 @@ package enum AppSchema {
         Field("mounts", .list(.object(.mount), most: 100), "Volumes, host paths and tmpfs mounts."),
         Field("secrets", .list(.object(.file), most: 100), "Secrets that the containers receive."),
         Field("configs", .list(.object(.file), most: 100), "Configs that the containers receive as files."),
-        Field("ports", .list(.object(.port), most: 200), "Published ports."),
+        Field("ports", .list(.object(.port), most: Validation.portsMax), "Published ports."),
         Field("discovery", .object(.discovery), "Headless names and forwarded ports."),
         Field(
             "endpoint_mode", words(EndpointMode.self),
