@@ -182,7 +182,10 @@ extension NodeReconciler {
         if min(programmedIndex, releasedIndex) < since, let end = local.retryAt, now < end {
             // Other nodes are asked only once this node's own rules are right: the task cannot stop before that anyway.
             if programmedIndex >= since { output.awaited = max(output.awaited ?? 0, since) }
-        } else if let end = local.proxyDelayEnd, now < end {
+            return
+        }
+        local.releasedAt = local.releasedAt ?? now
+        if let end = local.proxyDelayEnd, now < end {
             output.wakeAt = min(output.wakeAt ?? end, end)
         } else {
             // It first gets its stop timeout to answer open requests: a program that ends at the first signal would
@@ -220,12 +223,13 @@ extension NodeReconciler {
 
 extension NodeReconciler.Local {
     /// Traefik connects to tasks directly and applies changes only every two seconds. A draining task therefore keeps serving
-    /// for five seconds, unless its whole service stops or its successor has to wait for it.
+    /// for five seconds, unless its whole service stops or its successor has to wait for it. The time counts from the moment
+    /// when every node knows of the drain, because Traefik may run on a node that is behind.
     fileprivate var proxyDelayEnd: Timestamp? {
         guard row.spec.isRoutedByLabels, !row.spec.mustStopFirst, let reason = row.status.reason,
             reason.code != .stopped || reason.has(.scaledDown)
         else { return nil }
-        return retryAt.map { $0 + (5_000 - NodeReconciler.drainMillisecondsMax) }
+        return releasedAt.map { $0 + 5_000 }
     }
 
     /// Where its own node reaches it.

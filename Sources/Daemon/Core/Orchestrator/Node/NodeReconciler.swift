@@ -54,6 +54,8 @@ public struct NodeReconciler: Sendable {
         /// Set on the main container of a task that has several.
         var pod: PodRun?
         var cancelling = false
+        /// When every node had stopped sending traffic to the draining task.
+        var releasedAt: Timestamp?
         /// When cleaning is tried again, draining ends at the latest, or a start counts as getting on.
         var retryAt: Timestamp?
 
