@@ -44,7 +44,7 @@ import Testing
             let problem = #expect(throws: Problem.self) {
                 try Validation.app(AppSpec(key: ObjectKey(name: "x"), services: [spec]))
             }
-            #expect(problem?.detail.hasSuffix("routes: is not supported by this version") == true)
+            #expect(problem?.detail.hasSuffix("\(Self.fields[0].name): is not supported by this version") == true)
         }
         #expect(throws: Problem.self) { try Validation.job(JobSpec(service: reserved), named: "web") }
     }

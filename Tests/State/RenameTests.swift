@@ -69,8 +69,10 @@ import Testing
                 let mine = columns.filter { $0[0] == table }
                 let count = try Int.fetchOne(db, sql: "SELECT count(*) FROM \(table) WHERE app = 'web'")
                 guard count == 0 else { continue }
-                let values = mine.map { column in
-                    column[1] == "app"
+                let values = mine.map { column -> String in
+                    // The next command would finish a pending route, and delete its row.
+                    if column[1] == "pending" { return "0" }
+                    return column[1] == "app"
                         ? "'web'"
                         : column[1] == "namespace"
                             ? "'default'" : column[1] == "given_up" ? "NULL" : column[2] == "TEXT" ? "'x'" : "1"

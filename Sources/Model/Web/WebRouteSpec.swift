@@ -77,6 +77,22 @@ extension WebRouteSpec {
     /// The lowest feature level that stores all of its fields.
     public var level: FeatureLevel { tracing == nil && traceSampleRate == nil ? .level5 : .level6 }
 
+    /// The secrets that the proxy reads for the route.
+    public var secretNames: [String] { [certificate, users].compactMap(\.self) }
+
+    /// Where requests go, as in `web:80` or `web (80), web-next (20)`.
+    public var targetText: String {
+        if let redirect { return redirect }
+        // The service of a one-service app has the app's name.
+        let all: [WebShare] = goals.map {
+            WebShare(app: $0.app, service: $0.service == $0.app ? nil : $0.service, port: $0.port, weight: $0.weight)
+        }
+        return all.count == 1 ? "\(all[0])" : all.map { "\($0) (\($0.weight))" }.joined(separator: ", ")
+    }
+
+    /// The scheme does not depend on the certificate, which is issued a moment after the route is written.
+    public func url(of address: WebAddress) -> String { "\(https == .off ? "http" : "https")://\(address)" }
+
     /// The sample rate that the proxy applies, or nil if the route is not traced.
     public func effectiveSampleRate(hasTraceTarget: Bool) -> Double? {
         let isTraced: Bool = tracing ?? (hasTraceTarget || traceSampleRate != nil)

@@ -197,6 +197,14 @@ extension StateView {
         ).map(WebRouteRow.init)
     }
 
+    /// The routes whose own app this is, by address.
+    public func webRoutes(to app: ObjectKey) throws -> [WebRouteRow] {
+        guard try StateMachine.level(db) >= .level5 else { return [] }
+        return try db.rows(
+            "SELECT * FROM web_routes WHERE namespace = ? AND app = ? ORDER BY domain, path", [app.namespace, app.name]
+        ).map(WebRouteRow.init)
+    }
+
     public func webRoute(_ address: WebAddress) throws -> WebRouteRow? {
         guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row(

@@ -138,6 +138,18 @@ struct FleetCheck {
     /// So long the leader may take to notice and to say.
     private static let saidMilliseconds: UInt64 = 5_000
 
+    /// An app's domain always has a route, and after a rollout its routes are exactly those of the release.
+    private static func routeFault(_ view: StateView) throws -> String? {
+        for (app, rows) in Dictionary(grouping: try view.webRoutes(namespace: "default"), by: \.app) {
+            guard try view.app(app)?.deleting == false else { return "\(app) is gone, but has routes" }
+            guard rows.contains(where: { $0.address.path == "/" }) else { return "\(app) has lost its main route" }
+            guard [.succeeded, .rolledBack].contains(try view.rollout(app: app)?.state) else { continue }
+            let written = Dictionary(uniqueKeysWithValues: rows.map { ($0.address, $0.spec) })
+            if try written != view.declaredRoutes(of: app) { return "\(app) has the routes \(rows.map(\.address))" }
+        }
+        return nil
+    }
+
     /// Whoever is short of tasks is so with a reason; no volume is written by two containers of one machine.
     mutating func look(at fleet: Fleet) throws -> Violation? {
         // A rolling update may have one task more.
@@ -154,6 +166,7 @@ struct FleetCheck {
         if let node = reserved.filter({ $0.value > nodes[$0.key]?.memoryBytes ?? 0 }).keys.min() {
             return Violation(.sizesFit, "\(node) has reserved \(reserved[node] ?? 0) bytes")
         }
+        if let fault = try fleet.state.read({ try Self.routeFault($0) }) { return Violation(.routesFollow, fault) }
         if let violation = try fleet.checkClaims() { return violation }
         if let violation = try fleet.checkSessions() { return violation }
         let (apps, services, jobKeys, running) = try fleet.state.read {

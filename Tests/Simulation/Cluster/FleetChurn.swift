@@ -75,6 +75,13 @@ extension Fleet {
                 spec.add(ServiceSpec(name: role.rawValue, image: "\(role.rawValue):1"), as: role)
             }
         }
+        if number % 3 != 1 {
+            // Each release changes one route, adds one and removes one.
+            let route = WebRouteSpec(app: name, port: UInt16(80 + release % 1_000))
+            spec.routes = ["\(name).example", "\(name).example/\(release)"].map {
+                DeclaredRoute(address: $0, spec: route)
+            }
+        }
         var deploy = PutApp(spec: AppSpec(key: ObjectKey(name: name), services: [spec]))
         deploy.files = file.map { [$0] }
         propose(.putApp(deploy))

@@ -31,6 +31,7 @@ enum Invariant: String, CaseIterable {
     case wrongStatesGo = "a wrong state is found and replaced"
     case handsOn = "leadership is handed on under load"
     // Of a fleet.
+    case routesFollow = "an app has the routes of its release"
     case addressesOnce = "no address is used twice"
     case volumesOnce = "no exclusive volume is used twice"
     case oneWriter = "a volume fails over only after the lease of its old node has expired"

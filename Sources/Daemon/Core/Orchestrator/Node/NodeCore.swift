@@ -343,7 +343,8 @@ public struct NodeCore {
     }
 
     private mutating func follow(_ touched: Touched, now: Timestamp, _ effects: inout [Effect]) throws {
-        guard touched.hasCoreObjects else { return }
+        // A deploy's operation waits until every node confirms the index of the app's last event.
+        guard touched.hasCoreObjects || touched.events.contains(where: { $0.kind == .app }) else { return }
         if !touched.tasks.isEmpty {
             var desired: [TaskID: TaskRow?] = [:]
             var ended: [TaskID] = []
