@@ -105,7 +105,7 @@ let targets: [Target] = [
     module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "Backend SizingPlan"),
     module("CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "Backend FeatureAPI ResourcePlan"),
     module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "Backend FeatureAPI FleetProtocol"),
-    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend"),
+    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend FeatureAPI"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "Builds SourcePlan"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "Backend FeatureAPI"),
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),

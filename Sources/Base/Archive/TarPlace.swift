@@ -14,7 +14,7 @@ public struct TarPlace: Hashable, Sendable {
 
     /// Reads the headers of a file that is not packed. Blocking.
     /// - Returns: its members, in their order.
-    public static func all(in file: Int32) throws(ArchiveError) -> [Self] {
+    public static func all(in file: Int32, stoppingAfter count: Int = .max) throws(ArchiveError) -> [Self] {
         let end = Int64(lseek(file, 0, SEEK_END))
         var places: [Self] = []
         var more = TarExtension()
@@ -40,6 +40,7 @@ public struct TarPlace: Hashable, Sendable {
                     Self(
                         path: header.path.text, isFile: header.kind == .file, content: content..<(content + size),
                         whole: start..<position))
+                if places.count == count { return places }
             }
             start = position
             more = TarExtension()

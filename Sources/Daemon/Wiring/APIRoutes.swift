@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Automation
 internal import Backend
+internal import Builds
 internal import Compliance
 internal import Controllers
 internal import CustomResources
@@ -21,7 +22,7 @@ internal import Standby
 
 extension RouteTable {
     /// All routes of a node. Each feature has one line here.
-    static func all(_ backend: NodeBackend, version: VersionView) -> RouteTable {
+    static func all(_ backend: NodeBackend, version: VersionView, builder: Builder? = nil) -> RouteTable {
         let features: [[Route]] = [
             SourceReports.extending(
                 AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, files: $1, backend) }, backend),
@@ -31,6 +32,7 @@ extension RouteTable {
             VolumeRoutes.routes(backend),
             StandbyRoutes.routes(backend),
             ImageRoutes.routes(backend),
+            BuildRoutes.routes(builder),
             ScanRoutes.routes(backend),
             ConfigRoutes.routes(backend),
             SecretRoutes.routes(backend),

@@ -171,7 +171,8 @@ struct Services {
             logTargetDesk: logTargetDesk, history: history,
             pageListener: pageListener, readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
             log: log)
-        let routes = RouteTable.all(backend, version: Self.version)
+        let builder = Builder(backend: backend, configuration: configuration)
+        let routes = RouteTable.all(backend, version: Self.version, builder: builder)
         pageListener.serve(routes, node: backend)
         let disk = NodeDisk(
             own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
@@ -286,7 +287,6 @@ struct Services {
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)
-        let builder = Builder(backend: backend, configuration: configuration)
         services += try docker.services(backend, routes, metrics, builder)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))

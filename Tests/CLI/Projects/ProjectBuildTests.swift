@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import FeatureAPI
 import Foundation
 import Glibc
 import Model
@@ -37,7 +38,7 @@ struct ProjectBuildTests {
                 words, daemon: daemon, options: .init(environment: ["PWD": directory.path, "PATH": directory.path]))
             let asked = FileManager.default.contents(atPath: "\(directory.path)/asked") ?? Data()
             let lines = String(decoding: asked, as: UTF8.self).split(separator: "\n")
-            return (result, lines.filter { $0.hasPrefix("build ") }, daemon.log)
+            return (result, lines.filter { $0.hasPrefix("build ") }, daemon.log.filter { $0.hasPrefix("POST") })
         }
         let all = try await run("compose", "build", "--no-cache")
         #expect(all.result.status == 0 && all.asked.count == 2, "\(all)")
@@ -75,7 +76,7 @@ struct ProjectBuildTests {
         let unnamed = FakeDaemon().on("POST /v1/images/import?", .ok(Sample.list(summary("my-shop:latest"))))
         let named = await hivemind("build", "./My _Shop/", daemon: unnamed, options: options)
         #expect(named.status == 0 && named.err.contains("`my-shop:latest`"), "\(named)")
-        #expect(unnamed.log == ["POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))"])
+        #expect(unnamed.log == ["GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))"])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
         #expect(nameless.status == 2 && nameless.err.contains("add -t"), "\(nameless)")
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Compose
-internal import FeatureAPI
+package import FeatureAPI
 package import Model
 
 /// What a Compose project becomes here: one app, what its services are given, and what was said of each key. Pure.
@@ -122,6 +122,11 @@ package struct ProjectPlan: Sendable {
             let name = names[service.name] ?? ObjectName.make(service.name)
             takeRoutes(RouteMapping(service, app: app, name: name, others: names), of: service)
         }
+        if ground.absent == nil {
+            let images: BuildMapping = BuildMapping(project, files: ground.files)
+            (builds, rebuilt) = (images.builds, images.rebuilt)
+            findings += images.findings
+        }
         takeLinks(of: project.services, names)
         let automation: AutomationMapping = AutomationMapping(project, app: app, services: services, sources: sources)
         services = automation.services
@@ -175,7 +180,6 @@ package struct ProjectPlan: Sendable {
         }
         services.append(spec)
         pull[spec.name] = service.pull
-        if service.pullPolicy == "build", let build = mapping.build { rebuilt.insert(build.image) }
         let found = mapping.findings + docker.findings + database + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {
@@ -184,7 +188,6 @@ package struct ProjectPlan: Sendable {
                 KeyFinding(.refused, service.name, field, fault, at: service.place(of: field))
             }
         }
-        if let build = mapping.build, !builds.contains(build) { builds.append(build) }
         files += mapping.mounts.files
         directories += mapping.mounts.directories
         volumes += mapping.mounts.volumes
@@ -244,7 +247,7 @@ package struct ProjectPlan: Sendable {
         part.files.removeAll { file in
             !file.opensBackups(of: mine) && !mine.contains { $0[file.kind].contains { $0.name == file.name } }
         }
-        part.builds.removeAll { !images.contains($0.image) }
+        part.builds = BuildMapping.needed(for: images, among: builds)
         part.directories.removeAll { !sources.contains(.bind($0)) }
         part.externalVolumes.removeAll { !sources.contains(.volume($0)) }
         part.routes.removeAll { $0.spec.service.map { !names.contains($0) } ?? false }

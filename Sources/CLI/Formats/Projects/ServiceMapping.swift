@@ -15,8 +15,6 @@ struct ServiceMapping: Sendable {
     private let borrowed: BorrowedMounts
     private(set) var mounts: MountMapping
     private(set) var findings: [KeyFinding] = []
-    /// How its image is made; nil for one that is taken as it is.
-    private(set) var build: ImageBuild?
 
     /// - Parameters:
     ///   - names: of services here, by those in the file.
@@ -94,7 +92,7 @@ struct ServiceMapping: Sendable {
 
     /// What is built has the name that Compose gives it.
     private mutating func image() -> String {
-        guard let build = service.build else {
+        guard service.build != nil else {
             if service.image == nil { say(.refused, "image", "the service has neither an `image` nor a `build`") }
             return service.image ?? "none"
         }
@@ -106,31 +104,7 @@ struct ServiceMapping: Sendable {
             say(.changed, "build", "the image is not built; the existing `\(image)` is used")
             return image
         }
-        let image = service.image ?? "\(project)-\(service.name)"
-        if build.inlineDockerfile != nil {
-            say(
-                .refused, "build.dockerfile_inline",
-                "not supported; save the Dockerfile to a file and set `dockerfile` to its path")
-        }
-        let known: Set = ["context", "dockerfile", "args", "target", "tags", "no_cache", "pull", "platforms"]
-        let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
-        if build.platforms.contains(where: { $0 != own && !$0.hasPrefix("\(own)/") }) {
-            say(.changed, "build.platforms", "the image is built only for the builder's own platform")
-        }
-        for key in build.values.keys where !known.contains(key) && key != "dockerfile_inline" {
-            say(
-                .changed, "build.\(key)",
-                "not passed to the builder; to use it, build the image yourself and run `hivemind image import`")
-        }
-        let file = build.dockerfile.map { $0.hasPrefix("/") ? $0 : "\(build.context)/\($0)" }
-        self.build = ImageBuild(
-            image: image, context: build.context, file: file, target: build.target,
-            arguments: build.arguments.map { argument in
-                argument.value.map { "\(argument.name)=\($0)" } ?? argument.name
-            },
-            isWithoutCache: build.values["no_cache"]?.bool == true,
-            pulls: build.values["pull"]?.bool == true, tags: build.tags.filter { $0 != image })
-        return image
+        return service.image ?? "\(project)-\(service.name)"
     }
 
     private mutating func environment() -> [String: String] {

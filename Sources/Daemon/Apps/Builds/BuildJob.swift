@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
+internal import FeatureAPI
 internal import Model
 
 /// The spec of the job that runs a build. Pure.
@@ -18,7 +19,7 @@ enum BuildJob {
     {
         var service: ServiceSpec = ServiceSpec(name: name, image: BuilderImage.name, imageDigest: digest)
         service.entrypoint = [BuilderScript.path, "wait"]
-        service.labels = ["built-image": request.names[0], BuildCache.label: request.cacheKey]
+        service.labels = ["built-image": request.build.image, BuildCache.label: request.cacheKey]
         service.user = "65534:65534"
         service.readOnlyRoot = true
         service.health = HealthCheck(.disabled)

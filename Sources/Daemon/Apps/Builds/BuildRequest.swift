@@ -1,50 +1,93 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import BaseText
+package import FeatureAPI
+internal import Glibc
 package import HTTPAPI
 package import Model
 
-/// The input, options and caller of a build. The front end has checked that the caller may read the two paths.
+/// A valid build with its caller and its limits. Its paths do not leave its source.
 package struct BuildRequest: Sendable {
-    /// Decides which images and registry logins the build can use, and who owns the result.
+    package enum Source: Sendable {
+        /// A directory of this node. The build's paths are absolute.
+        case directory(String)
+        /// A tar file of this node, which only the job unpacks. The build's paths are relative.
+        case archive(String)
+    }
+
+    package private(set) var build: ImageBuild
+    let source: Source
+    /// Decides which images and registry logins the build can use.
     package var caller: Caller
+    /// The namespace that owns the result; nil for the cluster.
+    package var owner: String?
     /// The job runs here.
     package var namespace: String
-    /// The names of the result; not empty.
-    package var names: [String]
-    /// A directory of this node.
-    package var context: String
-    package var dockerfile: String
     /// Builds of a namespace with the same key share layers, so they must trust each other.
     package var cacheKey: String
     /// On the monotonic clock.
     package var deadline: Int64
-    package var target: String?
-    package var arguments: [String: String] = [:]
-    package var labels: [String: String] = [:]
-    package var isWithoutCache: Bool = false
-    /// The user's `--pull`, for base images that the builder pulls itself.
-    package var pulls: Bool = false
     /// For base images that the cluster provides.
-    package var basePull: PullPolicy = .missing
+    package var basePull: PullPolicy
     /// The memory that a step must get. If it is nil, the job takes as much of `ceiling` as the quota allows.
     package var memoryBytes: Int64?
     package var ceiling: Resources = Resources()
 
+    /// A build whose files are in a directory of this node.
     package init(
-        caller: Caller, namespace: String, names: [String], context: String, dockerfile: String, cacheKey: String,
+        _ build: ImageBuild, inside directory: String, caller: Caller, namespace: String, cacheKey: String,
         deadline: Int64
-    ) {
-        (self.caller, self.namespace, self.names) = (caller, namespace, names)
-        (self.context, self.dockerfile, self.cacheKey, self.deadline) = (context, dockerfile, cacheKey, deadline)
+    ) throws(Problem) {
+        try self.init(
+            build, from: .directory(directory), caller: caller, namespace: namespace, cacheKey: cacheKey,
+            deadline: deadline)
     }
 
-    /// The flags that Buildah and `hivemind build` have in common.
-    var flags: [String] {
-        var flags: [String] = arguments.map { "--build-arg=\($0.key)=\($0.value)" }.sorted()
-        flags += labels.map { "--label=\($0.key)=\($0.value)" }.sorted()
-        if let target { flags.append("--target=\(target)") }
-        if isWithoutCache { flags.append("--no-cache") }
-        return flags
+    init(
+        _ given: ImageBuild, from source: Source, caller: Caller, namespace: String, cacheKey: String, deadline: Int64
+    ) throws(Problem) {
+        try given.validate()
+        func confined(_ path: String, _ what: String) throws(Problem) -> String {
+            switch source {
+            case .directory(let root):
+                if let real = Builder.path(path, inside: root) { return real }
+            case .archive:
+                if !path.hasBytePrefix("/"), !path.splitBytes(at: "/").contains("..") { return path }
+            }
+            throw Problem(
+                .badRequest, "\(what) does not exist, or is outside the files of the project",
+                hint: "check `context`, `dockerfile` and `additional_contexts` of the build")
+        }
+        build = given
+        // A bare name would take its value from the builder's environment.
+        build.arguments.removeAll { !$0.containsBytes("=") }
+        if !given.isRemote {
+            build.context = try confined(given.context, "the build context")
+            if given.dockerfileText == nil {
+                build.file = try confined(given.file ?? Self.dockerfile(in: given.context, source), "the Dockerfile")
+            }
+        } else if GitContext(given.context) == nil {
+            throw Problem(
+                .badRequest, "the cluster cannot fetch the build context \(Validation.shown(given.context))",
+                hint: "use a directory, or a git URL that starts with https:// and ends in .git")
+        }
+        for (name, value) in given.contexts where given.contextImages[name] == nil {
+            if ImageBuild.isDirectory(value) {
+                build.contexts[name] = try confined(value, "context \(Validation.shown(name))")
+            } else if GitContext(value) == nil, !["http://", "https://"].contains(where: { value.hasBytePrefix($0) }) {
+                throw Problem(
+                    .badRequest, "the cluster cannot fetch context \(Validation.shown(name))",
+                    hint: "use a directory, docker-image://IMAGE or an HTTP URL")
+            }
+        }
+        (self.source, self.caller, self.owner, self.namespace) = (source, caller, caller.namespace, namespace)
+        (self.cacheKey, self.deadline, self.basePull) = (cacheKey, deadline, given.pulls ? .always : .missing)
+    }
+
+    private static func dockerfile(in context: String, _ source: Source) -> String {
+        let paths: [String] = Dockerfile.defaultNames.map { "\(context)/\($0)" }
+        guard case .directory = source else { return paths[0] }
+        return paths.first { access($0, F_OK) == 0 } ?? paths[0]
     }
 }
 

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 package import Backend
 internal import BaseText
 internal import ContainerRuntime
 package import DaemonSupport
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import HTTPAPI
 package import Model
 internal import Programs
 
-extension Problem.Cause {
-    /// The builder ran, and rejected the Dockerfile or one of its steps.
-    package static let buildFailed: Problem.Cause = Problem.Cause(rawValue: "build_failed")
-}
-
 /// Builds an image from a context and imports it on this node. Every build of the daemon passes here.
 package struct Builder: Sendable {
-    private static let dockerfileBytesMax: Int = 1 << 20
+    /// The cache of the Docker socket and of administrators.
+    package static let sharedCacheKey: String = "docker"
+    /// For a build that a client waits for.
+    package static let timeLimitMilliseconds: Int64 = 7_200_000
+    static let simulated: Problem = Problem(.conflict, "a node with the simulated runtime cannot build images")
     private static let baseImagesMax: Int = 64
     /// The Raft log needs the rest of the disk.
     private static let freeBytesMin: Int64 = 512 << 20
@@ -25,6 +25,7 @@ package struct Builder: Sendable {
     let backend: NodeBackend
     let configuration: DaemonConfiguration
     private let image: BuilderImage = BuilderImage()
+    private let slots: CallerPool = CallerPool(of: "image builds", capacity: 4)
 
     /// Also deletes the files of builds that a crash interrupted.
     package init(backend: NodeBackend, configuration: DaemonConfiguration) {
@@ -44,116 +45,129 @@ package struct Builder: Sendable {
         return "\(real)/".hasBytePrefix("\(base)/") ? real : nil
     }
 
-    /// - Throws: `timeout` at the request's deadline.
-    package func build(_ request: BuildRequest, log: @escaping BuildLog) async throws {
+    var runsContainers: Bool { backend.effects.runtime is ContainerdRuntime }
+
+    var view: BuilderView {
+        let version: String? = BuilderImage.pinned?.version
+        return BuilderView(available: runsContainers && (version != nil || BuilderImage.hasOwn), version: version)
+    }
+
+    func checkNames(of request: BuildRequest) async throws {
         let check: @Sendable (String) throws -> Void = try await backend.imageNameCheck(for: request.caller)
-        for name in request.names { try check(name) }
+        for name in request.build.names { try check(name) }
+    }
+
+    /// Like `build`, but first waits until the node runs few enough builds for clients.
+    @discardableResult
+    package func queue(_ request: BuildRequest, log: @escaping BuildLog) async throws -> [ImageSummary] {
+        let slot: CallerPool.Slot = try await slots.take(for: request.caller, within: .seconds(1800))
+        defer { slot.release() }
+        return try await build(request, log: log)
+    }
+
+    /// - Returns: the image under each of its names.
+    /// - Throws: `timeout` at the request's deadline.
+    @discardableResult
+    package func build(_ request: BuildRequest, log: @escaping BuildLog) async throws -> [ImageSummary] {
+        try await checkNames(of: request)
         let directory: BuildDirectory = try BuildDirectory(configuration)
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        return try await withThrowingTaskGroup(of: [ImageSummary].self) { group in
             defer { group.cancelAll() }
             group.addTask {
                 // That program has the rights of the node's root, which a restricted caller must not get.
-                if let program = Self.nodeProgram, !request.caller.isRestricted {
+                if let program = Self.nodeProgram, !request.caller.isRestricted, case .directory = request.source {
                     return try await buildOnNode(request, with: program, in: directory, log: log)
                 }
-                try await buildInJob(request, in: directory, log: log)
+                return try await buildInJob(request, in: directory, log: log)
             }
             group.addTask {
                 try await Task.sleep(for: .milliseconds(max(0, request.deadline - Clock.monotonic())))
                 throw Problem(.timeout, "the build did not finish in time")
             }
-            try await group.next()
+            return try await group.next() ?? []
         }
     }
 
     private func buildInJob(_ request: BuildRequest, in directory: BuildDirectory, log: @escaping BuildLog) async throws
+        -> [ImageSummary]
     {
-        guard backend.effects.runtime is ContainerdRuntime else {
-            throw Problem(.conflict, "a node with the simulated runtime cannot build images")
-        }
+        guard runsContainers else { throw Self.simulated }
         let digest: String = try await image.ensure(backend, configuration)
         let archive: String = "\(directory.path)/archive.tar"
-        let pack: ProgramStart = ProgramStart(
-            "/bin/sh", ["-c", #"exec tar -C "$0" -cf "$1" ."#, request.context, archive],
-            environment: ["PATH": BuildDirectory.searchPath])
-        if let fault = await BuildDirectory.fault(of: pack) {
-            throw Problem(.badRequest, "cannot read the build context: \(fault)")
-        }
-        let bases: [BaseImage] = try await baseImages(of: request, pull: request.basePull, log: log)
+        if !request.build.ssh.isEmpty { try await log("warning: a build on the cluster has no SSH agent or keys\n") }
         try await BuildRun(backend: backend, request: request, digest: digest, log: log).perform { steps in
-            try await steps.require(["context"], to: "unpack the context", input: .file(archive))
-            try await build(request, from: bases, steps, log: log)
+            try await run(try await BuildInputs(request, to: steps, scratch: archive), log: log)
             let file: ArchiveFile = try ArchiveFile(archive, leaving: Self.freeBytesMin)
             try await steps.require(["save"], to: "save the image") { try file.append($0) }
         }
         // The build wrote the archive, so the names in it do not count.
-        let names: [String] = request.names.map { ScopedName(owner: request.caller.namespace, name: $0).description }
-        _ = try await backend.importImages(archive: archive, name: request.names[0]) { _ in names[0] }
-        for name in names.dropFirst() { _ = try await backend.tagImage(names[0], as: name) }
+        let names: [String] = request.build.names.map { ScopedName(owner: request.owner, name: $0).description }
+        var images: [ImageSummary] = try await backend.importImages(archive: archive, name: request.build.image) { _ in
+            names[0]
+        }.items
+        for name in names.dropFirst() { images.append(try await backend.tagImage(names[0], as: name)) }
+        return images
     }
 
-    private func build(_ request: BuildRequest, from bases: [BaseImage], _ steps: BuildSteps, log: BuildLog)
-        async throws
-    {
-        try await steps.require(
-            ["file", "Dockerfile"], to: "store the Dockerfile", input: .bytes(try Self.read(request.dockerfile)))
-        if let ignore = [".containerignore", ".dockerignore"].lazy.compactMap({
-            try? Self.read(request.dockerfile + $0)
-        })
-        .first {
-            try await steps.require(["file", "ignore"], to: "store the ignore file", input: .bytes(ignore))
-        }
-        var flags: [String] = request.flags
+    private func run(_ inputs: BuildInputs, log: BuildLog) async throws {
+        let (request, steps): (BuildRequest, BuildSteps) = (inputs.request, inputs.steps)
+        let build: ImageBuild = request.build
+        let bases: [BaseImage] = try await baseImages(in: inputs.dockerfile, request, pull: request.basePull, log: log)
+        // The network of the host is here that of the task.
+        var flags: [String] = build.commonFlags + inputs.flags + ["--network=\(build.network ?? "host")"]
         // Otherwise Buildah would pull the provided images again, without the cluster's logins.
-        if request.pulls, bases.isEmpty { flags.append("--pull") }
+        if build.pulls, bases.isEmpty { flags.append("--pull") }
+        var images: [String: String] = build.contextImages
         for base in bases {
             let cached: String = "localhost/base:\(base.digest.suffix(64))"
+            images = images.mapValues { $0 == base.name ? cached : $0 }
             // A name with a digest cannot be a tag.
             let isPinned: Bool = base.name.containsBytes("@")
-            if isPinned { flags.append("--build-context=\(base.name)=container-image://\(cached)") }
+            if isPinned { images[base.name] = images[base.name] ?? cached }
             let use: [String] = ["use", cached] + (isPinned ? [] : [base.name])
             guard try await steps.run(use).code != 0 else { continue }
             try await steps.require(
                 ["load", cached], to: "load base image `\(base.name)`", input: .image(base.archive))
             try await steps.require(use, to: "use base image `\(base.name)`")
         }
+        flags += images.map { "--build-context=\($0.key)=container-image://\($0.value)" }.sorted()
         // A proxy's address may contain a password, and it leads past the network policies.
         let proxies: [String: String] = ProcessInfo.processInfo.environment.filter {
             !request.caller.isRestricted && ["HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"].contains($0.key.uppercased())
         }
-        let ended: BuildSteps.Ended = try await steps.run(["build"] + flags, environment: proxies, log: log)
+        let ended: BuildSteps.Ended = try await steps.run(
+            ["build"] + flags + [inputs.context], environment: proxies, log: log)
         guard ended.code != 0 else { return }
-        throw Problem(.invalidSpec, "the build failed with exit code \(ended.code): \(ended.lastLine)")
+        let note: String =
+            BuilderImage.pinned != nil
+            ? ""
+            : " (node `\(backend.identity.name)` lacks Hivemind's builder and used its own Buildah, which may not know "
+                + "heredocs or `COPY --link`; install Hivemind's package there)"
+        throw Problem(.invalidSpec, "the build failed with exit code \(ended.code): \(ended.lastLine)\(note)")
             .because(.buildFailed)
     }
 
     /// The base images that the cluster can provide, with its logins, mirrors and imported images.
-    func baseImages(of request: BuildRequest, pull: PullPolicy, log: BuildLog) async throws -> [BaseImage] {
-        let text: String = String(decoding: try Self.read(request.dockerfile), as: UTF8.self)
+    func baseImages(in dockerfile: String, _ request: BuildRequest, pull: PullPolicy, log: BuildLog) async throws
+        -> [BaseImage]
+    {
+        let build: ImageBuild = request.build
+        var arguments: [String: String] = build.argumentValues
+        for side in ["BUILD", "TARGET"] {
+            arguments.merge(["\(side)OS": "linux", "\(side)ARCH": BuilderImage.architecture]) { given, _ in given }
+        }
+        let named: [String] = Dockerfile.images(in: dockerfile, arguments: arguments)
+        let names: Set<String> = Set(named.filter { build.contexts[$0] == nil } + build.contextImages.values)
         var bases: [BaseImage] = []
-        for name in Dockerfile.images(in: text, arguments: request.arguments).prefix(Self.baseImagesMax) {
-            // The builder expands the other forms of variables, and pulls such an image itself.
-            guard (try? ImageReference(name)) != nil else { continue }
-            do { bases.append(try await backend.baseImage(name, for: request.caller, pull: pull)) } catch let problem
-                as Problem
-            {
+        for name in names.sorted().prefix(Self.baseImagesMax) where (try? ImageReference(name)) != nil {
+            do {
+                bases.append(try await backend.baseImage(name, for: request.caller, pull: pull))
+            } catch let problem as Problem {
                 if pull != .never {
                     try await log("the cluster cannot provide base image \(name): \(problem.detail)\n")
                 }
             }
         }
         return bases
-    }
-
-    /// Does not follow a link, which could lead to any file of the node.
-    private static func read(_ path: String) throws -> [UInt8] {
-        let file: Int32 = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
-        var bytes: [UInt8] = [UInt8](repeating: 0, count: dockerfileBytesMax + 1)
-        let count: Int = file < 0 ? -1 : Glibc.read(file, &bytes, dockerfileBytesMax + 1)
-        if file >= 0 { close(file) }
-        guard (0...dockerfileBytesMax).contains(count) else {
-            throw Problem(.badRequest, "the Dockerfile must be a file of at most 1 MiB")
-        }
-        return Array(bytes[..<count])
     }
 }

@@ -1,13 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
 internal import DaemonSupport
+internal import FoundationEssentials
+internal import Glibc
 internal import Model
 internal import Programs
 
-/// Assembles the image with Buildah from this node's packages. Other nodes fetch it like any imported image.
+/// Assembles the image with Buildah from this node's files. Other nodes fetch it like any imported image.
 actor BuilderImage {
     static let name: String = "hive.internal/builder:1"
     static let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
+
+    /// The Buildah that `packaging/builder` downloads: in the installation, or in the cache of a checkout's user.
+    static var pinned: (folder: String, version: String)? {
+        let home: String? = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) }
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let caches: [String?] = [environment["XDG_CACHE_HOME"], home.map { "\($0)/.cache" }]
+        let installed: String? = (try? BuildDirectory.cli()).map { "\($0.dropLast("hivemind".count))../lib/hivemind/builder" }
+        for case let folder? in [installed] + caches.map({ $0.map { "\($0)/hivemind/buildah" } }) {
+            guard let text = BuildInputs.text(at: "\(folder)/version") else { continue }
+            return (folder, String(text.prefix { !$0.isNewline }))
+        }
+        return nil
+    }
+
+    /// Whether the system has a Buildah, which is used without the pinned one.
+    static var hasOwn: Bool {
+        BuildDirectory.searchPath.split(separator: ":").contains { access("\($0)/buildah", X_OK) == 0 }
+    }
 
     /// Without times and owners, so that the same packages give the same digest.
     private static let assembly: String = #"""
@@ -15,13 +35,26 @@ actor BuilderImage {
         cd "$1"
         mkdir -p root/bin root/etc/containers root/etc/ssl/certs root/work root/cache root/run root/var
         for link in tmp var/tmp var/lib; do ln -s /work/tmp root/$link; done
-        for name in buildah runc sh cat chown du flock mkdir nsenter readlink rm sleep stat tar unshare; do
+        programs='runc sh cat chown du flock ln mkdir nsenter readlink rm sleep stat tar unshare'
+        [ -n "$4" ] || programs="buildah $programs"
+        # For contexts and `ADD` instructions that name a repository.
+        if helper=$(git --exec-path 2>/dev/null)/git-remote-http && [ -x "$helper" ]; then
+            programs="git $programs"
+            cp -L "$helper" root/bin
+            ln -s git-remote-http root/bin/git-remote-https
+        fi
+        for name in $programs; do
             path=$(command -v $name) || { echo "$name is not installed"; exit 1; }
             cp -L "$path" root/bin/$name
         done
         for library in $(ldd root/bin/* 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | sort -u); do
             cp -L --parents "$library" root
         done
+        if [ -n "$4" ]; then
+            mkdir -p root/opt/builder
+            cp -RL "$4/lib" root/opt/builder
+            cp -L "$4/bin/buildah" root/bin
+        fi
         bundle=etc/ssl/certs/ca-certificates.crt
         [ ! -e /$bundle ] || cp -L /$bundle root/$bundle
         printf %s "$2" >root/bin/builder
@@ -62,12 +95,12 @@ actor BuilderImage {
     private static func assemble(_ backend: NodeBackend, _ directory: BuildDirectory) async throws -> String {
         defer { withExtendedLifetime(directory) {} }
         let start: ProgramStart = ProgramStart(
-            "/bin/sh", ["-c", assembly, "sh", directory.path, BuilderScript.text, architecture],
+            "/bin/sh", ["-c", assembly, "sh", directory.path, BuilderScript.text, architecture, pinned?.folder ?? ""],
             environment: ["PATH": BuildDirectory.searchPath, "LC_ALL": "C"])
         if let fault = await BuildDirectory.fault(of: start) {
             throw Problem(
                 .conflict, "node `\(backend.identity.name)` cannot assemble the image builder: \(fault)",
-                hint: "on every node, run: apt install buildah")
+                hint: "install Hivemind's package on every node; in a checkout, run: scripts/setup builder")
         }
         let images: [ImageSummary] = try await backend.importImages(archive: "\(directory.path)/image.tar", name: name)
         {

@@ -10,6 +10,7 @@ enum BuilderScript {
         #!/bin/sh
         set -eu
         export PATH=/bin HOME=/work TMPDIR=/work/tmp XDG_RUNTIME_DIR=/work/run
+        export GIT_ALLOW_PROTOCOL=http:https:git GIT_TERMINAL_PROMPT=0
         # The node's IDs that the build's users and groups map to. Neither systemd nor the runner assigns them.
         first=1912602624 count=218103808
         control=/dev/shm
@@ -64,14 +65,28 @@ enum BuilderScript {
         [ ! -e /work/vfs ] || driver=vfs
 
         case $step in
-        context)
-            mkdir -p /work/tmp /work/run /work/context "$cache"
-            tar -x -C /work/context --no-same-owner
+        start)
+            mkdir -p /work/tmp /work/run "$cache"
             trim
             # Kernels before 5.11 and some file systems cannot mount an overlay in a user namespace.
             store images >/dev/null 2>&1 || { : >/work/vfs && driver=vfs; }
             # A killed build leaves its working containers.
-            store rm --all >/dev/null 2>&1 || empty_cache ;;
+            store rm --all >/dev/null 2>&1 || empty_cache
+            # Buildah keeps the directories of `RUN --mount=type=cache` here.
+            mkdir -p "$cache/mounts"
+            ln -s "$cache/mounts" /work/tmp/buildah-cache-$first ;;
+        unpack) mkdir "$1" && tar -x -C "$1" --no-same-owner ;;
+        clone)
+            command -v git >/dev/null || { echo "git is not installed on the node" >&2; exit 1; }
+            git init -q "$1" 2>/dev/null
+            cd "$1"
+            git remote add -- origin "$2"
+            git fetch -q --depth 1 -- origin "$3" 2>/dev/null || git fetch -q -- origin "$3"
+            git checkout -q FETCH_HEAD
+            # `git submodule` is a script that needs many more programs.
+            [ ! -e .gitmodules ] || git submodule--helper update --quiet --init --recursive
+            rm -rf .git ;;
+        read) [ -f "$1" ] && cat "$1" ;;
         file) cat >"/work/$1" ;;
         load)
             cat >/work/image.tar
@@ -85,10 +100,9 @@ enum BuilderScript {
             [ $# = 1 ] || store tag "$1" "$2" ;;
         build)
             [ -e /work/flat ] || set -- --layers --force-rm "$@"
-            [ ! -e /work/ignore ] || set -- --ignorefile /work/ignore "$@"
-            # The network of the host is here that of the task. The OCI format has no HEALTHCHECK, SHELL or ONBUILD.
-            store --cgroup-manager cgroupfs build --isolation rootless --runtime /bin/runc --network host \
-                --format docker --file /work/Dockerfile --tag localhost/result "$@" /work/context >&2 ;;
+            # The OCI format has no HEALTHCHECK, SHELL or ONBUILD.
+            store --cgroup-manager cgroupfs build --isolation rootless --runtime /bin/runc \
+                --format docker --file /work/Dockerfile --tag localhost/result "$@" >&2 ;;
         save)
             store push --quiet localhost/result docker-archive:/work/image.tar
             trim

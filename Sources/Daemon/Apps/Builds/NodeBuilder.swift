@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import Backend
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 
@@ -11,10 +13,13 @@ extension Builder {
     }
 
     func buildOnNode(_ request: BuildRequest, with program: String, in directory: BuildDirectory, log: BuildLog)
-        async throws
+        async throws -> [ImageSummary]
     {
+        let build: ImageBuild = request.build
+        let text: String = build.dockerfileText ?? (build.isRemote ? nil : build.file.flatMap(BuildInputs.text)) ?? ""
         // The program has its own image store, and would not find a base image that was imported into the cluster.
-        let bases: [BaseImage] = program == "buildctl" ? [] : try await baseImages(of: request, pull: .never, log: log)
+        let bases: [BaseImage] =
+            program == "buildctl" ? [] : try await baseImages(in: text, request, pull: .never, log: log)
         var settings: [String: String] = ["HIVEMIND_BUILDER": program]
         for base in bases {
             let archive: String = "\(directory.path)/base.tar"
@@ -24,9 +29,25 @@ extension Builder {
             // Podman fails to cache steps on top of an image that has no history.
             if try await backend.describe(image: base.name).history.isEmpty { settings["BUILDAH_LAYERS"] = "false" }
         }
-        var words: [String] = [try BuildDirectory.cli(), "build", "--file=\(request.dockerfile)", request.context]
-        words += request.flags + request.names.map { "--tag=\($0)" }
-        if request.pulls { words.append("--pull") }
+        var words: [String] = [try BuildDirectory.cli(), "build", build.context] + build.names.map { "--tag=\($0)" }
+        func stored(_ bytes: [UInt8], as name: String) throws -> String {
+            try Data(bytes).write(to: URL(filePath: "\(directory.path)/\(name)"))
+            return "\(directory.path)/\(name)"
+        }
+        let file: String? = try build.dockerfileText.map { try stored(Array($0.utf8), as: "Dockerfile") } ?? build.file
+        if let file { words.append("--file=\(file)") }
+        for (index, secret) in build.secrets.enumerated() {
+            words.append("--secret=id=\(secret.key),src=\(try stored(secret.value.bytes, as: "secret\(index)"))")
+        }
+        words += build.arguments.map { "--build-arg=\($0)" } + build.labels.map { "--label=\($0)" }
+        words += build.contexts.map { "--build-context=\($0.key)=\($0.value)" }
+        if let target = build.target { words.append("--target=\(target)") }
+        if build.isWithoutCache { words.append("--no-cache") }
+        if build.pulls { words.append("--pull") }
+        if build.network != nil || build.sharedMemoryBytes != nil || !(build.extraHosts + build.ulimits).isEmpty {
+            try await log("warning: \(program) does not get the network, hosts, shm_size and ulimits of the build\n")
+        }
         try await directory.run(words, settings: settings, show: log)
+        return try await backend.images().items.filter { build.isNamed($0.name) }
     }
 }

@@ -3,6 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import CommandSupport
 internal import Console
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import Model

@@ -5,6 +5,7 @@ package import ArgumentParser
 package import CommandSupport
 package import Compose
 package import Console
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 internal import NetworkCommands

@@ -4,16 +4,16 @@ internal import APIModel
 package import ArgumentParser
 internal import CommandSupport
 package import Console
+internal import FeatureAPI
 internal import Model
-internal import Projects
 
 package struct BuildCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "build", abstract: "Build an image from a Dockerfile.",
         discussion: """
-            The build uses the first of docker, podman, buildah or BuildKit's buildctl that
-            is installed on this machine. Set HIVEMIND_BUILDER to choose one. The image is
-            imported into the cluster, where every node can use it.
+            The cluster builds the image, so this machine needs no builder. Every node can
+            use the result. To build on this machine instead, set HIVEMIND_BUILDER to docker,
+            podman or buildctl, or to `local` for the first builder that is installed.
 
             Examples:
               hivemind build -t shop:1.4 .
@@ -36,6 +36,14 @@ package struct BuildCommand: AsyncParsableCommand {
     package var target: String?
     @Option(help: ArgumentHelp("Set a label on the image. Repeatable.", valueName: "name=value"))
     var label: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Give a secret to RUN --mount=type=secret. Repeatable.", valueName: "id=name[,src=file|,env=name]"))
+    var secret: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Add a named context: a directory or docker-image://IMAGE. Repeatable.", valueName: "name=source"))
+    var buildContext: [String] = []
     @Flag(help: "Do not use the build cache.")
     var noCache = false
     @Flag(help: "Always try to pull newer versions of the base images.")
@@ -51,14 +59,40 @@ package struct BuildCommand: AsyncParsableCommand {
     package func run() async throws {
         let output = try global.result()
         let image = try tag.first ?? Self.name(like: context, output.terminal)
-        let build = ImageBuild(
+        var build = ImageBuild(
             image: image, context: context, file: file, target: target, arguments: buildArg, labels: label,
             isWithoutCache: noCache, pulls: pull, tags: tag.filter { $0 != image })
+        for text in secret {
+            let (name, value): (String, SecretBytes) = try Self.secret(text, output.terminal)
+            build.secrets[name] = value
+        }
+        for pair in buildContext.map({ $0.split(separator: "=", maxSplits: 1).map(String.init) }) {
+            guard pair.count == 2 else { throw CLIError.usage("invalid --build-context", hint: "use NAME=SOURCE") }
+            build.contexts[pair[0]] = pair[1]
+        }
         let images = try await build.run(owner.client(global), output.terminal)
         try output.show(json: images.body, names: images.value.items.map(\.name)) {
             ImageList.table(images.value.items, now: output.terminal.now(), isWide: $0.isWide).rendered($0)
         }
         output.next("app deploy NAME --image \(image)")
+    }
+
+    /// As in Docker, an ID alone names an environment variable or else a file.
+    private static func secret(_ text: String, _ terminal: Terminal) throws -> (String, SecretBytes) {
+        let pairs: [[String]] = text.split(separator: ",").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
+        let fields: [String: String] = Dictionary(pairs.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) { $1 }
+        guard let name = fields["id"], fields.count == pairs.count,
+            Set(fields.keys).isSubset(of: ["id", "src", "source", "env", "type"])
+        else { throw CLIError.usage("invalid --secret", hint: "use id=NAME,src=FILE or id=NAME,env=VARIABLE") }
+        let source: String? = fields["src"] ?? fields["source"]
+        let variable: String? = fields["env"] ?? (fields["type"] == "env" ? source ?? name : nil)
+        if variable != nil || source == nil, let value = terminal.environment(variable ?? name) {
+            return (name, SecretBytes(Array(value.utf8)))
+        }
+        if let variable {
+            throw CLIError.usage("environment variable `\(variable)` is not set", hint: "set it, or use src=FILE")
+        }
+        return (name, SecretBytes(try terminal.readFile(.file(source ?? name))))
     }
 
     /// `/srv/My Shop` gives `my-shop:latest`.

@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import FeatureAPI
 internal import Model
 internal import Parse
 internal import Projects

@@ -61,6 +61,8 @@ package struct LoginHandover: Sendable {
         }
     }
 
+    func login(for registry: String) -> RegistryLogin? { find(registry)?.login }
+
     /// The first one that Docker would use here.
     private func find(_ registry: String) -> Found? {
         for file in DockerFile.all(terminal) {

@@ -72,11 +72,15 @@ struct CommitBuilds: Sendable {
                 hint: "check `build` in the Compose file",
                 permanent: true)
         }
-        var request: BuildRequest = BuildRequest(
-            caller: owner, namespace: job.app.namespace, names: [build.image], context: context, dockerfile: dockerfile,
+        let described: ImageBuild = ImageBuild(
+            image: build.image, context: context, file: dockerfile, target: build.target,
+            arguments: build.arguments.map { "\($0.key)=\($0.value)" }.sorted(),
+            labels: build.labels.map { "\($0.key)=\($0.value)" }.sorted(), isWithoutCache: build.isWithoutCache,
+            pulls: build.pulls)
+        var request: BuildRequest = try BuildRequest(
+            described, inside: checkout, caller: owner, namespace: job.app.namespace,
             cacheKey: Self.cacheKey(of: source), deadline: job.deadline)
-        (request.target, request.arguments, request.labels) = (build.target, build.arguments, build.labels)
-        (request.isWithoutCache, request.pulls, request.basePull) = (build.isWithoutCache, build.pulls, .always)
+        request.basePull = .always
         request.memoryBytes = source.settings.buildMemoryBytes
         request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
         return request

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Console
-internal import Projects
+internal import FeatureAPI
 
 /// BuildKit's own client. It keeps no images, so it writes the archive as it builds.
 enum BuildKitCommand {
@@ -8,14 +8,14 @@ enum BuildKitCommand {
 
     /// Where it is asked for, or no other builder is there.
     static func isChosen(_ terminal: Terminal) -> Bool {
-        if let wanted = terminal.setting("HIVEMIND_BUILDER") { return wanted == program }
+        if let wanted = terminal.setting("HIVEMIND_BUILDER"), wanted != "local" { return wanted == program }
         let path = terminal.environment("PATH")
         return ChildProgram.find(program, path: path) != nil
             && ImageBuild.Builder.allCases.allSatisfy { ChildProgram.find($0.rawValue, path: path) == nil }
     }
 
     /// - Parameter environment: for arguments that are a name alone, which it does not look up itself.
-    static func words(_ build: ImageBuild, archive: String, environment: (String) -> String?) -> [String] {
+    static func words(_ build: ImageBuild, archive: String, secrets: [String] = [], environment: (String) -> String?) -> [String] {
         var words = [program, "build", "--frontend", "dockerfile.v0"]
         var options: [String] = []
         if build.context.contains("://") {
@@ -38,6 +38,16 @@ enum BuildKitCommand {
             }
         }
         for label in build.labels { options.append(label.contains("=") ? "label:\(label)" : "label:\(label)=") }
+        for (index, (name, value)) in build.contexts.sorted(by: <).enumerated() {
+            if ImageBuild.isDirectory(value) { words += ["--local", "context\(index)=\(value)"] }
+            options.append("context:\(name)=\(ImageBuild.isDirectory(value) ? "local:context\(index)" : value)")
+        }
+        let hosts: [String] = build.extraHosts.map { $0.split(separator: ":", maxSplits: 1).joined(separator: "=") }
+        if !hosts.isEmpty { options.append("add-hosts=\(hosts.joined(separator: ","))") }
+        if !build.ulimits.isEmpty { options.append("ulimit=\(build.ulimits.joined(separator: ","))") }
+        if let bytes = build.sharedMemoryBytes { options.append("shm-size=\(bytes)") }
+        if let network = build.network { options.append("force-network-mode=\(network)") }
+        words += secrets.flatMap { ["--secret", $0] } + build.ssh.flatMap { ["--ssh", $0] }
         if build.pulls { options.append("image-resolve-mode=pull") }
         for option in options { words += ["--opt", option] }
         if build.isWithoutCache { words.append("--no-cache") }

@@ -3,9 +3,10 @@ package import APIClient
 package import APIModel
 internal import ArgumentParser
 package import Console
+package import FeatureAPI
+internal import FoundationEssentials
 internal import Glibc
 package import Model
-package import Projects
 
 extension ImageBuild {
     package enum Builder: String, CaseIterable, ExpressibleByArgument, Sendable {
@@ -17,14 +18,14 @@ extension ImageBuild {
         }
 
         /// Command lines that make the image and write it into an archive.
-        package func commands(_ build: ImageBuild, archive: String) -> [[String]] {
+        /// - Parameter secrets: `id=ID,src=FILE`.
+        package func commands(_ build: ImageBuild, archive: String, secrets: [String] = []) -> [[String]] {
             var words = [rawValue, "build", "-t", build.image]
             for tag in build.tags { words += ["-t", tag] }
             if let file = build.file { words += ["-f", file] }
-            if let target = build.target { words += ["--target", target] }
-            for argument in build.arguments { words += ["--build-arg", argument] }
-            for label in build.labels { words += ["--label", label] }
-            if build.isWithoutCache { words.append("--no-cache") }
+            words += build.commonFlags + build.contexts.sorted(by: <).flatMap { ["--build-context", "\($0.key)=\($0.value)"] }
+            words += secrets.flatMap { ["--secret", $0] } + build.ssh.flatMap { ["--ssh", $0] }
+            if let network = build.network { words += ["--network", network] }
             if build.pulls { words.append("--pull") }
             // Without it buildah would keep no step for the next time.
             if self == .buildah { words.append("--layers") }
@@ -53,9 +54,9 @@ extension ImageBuild {
     /// - Throws: `CLIError` where there is none, or another than was asked for.
     package static func builder(_ terminal: Terminal) throws(CLIError) -> Builder {
         let path = terminal.environment("PATH")
-        if let wanted = terminal.setting("HIVEMIND_BUILDER") {
+        if let wanted = terminal.setting("HIVEMIND_BUILDER"), wanted != "local" {
             guard let builder = Builder(rawValue: wanted) else {
-                throw .usage("invalid HIVEMIND_BUILDER `\(wanted)`", hint: "use docker, podman, buildah or buildctl")
+                throw .usage("invalid HIVEMIND_BUILDER `\(wanted)`", hint: "use docker, podman, buildah, buildctl or local")
             }
             return builder
         }
@@ -82,14 +83,32 @@ extension ImageBuild {
         }
     }
 
-    /// Builds it and brings it in.
+    /// Builds the image on the cluster, or else on this machine.
     package func run(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
+        let cluster: ClusterBuild = ClusterBuild(client: client, terminal: terminal)
+        guard try await cluster.isChosen(for: self) else { return try await runHere(client, terminal) }
+        let images: ItemList<ImageSummary> = try await cluster.run(self)
+        return Answer(value: images, body: Array(try JSON.encode(images)), status: 200)
+    }
+
+    private func runHere(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
         let builder: Builder? = try BuildKitCommand.isChosen(terminal) ? nil : Self.builder(terminal)
         let archive = try TemporaryFile("image")
         defer { archive.remove() }
+        var files: [TemporaryFile] = []
+        defer { for file in files { file.remove() } }
+        func stored(_ bytes: [UInt8]) throws -> String {
+            let file: TemporaryFile = try TemporaryFile("build")
+            files.append(file)
+            try Data(bytes).write(to: URL(filePath: file.path))
+            return file.path
+        }
+        var build: ImageBuild = self
+        if let dockerfileText { build.file = try stored(Array(dockerfileText.utf8)) }
+        let mounts: [String] = try secrets.map { "id=\($0.key),src=\(try stored($0.value.bytes))" }.sorted()
         let commands: [[String]] =
-            builder?.commands(self, archive: archive.path)
-            ?? [BuildKitCommand.words(self, archive: archive.path, environment: terminal.environment)]
+            builder?.commands(build, archive: archive.path, secrets: mounts)
+            ?? [BuildKitCommand.words(build, archive: archive.path, secrets: mounts, environment: terminal.environment)]
         for var command in commands {
             // The flag would override Buildah's own setting.
             if terminal.environment("BUILDAH_LAYERS") == "false" { command.removeAll { $0 == "--layers" } }

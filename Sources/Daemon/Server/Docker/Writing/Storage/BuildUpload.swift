@@ -2,6 +2,7 @@
 internal import Builds
 internal import DaemonSupport
 internal import DockerReading
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import HTTPAPI
 internal import Model
@@ -11,7 +12,7 @@ extension BuildDirectory {
     var upload: String { "\(path)/upload.tar" }
 
     /// Stores the body of a build or an import. The node's root unpacks it, so a limited socket cannot send one.
-    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration) async throws -> BuildDirectory
+    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration, hasBody: Bool = true) async throws -> BuildDirectory
     {
         try await request.audited(
             "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")
@@ -24,7 +25,16 @@ extension BuildDirectory {
             }
         }
         let directory: BuildDirectory = try BuildDirectory(configuration)
+        guard hasBody else { return directory }
         try await request.withUpload { try FileManager.default.moveItem(atPath: $0, toPath: directory.upload) }
         return directory
+    }
+}
+
+extension BuildRequest {
+    init(_ build: ImageBuild, from request: DockerRequest, inside directory: BuildDirectory) throws {
+        try self.init(
+            build, inside: directory.path, caller: request.caller, namespace: request.namespace,
+            cacheKey: Builder.sharedCacheKey, deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
     }
 }

@@ -18,7 +18,7 @@ package enum StorageRoutes {
             [
                 DockerRoute(
                     "POST", "/build", .write, .image,
-                    handler: ImageBuild(images: images, configuration: configuration, builder: builder).reply)
+                    handler: ClassicBuild(images: images, configuration: configuration, builder: builder).reply)
             ],
         ]
         return groups.flatMap { $0 }

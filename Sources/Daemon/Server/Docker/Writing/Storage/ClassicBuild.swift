@@ -5,37 +5,30 @@ internal import Builds
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import DockerReading
+internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import HTTPAPI
 internal import Model
 
 /// `POST /build`: unpacks the context and passes it to the builder.
-struct ImageBuild: Sendable {
+struct ClassicBuild: Sendable {
     /// Parameters that the builder has no option for.
     private static let unused: [String] = [
-        "cachefrom", "cgroupparent", "cpuperiod", "cpuquota", "cpusetcpus", "cpusetmems", "cpushares", "extrahosts",
-        "isolation", "memory", "memswap", "securityopt", "shmsize", "squash", "ulimits",
+        "cachefrom", "cgroupparent", "cpuperiod", "cpuquota", "cpusetcpus", "cpusetmems", "cpushares",
+        "isolation", "memory", "memswap", "securityopt", "squash",
     ]
-    private static let timeLimitMilliseconds: Int64 = 7_200_000
 
     let images: DockerImages
     let configuration: DaemonConfiguration
     let builder: Builder
-    let slots: CallerPool = CallerPool(of: "image builds", capacity: 4)
 
     func reply(_ request: DockerRequest) async throws -> DockerReply {
         func isSet(_ name: String) -> Bool {
             !["0", "null", "[]", "default", "false"].contains(request.query(name)?.lowercased() ?? "0")
         }
-        guard request.query("version") != "2", !isSet("outputs"), !isSet("remote") else {
-            throw DockerError(
-                501,
-                "Hivemind does not implement BuildKit or remote contexts; set DOCKER_BUILDKIT=0, and build a local directory"
-            )
-        }
-        guard request.query("networkmode") != "none" else {
-            throw DockerError(400, "Hivemind cannot build without a network; omit --network")
+        guard request.query("version") != "2", !isSet("outputs") else {
+            throw DockerError(501, "Hivemind does not implement this form of BuildKit; install the buildx plugin")
         }
         try request.requireOwnPlatform()
         let file: String = request.query("dockerfile") ?? "Dockerfile"
@@ -44,14 +37,20 @@ struct ImageBuild: Sendable {
         }
         let tags: [String] = try request.queries("t").map { try DockerImages.reference($0).description }
         let names: [String] = tags.isEmpty ? [DockerImage.newUntaggedName()] : tags
-        let arguments: [String: String] = try Self.pairs("buildargs", request)
-        let labels: [String: String] = try Self.pairs("labels", request)
-        let warnings: [String] = (Self.unused + ["networkmode"]).filter(isSet)
-        let directory: BuildDirectory = try await BuildDirectory.receiving(request, configuration)
-        let context: String = "\(directory.path)/context"
-        let dockerfile: String = try await Thread.value {
-            Result { try Self.unpack(directory.upload, to: context, finding: file) }
-        }.get()
+        let hasNetwork: Bool = request.query("networkmode") != "none"
+        let warnings: [String] = (Self.unused + (hasNetwork ? ["networkmode"] : [])).filter(isSet)
+        var described: ImageBuild = try Self.options(of: request, names: names)
+        let directory: BuildDirectory = try await BuildDirectory.receiving(request, configuration, hasBody: !isSet("remote"))
+        if let remote = request.query("remote"), isSet("remote") {
+            (described.context, described.file) = (remote, file)
+        } else {
+            let context: String = "\(directory.path)/context"
+            described.context = context
+            described.file = try await Thread.value {
+                Result { try Self.unpack(directory.upload, to: context, finding: file) }
+            }.get()
+        }
+        let build: BuildRequest = try BuildRequest(described, from: request, inside: directory)
         return .stream { output in
             defer { withExtendedLifetime(directory) {} }
             let show: BuildLog = { text in
@@ -59,20 +58,7 @@ struct ImageBuild: Sendable {
             }
             do {
                 for name in warnings { try await show("WARNING: Hivemind ignores the build option `\(name)`\n") }
-                if request.header("X-Registry-Config")?.utf8.count ?? 0 > 8 {
-                    try await show(
-                        "WARNING: the builder does not get your registry logins; pull private base images first\n")
-                }
-                let slot: CallerPool.Slot = try await slots.take(for: request.caller, within: .seconds(1800))
-                defer { slot.release() }
-                var build: BuildRequest = BuildRequest(
-                    caller: request.caller, namespace: request.namespace, names: names, context: context,
-                    dockerfile: dockerfile, cacheKey: "docker", deadline: Clock.monotonic() + Self.timeLimitMilliseconds
-                )
-                (build.target, build.arguments, build.labels) = (request.query("target"), arguments, labels)
-                (build.isWithoutCache, build.pulls) = (request.flag("nocache"), request.flag("pull"))
-                build.basePull = build.pulls ? .always : .missing
-                try await builder.build(build, log: show)
+                try await builder.queue(build, log: show)
                 let id: String = try await images.find(names[0], request).id
                 try await output.write(
                     json: request.flag("q") ? ["stream": .text("\(id)\n")] : ["aux": ["ID": .text(id)]])
@@ -85,13 +71,36 @@ struct ImageBuild: Sendable {
         }
     }
 
-    private static func pairs(_ name: String, _ request: DockerRequest) throws -> [String: String] {
+    private static func options(of request: DockerRequest, names: [String]) throws -> ImageBuild {
+        var build: ImageBuild = ImageBuild(
+            image: names[0], context: "", target: request.query("target"), arguments: try pairs("buildargs", request),
+            labels: try pairs("labels", request), isWithoutCache: request.flag("nocache"), pulls: request.flag("pull"),
+            tags: Array(names.dropFirst()))
+        build.extraHosts = request.queries("extrahosts")
+        build.network = request.query("networkmode") == "none" ? "none" : nil
+        build.sharedMemoryBytes = try request.integer("shmsize").flatMap { $0 > 0 ? Int64($0) : nil }
+        build.ulimits = (JSONValue(parsing: request.query("ulimits") ?? "[]")?.array ?? []).map {
+            "\($0["Name"]?.text ?? "")=\($0["Soft"]?.integer ?? 0):\($0["Hard"]?.integer ?? 0)"
+        }
+        // The header is JSON in the URL alphabet of Base64.
+        let header: String = (request.header("X-Registry-Config") ?? "").replacingBytes("-", with: "+")
+            .replacingBytes("_", with: "/")
+        let logins: String = String(decoding: Data(base64Encoded: header) ?? Data(), as: UTF8.self)
+        for (server, login) in JSONValue(parsing: logins)?.members ?? [:] {
+            guard let username = login["username"]?.text, let password = login["password"]?.text else { continue }
+            build.logins[RegistryName.canonical(RegistryName.host(of: server))] = RegistryLogin(
+                username: username, secret: Secret(password))
+        }
+        return build
+    }
+
+    private static func pairs(_ name: String, _ request: DockerRequest) throws -> [String] {
         guard let value = JSONValue(parsing: request.query(name) ?? "{}"),
             value == .null || value == .object(value.members)
         else {
             throw DockerError(400, "invalid \(name): expected a JSON object")
         }
-        return value.members.filter { $0.value != .null }.mapValues(\.plainText)
+        return value.members.filter { $0.value != .null }.map { "\($0.key)=\($0.value.plainText)" }.sorted()
     }
 
     /// Blocks. Returns the path of the Dockerfile.

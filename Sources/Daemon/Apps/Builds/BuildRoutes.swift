@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Archive
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Glibc
+package import HTTPAPI
+internal import Model
+internal import NIOCore
+
+package enum BuildRoutes {
+    private static let descriptionBytesMax: Int = 8 << 20
+
+    /// - Parameter builder: nil on a node that cannot build.
+    package static func routes(_ builder: Builder?) -> [Route] {
+        [
+            Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false, version: nil)) },
+            Route(BuildAPI.build, isImageWork: true) { request in
+                guard let builder, builder.runsContainers else { throw Builder.simulated }
+                var reply: APIReply = APIReply(.ok)
+                reply.body = .stream(try await accept(request, builder))
+                return reply
+            },
+        ]
+    }
+
+    private static func accept(_ request: APIRequest, _ builder: Builder) async throws -> BuildStream {
+        guard let upload = request.archive else { throw Problem(.internal, "the archive was not stored") }
+        let caller: Caller = request.caller
+        let owner: String? = request.query["owner"] ?? caller.namespace
+        let namespace: String = owner ?? ObjectKey.defaultNamespace
+        if let owner {
+            try Validation.name(owner, kind: "namespace")
+            try Authorization.judge(caller, .write, .image, namespace: owner)
+            if try await !builder.backend.hasImageOwners(waits: true) { try await builder.backend.core.require(.level6) }
+        }
+        // A Dockerfile runs any program, as a job does.
+        try Authorization.judge(caller, .write, .job, namespace: namespace)
+        let directory: BuildDirectory = try BuildDirectory(builder.configuration)
+        let archive: String = "\(directory.path)/upload.tar"
+        try FileManager.default.moveItem(atPath: upload, toPath: archive)
+        let described: ImageBuild = try await Thread.value { Result { try description(in: archive) } }.get()
+        // The cache holds base images and layers. Only administrators may see those of each other.
+        let isTrusted: Bool = caller.role == .admin && !caller.isRestricted
+        let identity: String = "\(caller.kind) \(caller.token ?? caller.name) \(caller.without)"
+        var build: BuildRequest = try BuildRequest(
+            described, from: .archive(archive), caller: caller, namespace: namespace,
+            cacheKey: isTrusted ? Builder.sharedCacheKey : "api\(String(StableHash.of(identity.utf8), radix: 36))",
+            deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
+        build.owner = owner
+        request.audit(name: described.names.joined(separator: ", "), namespace: owner ?? "")
+        try await builder.checkNames(of: build)
+        return BuildStream(builder: builder, request: build, directory: directory)
+    }
+
+    /// Blocks.
+    static func description(in archive: String) throws -> ImageBuild {
+        let file: Int32 = open(archive, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else { throw APIServerError.system("read", archive, errno) }
+        defer { close(file) }
+        let name: String = BuildAPI.descriptionFile
+        guard let first = try? TarPlace.all(in: file, stoppingAfter: 1).first, first.isFile,
+            [name, "./\(name)"].contains(first.path), first.content.count <= descriptionBytesMax
+        else {
+            throw Problem(
+                .badRequest, "the body must be an uncompressed tar archive that starts with `\(name)` (at most 8 MiB)",
+                hint: "use `hivemind build`, or: tar -cf build.tar \(name) .")
+        }
+        var bytes: [UInt8] = [UInt8](repeating: 0, count: first.content.count)
+        guard pread(file, &bytes, first.content.count, off_t(first.content.lowerBound)) == first.content.count,
+            let build = try? JSON.decode(ImageBuild.self, from: Data(bytes))
+        else {
+            throw Problem(.badRequest, "`\(name)` does not describe a build", hint: #"for example: {"image": "shop:1"}"#)
+        }
+        return build
+    }
+}
+
+/// Runs a build while it sends the log. The build ends when the client disconnects.
+private struct BuildStream: BodySource {
+    let builder: Builder
+    let request: BuildRequest
+    /// Holds the upload.
+    let directory: BuildDirectory
+    var contentType: String { "application/x-ndjson" }
+    var isEndless: Bool { false }
+
+    func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
+        let send: @Sendable (BuildEvent) async throws -> Void = {
+            try await writer.write(ByteBuffer(bytes: try JSON.encode($0) + [10]))
+        }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                // A write is the only way to notice that the client is gone.
+                while true {
+                    try await Task.sleep(for: .seconds(2))
+                    try await send(BuildEvent())
+                }
+            }
+            group.addTask {
+                var last: BuildEvent = BuildEvent()
+                do {
+                    let images: [ImageSummary] = try await builder.queue(request) { try await send(BuildEvent(log: $0)) }
+                    last.images = ItemList(items: images, index: await builder.backend.appliedIndex())
+                } catch {
+                    try Task.checkCancellation()
+                    let problem: Problem = error as? Problem ?? Problem(.internal, failureText(error))
+                    last.error = request.caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
+                }
+                try await send(last)
+            }
+            try await group.next()
+        }
+    }
+}
