@@ -11,6 +11,27 @@ public enum TarMember {
         .encoded
     }
 
+    public enum Kind: Sendable {
+        case file(sizeBytes: Int64)
+        case directory
+        case symbolicLink(String)
+        case hardLink(String)
+    }
+
+    /// The header of a member of any kind. It belongs to root.
+    public static func head(_ path: String, _ kind: Kind, mode: UInt32, modifiedSeconds: Int64) -> [UInt8] {
+        var header = TarHeader(
+            kind: .file, path: FilePath(path), mode: mode, user: 0, group: 0,
+            modifiedAt: FileTime(seconds: modifiedSeconds))
+        switch kind {
+        case .file(let sizeBytes): header.size = sizeBytes
+        case .directory: header.kind = .directory
+        case .symbolicLink(let target): (header.kind, header.target) = (.symbolicLink, FilePath(target))
+        case .hardLink(let target): (header.kind, header.target) = (.hardLink, FilePath(target))
+        }
+        return header.encoded
+    }
+
     /// After the content.
     public static func padding(_ sizeBytes: Int64) -> [UInt8] {
         [UInt8](repeating: 0, count: TarBlock.padding(sizeBytes))

@@ -43,7 +43,7 @@ package struct BuildRequest: Sendable {
             deadline: deadline)
     }
 
-    init(
+    package init(
         _ given: ImageBuild, from source: Source, caller: Caller, namespace: String, cacheKey: String, deadline: Int64
     ) throws(Problem) {
         try given.validate()

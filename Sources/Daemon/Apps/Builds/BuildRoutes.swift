@@ -9,6 +9,7 @@ internal import Glibc
 package import HTTPAPI
 internal import Model
 internal import NIOCore
+internal import Replication
 
 package enum BuildRoutes {
     private static let descriptionBytesMax: Int = 8 << 20

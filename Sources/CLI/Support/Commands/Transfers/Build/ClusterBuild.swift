@@ -142,14 +142,7 @@ struct ClusterBuild {
     private func logins(for build: ImageBuild) -> [String: RegistryLogin] {
         // Work that another caller stored must not get this user's logins.
         guard client.limits == nil else { return [:] }
-        let names: [String] =
-            Dockerfile.images(in: build.dockerfileText ?? "", arguments: build.argumentValues) + build.contextImages.values
-        let hosts: [String] = names.map { name in
-            let parts: [String] = name.splitBytes(at: "/")
-            let hasHost: Bool = parts.count > 1 && (parts[0] == "localhost" || parts[0].contains { ".:".contains($0) })
-            return RegistryName.canonical(hasHost ? parts[0] : "docker.io")
-        }
         let handover: LoginHandover = LoginHandover(client: client, terminal: terminal)
-        return Set(hosts).sorted().prefix(64).reduce(into: [:]) { $0[$1] = handover.login(for: $1) }
+        return build.registries.reduce(into: [:]) { $0[$1] = handover.login(for: $1) }
     }
 }

@@ -22,7 +22,6 @@ enum UnsupportedEndpoints {
                 501,
                 "Docker plugins are not supported; for built-in drivers, see `hivemind volume` and `hivemind log-target`"
             )
-        case ("session", _), ("grpc", _): hint = "BuildKit sessions; set DOCKER_BUILDKIT=0, or use `hivemind build`"
         case ("commit", _): hint = "`docker commit`; build the image from a Dockerfile"
         case ("distribution", _), ("images", "search"): hint = "registry queries; use a client such as skopeo"
         case ("containers", "export"), ("containers", "checkpoints"):

@@ -17,24 +17,28 @@ extension BuildDirectory {
         try await request.audited(
             "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")
         ) {
-            guard request.caller.role == .admin else {
-                throw Problem(
-                    .forbidden,
-                    "a limited Docker socket cannot build or import images, because the node unpacks their files as root",
-                    hint: "use `docker load`, or pull the image from a registry")
-            }
+            try requireAdmin(request)
         }
         let directory: BuildDirectory = try BuildDirectory(configuration)
         guard hasBody else { return directory }
         try await request.withUpload { try FileManager.default.moveItem(atPath: $0, toPath: directory.upload) }
         return directory
     }
+
+    static func requireAdmin(_ request: DockerRequest) throws {
+        guard request.caller.role == .admin else {
+            throw Problem(
+                .forbidden,
+                "a limited Docker socket cannot build or import images, because the node unpacks their files as root",
+                hint: "use `docker load`, or pull the image from a registry")
+        }
+    }
 }
 
 extension BuildRequest {
-    init(_ build: ImageBuild, from request: DockerRequest, inside directory: BuildDirectory) throws {
+    init(_ build: ImageBuild, from source: Source, for request: DockerRequest) throws {
         try self.init(
-            build, inside: directory.path, caller: request.caller, namespace: request.namespace,
+            build, from: source, caller: request.caller, namespace: request.namespace,
             cacheKey: Builder.sharedCacheKey, deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
     }
 }

@@ -50,7 +50,7 @@ struct ClassicBuild: Sendable {
                 Result { try Self.unpack(directory.upload, to: context, finding: file) }
             }.get()
         }
-        let build: BuildRequest = try BuildRequest(described, from: request, inside: directory)
+        let build: BuildRequest = try BuildRequest(described, from: .directory(directory.path), for: request)
         return .stream { output in
             defer { withExtendedLifetime(directory) {} }
             let show: BuildLog = { text in

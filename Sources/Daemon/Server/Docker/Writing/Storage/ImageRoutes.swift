@@ -129,8 +129,8 @@ extension DockerRequest {
         return try DockerImages.reference(given.name + (tag.contains(":") ? "@" : ":") + tag)
     }
 
-    func requireOwnPlatform() throws {
-        for text in queries("platform") + queries("platforms") {
+    func requireOwnPlatform(_ others: [String] = []) throws {
+        for text in queries("platform") + queries("platforms") + others {
             // The endpoints that got this parameter after API 1.44 take JSON.
             let parts: [String: String]? = JSONValue(parsing: text)?.textMap
             let platform: String = parts.map { "\($0["os"] ?? "")/\($0["architecture"] ?? "")" } ?? text
