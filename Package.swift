@@ -94,7 +94,9 @@ let targets: [Target] = [
     module("DockerReading", "Daemon/Server/Docker/Reading", [.optimized, .loose], uses: "Backend"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),
-    module("DockerWriting", "Daemon/Server/Docker/Writing", [.loose], uses: "Builds CSocketMount DockerReading GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
+    module(
+        "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
+        uses: "Builds CSocketMount DockerReading GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.

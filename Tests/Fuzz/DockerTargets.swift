@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import FeatureAPI
 import Model
 
 @testable import Archive
@@ -13,6 +14,7 @@ extension FuzzTarget {
         FuzzTarget("image-reference", kib: 64) { _ = try ImageReference($0.text).description },
         FuzzTarget("registry-challenge", kib: 64) { try accept(if: !AuthChallenge.parse($0.text).isEmpty) },
         FuzzTarget("image-config", kib: 1024) { input in
+            _ = ImageHistory.completed(input.text)
             _ = try Documents.config(input.bytes, layers: 1, platform: .current, of: "image").config.health?
                 .patienceMilliseconds
         },
@@ -30,7 +32,23 @@ extension FuzzTarget {
         },
         FuzzTarget("compressed-tar", kib: 16) { try survey($0) },
         FuzzTarget("dockerfile", kib: 1024) { input in
+            _ = (Dockerfile.secrets(in: input.text), Dockerfile.adaptedForBuildah(input.text))
             try accept(if: !Dockerfile.images(in: input.text, arguments: ["A": "given"]).isEmpty)
+        },
+        FuzzTarget("dockerignore", kib: 64) { input in
+            let rules: IgnoreRules = IgnoreRules(input.text)
+            _ = (rules.excludes("a/b/a.txt"), rules.mayInclude(below: "a/b"))
+            try accept(if: !rules.patterns.isEmpty)
+        },
+        FuzzTarget("build-description", kib: 1024) { input in
+            let archive: Input = try Input(tar("0;hivemind-build.json;;;" + input.text), at: input.path + ".tar")
+            let build: ImageBuild = try BuildRoutes.description(in: archive.path)
+            try build.validate()
+            _ = (build.registries, build.directories, GitContext(build.context))
+        },
+        FuzzTarget("buildkit-message", kib: 1024) { input in
+            let message: ProtoMessage = try ProtoMessage(input.bytes[...])
+            _ = (try? message.map(4), message.number(4), message.encoded)
         },
         FuzzTarget("docker-head", kib: 64) { _ = try RequestHead(lines: $0.text.splitBytes(at: "\n")) },
         FuzzTarget("docker-filters", kib: 64) { input in

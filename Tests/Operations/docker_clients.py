@@ -24,6 +24,7 @@ def docker_node(node):
     plugins = node.directory / ".docker/cli-plugins"
     plugins.mkdir(parents=True)
     (plugins / "docker-compose").symlink_to(DOCKER.with_name("docker-compose"))
+    (plugins / "docker-buildx").symlink_to(CACHE / "docker-buildx")
     return node
 
 

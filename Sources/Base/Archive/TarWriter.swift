@@ -76,7 +76,8 @@ public struct TarWriter {
     /// Writes the chosen files of a directory under the name `folder`, without the end of the archive.
     /// - Parameter choose: gets a path relative to the directory.
     public static func write(
-        _ directory: Int32, as folder: String, choosing choose: @escaping (String) -> Choice, to output: @escaping Output
+        _ directory: Int32, as folder: String, choosing choose: @escaping (String) -> Choice,
+        to output: @escaping Output
     ) throws(ArchiveError) {
         var writer = Self(output: output, pass: nil, skipsHoles: false)
         writer.choose = { choose(FilePath(joining: Array($0.parts.dropFirst())).text) }

@@ -76,7 +76,10 @@ struct ProjectBuildTests {
         let unnamed = FakeDaemon().on("POST /v1/images/import?", .ok(Sample.list(summary("my-shop:latest"))))
         let named = await hivemind("build", "./My _Shop/", daemon: unnamed, options: options)
         #expect(named.status == 0 && named.err.contains("`my-shop:latest`"), "\(named)")
-        #expect(unnamed.log == ["GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))"])
+        #expect(
+            unnamed.log == [
+                "GET /v1/images/builder", "POST /v1/images/import?name=\(percentEncoded("my-shop:latest"))",
+            ])
         let nameless = await hivemind("build", "https://example.com/shop.git", daemon: unnamed, options: options)
         #expect(nameless.status == 2 && nameless.err.contains("add -t"), "\(nameless)")
     }

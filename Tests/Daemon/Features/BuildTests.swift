@@ -97,6 +97,13 @@ struct BuildTests {
                 + #"[ ! -e /run/secrets/.env-A ] || export A="$(cat /run/secrets/.env-A)"; make"#)
     }
 
+    @Test func `a base image gets a history entry for each layer`() throws {
+        let config = #"{"rootfs":{"diff_ids":["a","b"]},"history":[{"empty_layer":true},{"created_by":"x"}]}"#
+        let completed = try #require(ImageHistory.completed(config))
+        #expect(completed.contains("imported") && completed.contains("created_by"))
+        #expect(ImageHistory.completed(completed) == nil)
+    }
+
     @Test func `an excluded directory is read only if an exception can match below it`() {
         let rules = IgnoreRules("*\n!src/*/keep")
         #expect(rules.mayInclude(below: "src") && rules.mayInclude(below: "src/a") && !rules.mayInclude(below: "data"))
@@ -116,6 +123,9 @@ struct BuildTests {
         }
         let bare = ImageBuild(image: "web:1", context: "https://example.com/a.git#v1:web", arguments: ["HOME", "A="])
         #expect(try Self.request(bare).build.arguments == ["A="])
-        #expect(GitContext(bare.context).map { [$0.url, $0.reference, $0.folder] } == ["https://example.com/a.git", "v1", "web"])
+        #expect(
+            GitContext(bare.context).map { [$0.url, $0.reference, $0.folder] } == [
+                "https://example.com/a.git", "v1", "web",
+            ])
     }
 }

@@ -14,7 +14,7 @@ struct DryRunRouteTests {
         POST:/v1/cluster/upgrade/begin POST:/v1/cluster/upgrade/renew POST:/v1/cluster/upgrade/upload
         POST:/v1/cluster/upgrade/end POST:/v1/nodes/{name}/prepare-upgrade POST:/v1/nodes/{name}/upgrade
         POST:/v1/hub/model POST:/v1/hub/refresh POST:/v1/hub/search POST:/v1/images/import
-        POST:/v1/images/pull POST:/v1/images/push POST:/v1/images/tag POST:/v1/join
+        POST:/v1/images/pull POST:/v1/images/push POST:/v1/images/tag POST:/v1/images/build POST:/v1/join
         POST:/v1/log-targets/{name}/test POST:/v1/models/check POST:/v1/notify/{name}/test POST:/v1/page/links
         PUT:/v1/secrets/{name}/source POST:/v1/secrets/{name}/refresh POST:/v1/tokens/{id}/rotate POST:/v1/whoami/renew
         DELETE:/v1/secrets/{name}/source POST:/v1/nodes/{name}/profile

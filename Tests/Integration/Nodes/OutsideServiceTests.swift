@@ -246,19 +246,9 @@ extension BlackBox {
                     RUN echo >/built
                     CMD ["/busybox", "sleep", "600"]
                     """, to: "Dockerfile")
-                let storage = try daemon.directory.write(
-                    """
-                    [storage]
-                    driver = "vfs"
-                    graphroot = "\(daemon.directory.file("buildah"))"
-                    runroot = "\(daemon.directory.file("buildah-run"))"
-                    """, to: "storage.conf")
                 try await Shell.run(
                     daemon.node.prefix + [Repository.binary, "build", "-t", "checked:1", context.path],
-                    environment: [
-                        "HIVEMIND_SOCKET": daemon.socket, "HIVEMIND_BUILDER": "buildah",
-                        "CONTAINERS_STORAGE_CONF": storage, "BUILDAH_ISOLATION": "chroot",
-                    ], timeout: .seconds(120)
+                    environment: ["HIVEMIND_SOCKET": daemon.socket], timeout: .seconds(120)
                 ).checked()
                 try await daemon.cli("app", "deploy", "checked", "--image", "checked:1").checked()
                 #expect(try await daemon.ask("/v1/tasks").items.map { $0["health"].string } == ["healthy"])

@@ -24,10 +24,10 @@ package enum BuildAPI {
 package struct BuilderView: Codable, Sendable {
     /// False if the node cannot start builds.
     package var available: Bool
-    /// The version of the Buildah that Hivemind ships; nil if the node uses that of its system.
-    package var version: String?
+    /// True for the Buildah that Hivemind ships, false for that of the node's system.
+    package var pinned: Bool
 
-    package init(available: Bool, version: String?) { (self.available, self.version) = (available, version) }
+    package init(available: Bool, pinned: Bool) { (self.available, self.pinned) = (available, pinned) }
 }
 
 /// The last event has `images` or `error`. One without any field is a heartbeat.

@@ -64,12 +64,15 @@ extension Dockerfile {
             }
             let name: Substring = variable.dropFirst(4)
             let others: [String] = fields.filter { $0 != variable }
-            if others.contains(where: { field in ["target=", "dst=", "destination="].contains { field.hasBytePrefix($0) } }) {
+            if others.contains(where: { field in
+                ["target=", "dst=", "destination="].contains { field.hasBytePrefix($0) }
+            }) {
                 mounts.append("--mount=" + others.joined(separator: ","))
             }
             let path: String = "/run/secrets/.env-\(name)"
             let kept: [String] = others.filter { $0.hasBytePrefix("id=") || $0.hasBytePrefix("required") }
-            mounts.append("--mount=" + (["type=secret"] + kept + ["target=\(path)", "mode=0444"]).joined(separator: ","))
+            mounts.append(
+                "--mount=" + (["type=secret"] + kept + ["target=\(path)", "mode=0444"]).joined(separator: ","))
             exports += "[ ! -e \(path) ] || export \(name)=\"$(cat \(path))\"; "
         }
         guard !exports.isEmpty else { return nil }

@@ -69,7 +69,8 @@ package struct ImageBuild: Hashable, Sendable {
 
     /// The registries of the base images that `dockerfileText` and `contexts` name.
     package var registries: [String] {
-        let names: [String] = Dockerfile.images(in: dockerfileText ?? "", arguments: argumentValues) + contextImages.values
+        let names: [String] =
+            Dockerfile.images(in: dockerfileText ?? "", arguments: argumentValues) + contextImages.values
         let hosts: [String] = names.map { name in
             let parts: [String] = name.splitBytes(at: "/")
             let hasHost: Bool = parts.count > 1 && (parts[0] == "localhost" || parts[0].contains { ".:".contains($0) })

@@ -41,7 +41,9 @@ struct BuildMapping: Sendable {
 
     private func image(of service: Project.Service) -> String { service.image ?? "\(project.name)-\(service.name)" }
 
-    private mutating func say(_ verdict: KeyFinding.Verdict, _ key: String, _ message: String, _ service: Project.Service) {
+    private mutating func say(
+        _ verdict: KeyFinding.Verdict, _ key: String, _ message: String, _ service: Project.Service
+    ) {
         findings.append(KeyFinding(verdict, service.name, "build.\(key)", message, at: service.place(of: "build")))
     }
 

@@ -37,7 +37,9 @@ struct BuildInputs {
         }
         guard !build.logins.isEmpty else { return }
         let logins: [String: [String: String]] = build.logins.mapValues { login in
-            let entry: [String: String] = ["auth": Data("\(login.username):\(login.secret.text)".utf8).base64EncodedString()]
+            let entry: [String: String] = [
+                "auth": Data("\(login.username):\(login.secret.text)".utf8).base64EncodedString()
+            ]
             return login.isIdentityToken ? entry.merging(["identitytoken": login.secret.text]) { $1 } : entry
         }
         try await store(Array(try JSON.encodeExact(["auths": logins])), as: "logins.json")

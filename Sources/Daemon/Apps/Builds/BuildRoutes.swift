@@ -17,7 +17,7 @@ package enum BuildRoutes {
     /// - Parameter builder: nil on a node that cannot build.
     package static func routes(_ builder: Builder?) -> [Route] {
         [
-            Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false, version: nil)) },
+            Route(BuildAPI.builder) { _ in try .json(builder?.view ?? BuilderView(available: false, pinned: false)) },
             Route(BuildAPI.build, isImageWork: true) { request in
                 guard let builder, builder.runsContainers else { throw Builder.simulated }
                 var reply: APIReply = APIReply(.ok)
@@ -35,7 +35,9 @@ package enum BuildRoutes {
         if let owner {
             try Validation.name(owner, kind: "namespace")
             try Authorization.judge(caller, .write, .image, namespace: owner)
-            if try await !builder.backend.hasImageOwners(waits: true) { try await builder.backend.core.require(.level6) }
+            if try await !builder.backend.hasImageOwners(waits: true) {
+                try await builder.backend.core.require(.level6)
+            }
         }
         // A Dockerfile runs any program, as a job does.
         try Authorization.judge(caller, .write, .job, namespace: namespace)
@@ -73,7 +75,8 @@ package enum BuildRoutes {
         guard pread(file, &bytes, first.content.count, off_t(first.content.lowerBound)) == first.content.count,
             let build = try? JSON.decode(ImageBuild.self, from: Data(bytes))
         else {
-            throw Problem(.badRequest, "`\(name)` does not describe a build", hint: #"for example: {"image": "shop:1"}"#)
+            throw Problem(
+                .badRequest, "`\(name)` does not describe a build", hint: #"for example: {"image": "shop:1"}"#)
         }
         return build
     }
@@ -104,7 +107,9 @@ private struct BuildStream: BodySource {
             group.addTask {
                 var last: BuildEvent = BuildEvent()
                 do {
-                    let images: [ImageSummary] = try await builder.queue(request) { try await send(BuildEvent(log: $0)) }
+                    let images: [ImageSummary] = try await builder.queue(request) {
+                        try await send(BuildEvent(log: $0))
+                    }
                     last.images = ItemList(items: images, index: await builder.backend.appliedIndex())
                 } catch {
                     try Task.checkCancellation()

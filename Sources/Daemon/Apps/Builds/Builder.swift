@@ -48,8 +48,8 @@ package struct Builder: Sendable {
     var runsContainers: Bool { backend.effects.runtime is ContainerdRuntime }
 
     var view: BuilderView {
-        let version: String? = BuilderImage.pinned?.version
-        return BuilderView(available: runsContainers && (version != nil || BuilderImage.hasOwn), version: version)
+        let isPinned: Bool = BuilderImage.pinned != nil
+        return BuilderView(available: runsContainers && (isPinned || BuilderImage.hasOwn), pinned: isPinned)
     }
 
     func checkNames(of request: BuildRequest) async throws {
@@ -126,8 +126,13 @@ package struct Builder: Sendable {
             if isPinned { images[base.name] = images[base.name] ?? cached }
             let use: [String] = ["use", cached] + (isPinned ? [] : [base.name])
             guard try await steps.run(use).code != 0 else { continue }
-            try await steps.require(
-                ["load", cached], to: "load base image `\(base.name)`", input: .image(base.archive))
+            let action: String = "load base image `\(base.name)`"
+            var config: [UInt8] = []
+            try await steps.require(["receive"], to: action, input: .image(base.archive)) {
+                if config.count < 8 << 20 { config += $0 }
+            }
+            let completed: String = ImageHistory.completed(String(decoding: config, as: UTF8.self)) ?? ""
+            try await steps.require(["load", cached], to: action, input: .bytes(Array(completed.utf8)))
             try await steps.require(use, to: "use base image `\(base.name)`")
         }
         flags += images.map { "--build-context=\($0.key)=container-image://\($0.value)" }.sorted()

@@ -12,16 +12,12 @@ actor BuilderImage {
     static let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
 
     /// The Buildah that `packaging/builder` downloads: in the installation, or in the cache of a checkout's user.
-    static var pinned: (folder: String, version: String)? {
+    static var pinned: String? {
         let home: String? = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) }
-        let environment: [String: String] = ProcessInfo.processInfo.environment
-        let caches: [String?] = [environment["XDG_CACHE_HOME"], home.map { "\($0)/.cache" }]
-        let installed: String? = (try? BuildDirectory.cli()).map { "\($0.dropLast("hivemind".count))../lib/hivemind/builder" }
-        for case let folder? in [installed] + caches.map({ $0.map { "\($0)/hivemind/buildah" } }) {
-            guard let text = BuildInputs.text(at: "\(folder)/version") else { continue }
-            return (folder, String(text.prefix { !$0.isNewline }))
-        }
-        return nil
+        let caches: [String?] = [ProcessInfo.processInfo.environment["XDG_CACHE_HOME"], home.map { "\($0)/.cache" }]
+        let library: String? = (try? BuildDirectory.cli()).map { "\($0.dropLast("hivemind".count))../lib" }
+        return ([library] + caches).compactMap { $0.map { "\($0)/hivemind/builder.tar.gz" } }
+            .first { access($0, R_OK) == 0 }
     }
 
     /// Whether the system has a Buildah, which is used without the pinned one.
@@ -52,8 +48,8 @@ actor BuilderImage {
         done
         if [ -n "$4" ]; then
             mkdir -p root/opt/builder
-            cp -RL "$4/lib" root/opt/builder
-            cp -L "$4/bin/buildah" root/bin
+            tar -xzf "$4" -C root/opt/builder
+            mv root/opt/builder/bin/buildah root/bin
         fi
         bundle=etc/ssl/certs/ca-certificates.crt
         [ ! -e /$bundle ] || cp -L /$bundle root/$bundle
@@ -95,7 +91,7 @@ actor BuilderImage {
     private static func assemble(_ backend: NodeBackend, _ directory: BuildDirectory) async throws -> String {
         defer { withExtendedLifetime(directory) {} }
         let start: ProgramStart = ProgramStart(
-            "/bin/sh", ["-c", assembly, "sh", directory.path, BuilderScript.text, architecture, pinned?.folder ?? ""],
+            "/bin/sh", ["-c", assembly, "sh", directory.path, BuilderScript.text, architecture, pinned ?? ""],
             environment: ["PATH": BuildDirectory.searchPath, "LC_ALL": "C"])
         if let fault = await BuildDirectory.fault(of: start) {
             throw Problem(

@@ -24,6 +24,9 @@ enum BuilderScript {
                 empty_cache
             fi
         }
+        config_name() {
+            name=$(tar -xOf /work/image.tar manifest.json) && name=${name#*'"Config"'*'"'} && echo "${name%%'"'*}"
+        }
         step=$1
         shift
 
@@ -88,21 +91,25 @@ enum BuilderScript {
             rm -rf .git ;;
         read) [ -f "$1" ] && cat "$1" ;;
         file) cat >"/work/$1" ;;
-        load)
+        receive)
+            # Prints the image's config. The next step can replace it.
             cat >/work/image.tar
+            tar -xOf /work/image.tar "$(config_name)" ;;
+        load)
+            cat >/work/config
+            if [ -s /work/config ]; then
+                mkdir /work/image && tar -xf /work/image.tar -C /work/image --no-same-owner
+                cat /work/config >"/work/image/$(config_name)"
+                tar -cf /work/image.tar -C /work/image . && rm -r /work/image
+            fi
             id=$(store pull --quiet docker-archive:/work/image.tar)
             rm /work/image.tar
             store tag "$id" "$1" ;;
-        use)
-            steps=$(store inspect --type image --format '{{len .Docker.History}}' "$1")
-            # Buildah fails to cache steps on top of an image that has no history.
-            [ "$steps" != 0 ] || : >/work/flat
-            [ $# = 1 ] || store tag "$1" "$2" ;;
+        use) store tag "$1" "${2:-$1}" ;;
         build)
-            [ -e /work/flat ] || set -- --layers --force-rm "$@"
             # The OCI format has no HEALTHCHECK, SHELL or ONBUILD.
             store --cgroup-manager cgroupfs build --isolation rootless --runtime /bin/runc \
-                --format docker --file /work/Dockerfile --tag localhost/result "$@" >&2 ;;
+                --layers --force-rm --format docker --file /work/Dockerfile --tag localhost/result "$@" >&2 ;;
         save)
             store push --quiet localhost/result docker-archive:/work/image.tar
             trim

@@ -79,7 +79,9 @@ package struct BuildCommand: AsyncParsableCommand {
 
     /// As in Docker, an ID alone names an environment variable or else a file.
     private static func secret(_ text: String, _ terminal: Terminal) throws -> (String, SecretBytes) {
-        let pairs: [[String]] = text.split(separator: ",").map { $0.split(separator: "=", maxSplits: 1).map(String.init) }
+        let pairs: [[String]] = text.split(separator: ",").map {
+            $0.split(separator: "=", maxSplits: 1).map(String.init)
+        }
         let fields: [String: String] = Dictionary(pairs.filter { $0.count == 2 }.map { ($0[0], $0[1]) }) { $1 }
         guard let name = fields["id"], fields.count == pairs.count,
             Set(fields.keys).isSubset(of: ["id", "src", "source", "env", "type"])

@@ -15,7 +15,9 @@ enum BuildKitCommand {
     }
 
     /// - Parameter environment: for arguments that are a name alone, which it does not look up itself.
-    static func words(_ build: ImageBuild, archive: String, secrets: [String] = [], environment: (String) -> String?) -> [String] {
+    static func words(_ build: ImageBuild, archive: String, secrets: [String] = [], environment: (String) -> String?)
+        -> [String]
+    {
         var words = [program, "build", "--frontend", "dockerfile.v0"]
         var options: [String] = []
         if build.context.contains("://") {

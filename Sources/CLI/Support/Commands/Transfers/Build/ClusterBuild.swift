@@ -26,12 +26,16 @@ struct ClusterBuild {
             return false
         }
         guard view.available else { return false }
-        guard let local = try? ImageBuild.builder(terminal) else { return !BuildKitCommand.isChosen(terminal) || view.version != nil }
+        guard let local = try? ImageBuild.builder(terminal) else {
+            return !BuildKitCommand.isChosen(terminal) || view.pinned
+        }
         // Only this machine has the user's SSH keys, and its builder may be newer than that of the node's system.
         let needsThisMachine: Bool =
             !build.ssh.isEmpty || build.isRemote && GitContext(build.context) == nil
-            || build.contexts.values.contains { value in ["git@", "ssh:", "oci-layout:"].contains { value.hasBytePrefix($0) } }
-        return !needsThisMachine && (view.version != nil || local == .buildah)
+            || build.contexts.values.contains { value in
+                ["git@", "ssh:", "oci-layout:"].contains { value.hasBytePrefix($0) }
+            }
+        return !needsThisMachine && (view.pinned || local == .buildah)
     }
 
     func run(_ build: ImageBuild) async throws -> ItemList<ImageSummary> {
@@ -92,10 +96,13 @@ struct ClusterBuild {
         if !given.isRemote {
             // Docker looks for `-f` in the working directory, and Buildah also in the context.
             let paths: [String] =
-                given.file.map { [$0, "\(given.context)/\($0)"] } ?? Dockerfile.defaultNames.map { "\(given.context)/\($0)" }
+                given.file.map { [$0, "\(given.context)/\($0)"] }
+                ?? Dockerfile.defaultNames.map { "\(given.context)/\($0)" }
             let file: String = paths.first { $0 == "-" || access($0, F_OK) == 0 } ?? paths[0]
             guard let dockerfile = given.dockerfileText ?? text(at: file) else {
-                throw CLIError(.general, "cannot read the Dockerfile `\(file)`", hint: "check the context, or name the file with -f")
+                throw CLIError(
+                    .general, "cannot read the Dockerfile `\(file)`",
+                    hint: "check the context, or name the file with -f")
             }
             let ignore: String = ignoreText(in: given.context, dockerfile: given.dockerfileText == nil ? file : nil)
             folders.append(("context", given.context, ignore))
@@ -124,7 +131,9 @@ struct ClusterBuild {
             let output: TarWriter.Output = { bytes throws(ArchiveError) in
                 buffer += bytes
                 guard buffer.count >= 1 << 20 else { return }
-                do throws(CLIError) { try archive.write(buffer, at: offset) } catch { throw ArchiveError(error.message) }
+                do throws(CLIError) { try archive.write(buffer, at: offset) } catch {
+                    throw ArchiveError(error.message)
+                }
                 offset += Int64(buffer.count)
                 buffer.removeAll(keepingCapacity: true)
             }

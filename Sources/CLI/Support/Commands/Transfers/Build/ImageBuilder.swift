@@ -23,7 +23,9 @@ extension ImageBuild {
             var words = [rawValue, "build", "-t", build.image]
             for tag in build.tags { words += ["-t", tag] }
             if let file = build.file { words += ["-f", file] }
-            words += build.commonFlags + build.contexts.sorted(by: <).flatMap { ["--build-context", "\($0.key)=\($0.value)"] }
+            words +=
+                build.commonFlags
+                + build.contexts.sorted(by: <).flatMap { ["--build-context", "\($0.key)=\($0.value)"] }
             words += secrets.flatMap { ["--secret", $0] } + build.ssh.flatMap { ["--ssh", $0] }
             if let network = build.network { words += ["--network", network] }
             if build.pulls { words.append("--pull") }
@@ -56,7 +58,8 @@ extension ImageBuild {
         let path = terminal.environment("PATH")
         if let wanted = terminal.setting("HIVEMIND_BUILDER"), wanted != "local" {
             guard let builder = Builder(rawValue: wanted) else {
-                throw .usage("invalid HIVEMIND_BUILDER `\(wanted)`", hint: "use docker, podman, buildah, buildctl or local")
+                throw .usage(
+                    "invalid HIVEMIND_BUILDER `\(wanted)`", hint: "use docker, podman, buildah, buildctl or local")
             }
             return builder
         }

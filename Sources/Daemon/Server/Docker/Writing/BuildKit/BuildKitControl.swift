@@ -29,7 +29,8 @@ final class BuildKitControl: Sendable {
     private static let control: String = "moby.buildkit.v1.Control"
     private static let gateway: String = "moby.buildkit.v1.frontend.LLBBridge"
     private static let capabilities: [String] = [
-        "solve.base", "return", "returnmap", "proto.refarray", "reference.output", "frontend.inputs", "gateway.evaluate",
+        "solve.base", "return", "returnmap", "proto.refarray", "reference.output", "frontend.inputs",
+        "gateway.evaluate",
         "gateway.solve.evaluate",
     ]
 
@@ -168,7 +169,9 @@ final class BuildKitControl: Sendable {
         let names: [String] = (try (exporter?.map(2) ?? request.map(4))["name"] ?? "").splitBytes(at: ",")
         do {
             let image: Image = try await build(
-                Solve(names: names, session: request.text(5), options: SolveOptions(values: options), progress: job.progress))
+                Solve(
+                    names: names, session: request.text(5), options: SolveOptions(values: options),
+                    progress: job.progress))
             job.state.withLock { $0.image = image }
             await job.progress.end()
             return image

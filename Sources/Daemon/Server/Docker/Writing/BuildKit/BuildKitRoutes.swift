@@ -62,7 +62,8 @@ final class BuildKitRoutes: Sendable {
         return reply
     }
 
-    private func build(_ solve: BuildKitControl.Solve, for request: DockerRequest) async throws -> BuildKitControl.Image {
+    private func build(_ solve: BuildKitControl.Solve, for request: DockerRequest) async throws -> BuildKitControl.Image
+    {
         let tags: [String] = try solve.names.map { try DockerImages.reference($0).description }
         let names: [String] = tags.isEmpty ? [DockerImage.newUntaggedName()] : tags
         try request.requireOwnPlatform(solve.options.values["platform"].map { [$0] } ?? [])

@@ -10,12 +10,15 @@ struct ClientSession: Sendable {
     /// - Parameters:
     ///   - only: the files to send; empty for all.
     ///   - patterns: of `.dockerignore`.
-    func copy(_ name: String, only: [String] = [], excluding patterns: [String] = [], to archive: ContextArchive, as folder: String)
+    func copy(
+        _ name: String, only: [String] = [], excluding patterns: [String] = [], to archive: ContextArchive,
+        as folder: String
+    )
         async throws
     {
         var metadata: Metadata = [:]
         for (key, values) in [("dir-name", [name]), ("followpaths", only), ("exclude-patterns", patterns)] {
-            let isPlain: Bool = values.allSatisfy { $0.utf8.allSatisfy((32..<127).contains) }
+            let isPlain: Bool = values.allSatisfy { $0.utf8.allSatisfy { $0 >= 32 && $0 < 127 } }
             for value in values { metadata.addString(isPlain ? value : percentEncoded(value), forKey: key) }
             if !isPlain { metadata.addString("1", forKey: "\(key)-encoded") }
         }
@@ -51,7 +54,8 @@ struct ClientSession: Sendable {
             return try await client.unary(
                 request: ClientRequest(message: ProtoMessage().with(1, name)),
                 descriptor: MethodDescriptor(fullyQualifiedService: service, method: method),
-                serializer: ProtoMessage.Codec(), deserializer: ProtoMessage.Codec(), options: Self.options(.seconds(60))
+                serializer: ProtoMessage.Codec(), deserializer: ProtoMessage.Codec(),
+                options: Self.options(.seconds(60))
             ) { try $0.message }
         } catch let error as RPCError where [.notFound, .unimplemented].contains(error.code) { return nil }
     }

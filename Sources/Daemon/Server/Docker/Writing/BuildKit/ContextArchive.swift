@@ -85,7 +85,8 @@ actor ContextArchive {
         fileCount += 1
         guard fileCount <= Self.filesMax, status.number(5) <= max(0, bytesMax - end), end <= bytesMax else {
             throw Problem(
-                .noSpace, "the build context has over a million files, or is too large for the free disk space of the node",
+                .noSpace,
+                "the build context has over a million files, or is too large for the free disk space of the node",
                 hint: "list files that the build does not need in .dockerignore")
         }
         guard mode & Self.special == 0 else { return nil }

@@ -25,7 +25,8 @@ enum GRPCTunnel {
             address: .unixDomainSocket(path: path), transportSecurity: .plaintext,
             config: .defaults {
                 // Go's client measures the bandwidth with pings.
-                $0.connection.keepalive.clientBehavior = .init(minPingIntervalWithoutCalls: .zero, allowWithoutCalls: true)
+                $0.connection.keepalive.clientBehavior = .init(
+                    minPingIntervalWithoutCalls: .zero, allowWithoutCalls: true)
                 $0.http2.maxConcurrentStreams = 1_024
             })
         try await withThrowingTaskGroup(of: Void.self) { group in

@@ -19,7 +19,9 @@ struct SolveOptions: Sendable {
     }
 
     private func pairs(_ prefix: String) -> [(name: String, value: String)] {
-        values.filter { $0.key.hasBytePrefix(prefix) }.sorted(by: <).map { (String($0.key.dropFirst(prefix.count)), $0.value) }
+        values.filter { $0.key.hasBytePrefix(prefix) }.sorted(by: <).map {
+            (String($0.key.dropFirst(prefix.count)), $0.value)
+        }
     }
 
     /// Fetches the files, secrets and logins that the build needs from the client.
@@ -49,7 +51,8 @@ struct SolveOptions: Sendable {
         if build.isRemote, values["dockerfilekey"] == nil {
             build.file = file
         } else {
-            try await copy(values["dockerfilekey"] ?? "dockerfile", only: [file, "\(file).dockerignore"], as: "dockerfile")
+            try await copy(
+                values["dockerfilekey"] ?? "dockerfile", only: [file, "\(file).dockerignore"], as: "dockerfile")
             guard let text = await archive.text(of: file) else {
                 throw Problem(.badRequest, "cannot read the Dockerfile: `\(file)` must be a file of at most 1 MiB")
             }
@@ -82,7 +85,8 @@ struct SolveOptions: Sendable {
                 hint: "build a directory, or set DOCKER_BUILDKIT=0")
         }
         var build: ImageBuild = ImageBuild(
-            image: names[0], context: values["context"] ?? "context", target: values["target"].flatMap { $0.isEmpty ? nil : $0 },
+            image: names[0], context: values["context"] ?? "context",
+            target: values["target"].flatMap { $0.isEmpty ? nil : $0 },
             arguments: pairs("build-arg:").map { "\($0.name)=\($0.value)" },
             labels: pairs("label:").map { "\($0.name)=\($0.value)" }, isWithoutCache: values["no-cache"] != nil,
             pulls: values["image-resolve-mode"] == "pull", tags: Array(names.dropFirst()))

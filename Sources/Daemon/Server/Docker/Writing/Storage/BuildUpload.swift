@@ -12,7 +12,8 @@ extension BuildDirectory {
     var upload: String { "\(path)/upload.tar" }
 
     /// Stores the body of a build or an import. The node's root unpacks it, so a limited socket cannot send one.
-    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration, hasBody: Bool = true) async throws -> BuildDirectory
+    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration, hasBody: Bool = true)
+        async throws -> BuildDirectory
     {
         try await request.audited(
             "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")

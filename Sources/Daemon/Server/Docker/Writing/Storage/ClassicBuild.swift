@@ -40,7 +40,8 @@ struct ClassicBuild: Sendable {
         let hasNetwork: Bool = request.query("networkmode") != "none"
         let warnings: [String] = (Self.unused + (hasNetwork ? ["networkmode"] : [])).filter(isSet)
         var described: ImageBuild = try Self.options(of: request, names: names)
-        let directory: BuildDirectory = try await BuildDirectory.receiving(request, configuration, hasBody: !isSet("remote"))
+        let directory: BuildDirectory = try await BuildDirectory.receiving(
+            request, configuration, hasBody: !isSet("remote"))
         if let remote = request.query("remote"), isSet("remote") {
             (described.context, described.file) = (remote, file)
         } else {
