@@ -190,14 +190,4 @@ extension JSONValue {
     package var storedBytes: Int {
         jsonText.utf8.reduce(0) { $0 + ($1 == UInt8(ascii: "\"") || $1 == UInt8(ascii: "\\") ? 2 : 1) }
     }
-
-    /// Applies a JSON merge patch (RFC 7386).
-    package func patched(by patch: JSONValue) -> JSONValue {
-        guard let changes = patch.members else { return patch }
-        var result: [String: JSONValue] = members ?? [:]
-        for (name, change) in changes {
-            result[name] = change == .null ? nil : (result[name] ?? .null).patched(by: change)
-        }
-        return .object(result)
-    }
 }

@@ -24,8 +24,7 @@ extension RouteTable {
     /// All routes of a node. Each feature has one line here.
     static func all(_ backend: NodeBackend, version: VersionView, builder: Builder? = nil) -> RouteTable {
         let features: [[Route]] = [
-            SourceReports.extending(
-                AppRoutes.routes(backend) { try await DeclarationCheck.admit($0, files: $1, backend) }, backend),
+            SourceReports.extending(AppRoutes.routes(backend), backend),
             SourceRoutes.routes(backend),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),

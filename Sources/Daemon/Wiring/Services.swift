@@ -180,6 +180,7 @@ struct Services {
         ClusterKeyCall.register(with: calls)
         SealCall.register(with: calls)
         HelmRoutes.register(backend)
+        backend.register(DeclarationCheck())
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
         LogTargetCall.register(with: calls, desk: logTargetDesk)

@@ -194,6 +194,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         copy.automation = nil
         copy.balance = nil
         copy.routes = nil
+        copy.forgetMountOrigins()
         return copy
     }
 
@@ -299,6 +300,9 @@ public struct MountSpec: Hashable, Codable, Sendable {
     public var propagation: MountPropagation?
     /// True if a new volume is not filled with the image's files.
     public var noCopy: Bool?
+    /// Whether the image's `VOLUME` requested it, or the user. Stamped by the API from feature level 7 on; nil where the
+    /// volume's name tells (`ImageVolumes.made`).
+    public var fromImage: Bool?
 
     public init(source: Source, target: String, readOnly: Bool = false, mode: String? = nil) {
         self.source = source
@@ -313,7 +317,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case type, source, target, readOnly, sizeBytes, mode, options
-        case inMemory, subPath, subPathExpression, container, propagation, noCopy
+        case inMemory, subPath, subPathExpression, container, propagation, noCopy, fromImage
     }
 
     public init(from decoder: any Decoder) throws {
@@ -340,6 +344,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
         mode = try container.decodeIfPresent(String.self, forKey: .mode)
         propagation = try container.decodeIfPresent(MountPropagation.self, forKey: .propagation)
         noCopy = try container.decodeIfPresent(Bool.self, forKey: .noCopy)
+        fromImage = try container.decodeIfPresent(Bool.self, forKey: .fromImage)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -372,6 +377,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
         try container.encodeIfPresent(self.container, forKey: .container)
         try container.encodeIfPresent(propagation, forKey: .propagation)
         try container.encodeIfPresent(noCopy, forKey: .noCopy)
+        try container.encodeIfPresent(fromImage, forKey: .fromImage)
     }
 }
 

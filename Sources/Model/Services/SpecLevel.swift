@@ -7,6 +7,7 @@ extension ServiceSpec {
         if !level7Fields.isEmpty { return .level7 }
         if dependsOn?.contains(where: { $0.required != nil }) == true { return .level7 }
         if hasNodeVolumes || ports.count > 200 || sharesHostPorts { return .level7 }
+        if mounts.contains(where: { $0.fromImage != nil }) { return .level7 }
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if operatorName != nil { return .level6 }

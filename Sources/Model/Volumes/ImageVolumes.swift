@@ -59,14 +59,60 @@ public enum ImageVolumes {
         return "\(name.prefix(31))-\(StableHash.short(words))"
     }
 
-    /// Whether a mount is one of these.
+    /// Whether the image requested a mount. Without a recorded origin, as in version 0.3.0, the volume's name decides.
     /// - Parameter names: what the app was called before; its only service may have been named like it.
     public static func made(
         _ mount: MountSpec, service: String, app: String, formerly names: [String] = []
     ) -> Bool {
+        if let fromImage = mount.fromImage { return fromImage }
         let pairs = [(service, app)] + names.flatMap { [(service, $0), (service == app ? $0 : service, $0)] }
         return pairs.contains { service, app in
             mount.source == .volume(name(of: mount.target, service: service, app: app))
         }
+    }
+
+    /// The mounts of a deployed service, each with its origin. A mount that is deployed already keeps its form where that
+    /// reads correctly, so that an unchanged app gets no release after an upgrade.
+    /// - Parameters:
+    ///   - sent: the service as the request has it.
+    ///   - added: the mounts for the volumes of its image.
+    ///   - declared: the `VOLUME` paths of the image; nil if the image was not looked up.
+    ///   - present: the mounts that the service has now.
+    public static func withOrigins(
+        _ sent: ServiceSpec, added: [MountSpec], declared: [String]?, present: [MountSpec], app: String,
+        formerly names: [String] = []
+    ) -> [MountSpec] {
+        func deployed(_ mount: MountSpec) -> MountSpec? {
+            present.first { ($0.source, $0.target, $0.container) == (mount.source, mount.target, mount.container) }
+        }
+        func isMade(_ mount: MountSpec) -> Bool { made(mount, service: sent.name, app: app, formerly: names) }
+        let named = sent.mounts.map { given -> MountSpec in
+            var mount = given
+            mount.fromImage = nil
+            let isDeclared = declared?.contains { $0.split(separator: "/") == mount.target.split(separator: "/") }
+            if let old = deployed(mount), isMade(old) {
+                // A client that writes a service back sends the image's mounts too.
+                let isWrittenBack = given.fromImage == true || sent.imageDigest != nil && declared == nil
+                if isWrittenBack || old.fromImage == nil && isDeclared != false {
+                    mount.fromImage = old.fromImage
+                    return mount
+                }
+            }
+            if isMade(mount) { mount.fromImage = false }
+            return mount
+        }
+        return named
+            + added.map { given in
+                var mount = given
+                let old = deployed(mount)
+                mount.fromImage = old != nil && old?.fromImage == nil && isMade(given) ? nil : true
+                return mount
+            }
+    }
+}
+
+extension ServiceSpec {
+    public mutating func forgetMountOrigins() {
+        for index in mounts.indices where mounts[index].fromImage != nil { mounts[index].fromImage = nil }
     }
 }

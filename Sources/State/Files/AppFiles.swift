@@ -12,6 +12,8 @@ public struct ReleaseFile: Hashable, Codable, Sendable {
     public var staged: UInt64?
     /// The app does not own it: it is written only if it is missing.
     public var shared: Bool?
+    /// The app does not own it, but new content is written: a rollback must not restore the old access keys of a backup.
+    public var detached: Bool?
 
     public init(kind: FileKind, name: String, data: String? = nil, staged: UInt64? = nil, shared: Bool? = nil) {
         self.kind = kind

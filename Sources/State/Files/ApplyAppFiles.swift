@@ -45,11 +45,11 @@ extension Applier {
             try db.run("DELETE FROM staged_files \(condition)", place)
         }
         let newest = try StateView(db: db).storedData(of: file.key, in: app.namespace)
-        if file.shared != true {
+        if file.shared != true, file.detached != true {
             try db.run(
                 "INSERT INTO app_files VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING",
                 [app.namespace, app.name, file.kind.rawValue, file.name])
-        } else if newest != nil {
+        } else if file.shared == true, newest != nil {
             return .done(.unchanged)
         }
         guard let data, !data.utf8.elementsEqual((newest ?? "").utf8) || newest == nil else { return .done(.unchanged) }

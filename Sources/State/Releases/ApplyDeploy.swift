@@ -9,7 +9,7 @@ extension Applier {
         var services: [ServiceRow]
         /// The last one.
         var rollout: RolloutRow?
-        /// Services that this deploy tries again.
+        /// Services that this deploy tries again, or is told to recreate.
         var broken: Set<String>
 
         var lastFailed: Bool { rollout.map { $0.state == .failed || $0.state == .rolledBack } ?? false }
@@ -26,7 +26,8 @@ extension Applier {
 
         if let outcome = try putStandalone(change, over: existing) { return outcome }
         let present = Present(
-            services: try serviceRows(key), rollout: try currentRollout(key), broken: try servicesWithFailedTasks(key))
+            services: try serviceRows(key), rollout: try currentRollout(key),
+            broken: try servicesWithFailedTasks(key).union(change.recreate ?? []))
         if try StateMachine.level(db) >= .level7 {
             change.spec = change.spec.keepingRoutes(of: present.services.filter { !$0.removed }.map(\.spec))
         }

@@ -69,13 +69,14 @@ import Testing
         try await withServer { server async throws in
             let backend = server.node.backend
             func deploy(_ app: String, mounting volume: String? = nil) async throws {
-                let spec = AppSpec(key: ObjectKey(name: app), services: [service(nil, mounting: volume)])
-                let chosen = try await backend.chooseImages(of: spec, pull: [:]) { name in
+                var deployer = Deployer(backend)
+                deployer.resolve = { name in
                     var image = try await backend.resolve(name)
                     image.volumes = ["/data"]
                     return image
                 }
-                _ = try await backend.put(chosen, .none)
+                let request = PutAppRequest(services: [service(nil, mounting: volume)])
+                _ = try await deployer.apply(request, for: ObjectKey(name: app))
             }
             _ = try await backend.putVolume(ObjectKey(name: "earlier-a-data"))
             try await deploy("earlier")

@@ -45,6 +45,8 @@ public struct AppView: Hashable, Codable, Sendable {
     public var warnings: [Reason]?
     /// What it was called before; left out where it never was. Lists do not say it.
     public var formerNames: [String]?
+    /// In the answer to a deploy or a rollback of an existing app: everything that it removes or ends.
+    public var losses: [DeployLoss]?
 
     public init(
         name: String, namespace: String, version: UInt64, release: Int, image: String, status: Status, reason: Reason?,
@@ -69,7 +71,7 @@ public struct AppView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, version, release, image, status, reason, replicas, vip, ports, services, rollout,
-            createdAt, updatedAt, warnings, stopped, asleep, formerNames
+            createdAt, updatedAt, warnings, stopped, asleep, formerNames, losses
     }
 
     public init(from decoder: any Decoder) throws {
@@ -92,6 +94,7 @@ public struct AppView: Hashable, Codable, Sendable {
         updatedAt = try container.decode(Timestamp.self, forKey: .updatedAt)
         warnings = try container.decodeIfPresent([Reason].self, forKey: .warnings)
         formerNames = try container.decodeIfPresent([String].self, forKey: .formerNames)
+        losses = try container.decodeIfPresent([DeployLoss].self, forKey: .losses)
     }
 
     /// Absent values are written as null: every name is always there.
@@ -116,6 +119,7 @@ public struct AppView: Hashable, Codable, Sendable {
         try container.encode(updatedAt, forKey: .updatedAt)
         try container.encodeIfPresent(warnings, forKey: .warnings)
         try container.encodeIfPresent(formerNames, forKey: .formerNames)
+        try container.encodeIfPresent(losses, forKey: .losses)
     }
 }
 
@@ -226,7 +230,29 @@ public struct ServiceView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, app, namespace, version, image, imageDigest, replicas, vip, endpointMode, endpoints, ports, reason,
-            spec, stopped
+            spec, stopped, mountsFromImage
+    }
+
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        name = try container.decode(String.self, forKey: .name)
+        app = try container.decode(String.self, forKey: .app)
+        namespace = try container.decode(String.self, forKey: .namespace)
+        version = try container.decode(UInt64.self, forKey: .version)
+        image = try container.decode(String.self, forKey: .image)
+        imageDigest = try container.decode(String.self, forKey: .imageDigest)
+        replicas = try container.decode(ReplicaCounts.self, forKey: .replicas)
+        vip = try container.decodeIfPresent(IPv4Address.self, forKey: .vip)
+        endpointMode = try container.decode(EndpointMode.self, forKey: .endpointMode)
+        endpoints = try container.decode([IPv4Address].self, forKey: .endpoints)
+        ports = try container.decode([PortView].self, forKey: .ports)
+        reason = try container.decodeIfPresent(Reason.self, forKey: .reason)
+        spec = try container.decode(ServiceSpec.self, forKey: .spec)
+        stopped = try container.decodeIfPresent(Bool.self, forKey: .stopped)
+        guard let origins = try container.decodeIfPresent([String: Bool].self, forKey: .mountsFromImage) else { return }
+        for index in spec.mounts.indices where spec.mounts[index].container == nil {
+            spec.mounts[index].fromImage = origins[spec.mounts[index].target]
+        }
     }
 
     /// Absent values are written as null: every name is always there.
@@ -244,7 +270,13 @@ public struct ServiceView: Hashable, Codable, Sendable {
         try container.encode(endpoints, forKey: .endpoints)
         try container.encode(ports, forKey: .ports)
         try container.encode(reason, forKey: .reason)
-        try container.encode(spec, forKey: .spec)
+        // The origins of mounts are outside of the spec, because an older CLI does not update a spec with unknown fields.
+        var plain: ServiceSpec = spec
+        plain.forgetMountOrigins()
+        try container.encode(plain, forKey: .spec)
+        var origins: [String: Bool] = [:]
+        for mount in spec.mounts where mount.container == nil { origins[mount.target] = mount.fromImage }
+        if !origins.isEmpty { try container.encode(origins, forKey: .mountsFromImage) }
         try container.encodeIfPresent(stopped, forKey: .stopped)
     }
 }

@@ -19,6 +19,10 @@ public struct AppPlanView: Hashable, Codable, Sendable {
     public var acceptsFiles: Bool?
     /// Secrets and configs of which running services would get another version: `config/NAME`, `secret/NAME`.
     public var changedFiles: [String]?
+    /// Everything that the deploy removes or ends, the gravest first. Nodes before 0.4.0 leave out this field and the next.
+    public var losses: [DeployLoss]?
+    /// All changes to services, images and files. Values of environment variables are hidden.
+    public var changes: [SpecChange]?
     /// For a project: the verdict on each key of its Compose files.
     public var findings: [ComposeCheckView.Finding]?
     /// For a project: the images that the deploy builds first.
@@ -34,5 +38,6 @@ public struct AppPlanView: Hashable, Codable, Sendable {
         self.version = version
         self.services = services
         self.warnings = warnings
+        losses = []
     }
 }

@@ -21,6 +21,12 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var volumes: VolumeClaims?
     /// Domains to route to the app's main service, in addition to its routes. A route that exists stays as it is.
     public var domains: [String]?
+    /// Deployed services that stay as they are, although `services` lacks them; `*` stands for all.
+    public var keep: [String]?
+    /// Changes to single fields of deployed services. All other fields and services stay as they are.
+    public var patches: [ServicePatch]?
+    /// Services whose tasks are replaced even if nothing has changed. Needs feature level 7.
+    public var recreate: [String]?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

@@ -12,7 +12,7 @@ public enum AppAPI {
         summary: "Create an app or deploy a new release", query: ["plan", "exact_size"], statuses: [200, 202])
     public static let plan = Endpoint<PutAppRequest, AppPlanView>(
         .post, "/v1/apps/{name}/plan", access: .write(.app), group: .apps,
-        summary: "Show the plan of a deploy without applying it", query: ["plan"])
+        summary: "Show the plan of a deploy without applying it", query: ["plan", "exact_size"])
     public static let stageFile = Endpoint<AppFile, StagedFileView>(
         .post, "/v1/apps/{name}/files", access: .write(.app), group: .apps,
         summary: "Upload a large secret or config for the next deploy")

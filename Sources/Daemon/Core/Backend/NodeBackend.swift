@@ -55,6 +55,7 @@ package final class NodeBackend: Sendable {
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
     let operators = Mutex<[any ServiceOperator]>([])
+    let deployHooks = Mutex<[any DeployHook]>([])
     package let standbys = StandbyReports()
     package let grants: Grants
     package let log: Logger
@@ -126,21 +127,32 @@ package final class NodeBackend: Sendable {
 
     /// Like `write`, for a change that only prepares the request's own. The request keeps its audit record and its
     /// idempotency key for that one.
-    package func writePrerequisite(_ change: Change) async throws {
-        _ = try await write(change, key: nil, auditing: nil)
+    /// - Returns: the index of the entry.
+    @discardableResult
+    package func writePrerequisite(_ change: Change) async throws -> UInt64 {
+        try await write(change, key: nil, auditing: nil).index
+    }
+
+    /// The checks of every write. A plan calls them too, so that it rejects what the write rejects.
+    /// - Parameter judgesScans: false before the digests of the images are known.
+    /// - Returns: the grants to store before the change.
+    func admit(_ change: Change, judgesScans: Bool = true) async throws -> [ChangeRecords.Item] {
+        try await permit(change)
+        try await enforcePolicies(on: change, judgesScans: judgesScans)
+        if let operation = change.impact.operation {
+            for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
+        }
+        return try await grantRecords(for: change)
     }
 
     private func write(
         _ change: Change, key: String?, auditing context: RequestContext?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         let authority = try Authority.required()
-        try await permit(change)
-        try await enforcePolicies(on: change)
-        if let operation = change.impact.operation {
-            for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
-        }
-        try await storeGrants(for: change)
+        let grants: [ChangeRecords.Item] = try await admit(change)
         if let run = DryRun.current { throw try await tried(change, run) }
+        // Work without a grant has all permissions, so grants come first. `GrantSweeper` deletes those of a rejected change.
+        if !grants.isEmpty { try await writePrerequisite(.changeRecords(ChangeRecords(grants))) }
         for serviceOperator in serviceOperators { try await serviceOperator.provide(for: change, self) }
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }

@@ -119,21 +119,3 @@ package struct CurrentApp: Sendable {
         }
     }
 }
-
-extension JSONValue {
-    /// The first key with a value that `other` lacks, at any depth.
-    fileprivate func firstKey(missingIn other: JSONValue) -> String? {
-        switch (self, other) {
-        case (.object(let mine), .object(let theirs)):
-            for (key, value) in mine.sorted(by: { $0.key < $1.key }) {
-                if case .null = value { continue }
-                guard let counterpart = theirs[key] else { return key }
-                if let inside = value.firstKey(missingIn: counterpart) { return inside }
-            }
-            return nil
-        case (.array(let mine), .array(let theirs)):
-            return zip(mine, theirs).lazy.compactMap { $0.firstKey(missingIn: $1) }.first
-        default: return nil
-        }
-    }
-}

@@ -10,15 +10,25 @@ internal import Replication
 internal import Store
 
 /// Rejects a deploy whose declarations the cluster could not apply, before the release is written.
-package enum DeclarationCheck {
+package struct DeclarationCheck: DeployHook {
     private static let objectsMax: Int = 500
 
+    package init() {}
+
+    /// Deploying again retries the app's failed declarations immediately.
+    package func deployed(_ app: ObjectKey, _ backend: NodeBackend) async {
+        // The release is written. If this fails, the retry only comes a minute later.
+        try? await DeclarationController.retryFailures(of: app, backend)
+    }
+
     /// - Returns: the spec to deploy; see `ServiceSpec.withoutRepeats`.
-    package static func admit(_ given: AppSpec, files: [FileKey], _ backend: NodeBackend) async throws -> AppSpec {
+    package func admit(_ given: AppSpec, files: [FileKey], _ backend: NodeBackend) async throws -> AppSpec {
         guard given.services.contains(where: { $0.automation != nil }) else { return given }
         try await backend.readBarrier(.linearizable)
         let context: RequestContext? = RequestContext.current
-        let (spec, changes): (AppSpec, [Change]) = try await backend.state.read { try check(given, files, $0, context) }
+        let (spec, changes): (AppSpec, [Change]) = try await backend.state.read {
+            try Self.check(given, files, $0, context)
+        }
         guard !changes.isEmpty else { return spec }
         // Quotas limit the number and size of schedules and backup rules.
         try await backend.core.require(.level6)

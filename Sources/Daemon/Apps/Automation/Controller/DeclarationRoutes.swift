@@ -16,14 +16,6 @@ package enum DeclarationRoutes {
             return try .json(found, index: found.index)
         }
         return protecting(routes + [list], backend)
-            .wrapping(AppAPI.put.description) { request, next in
-                // Deploying again retries the app's failed declarations immediately.
-                let app: ObjectKey = try request.key("app")
-                let reply: APIReply = try await next()
-                // The release is written. If this fails, the retry only comes a minute later.
-                try? await DeclarationController.retryFailures(of: app, backend)
-                return reply
-            }
             .wrapping(SystemAPI.why.description) { request, next in
                 let reply: APIReply = try await next()
                 guard request.names["kind"] == "app" else { return reply }

@@ -6,20 +6,6 @@ internal import Orchestrator
 internal import Secrets
 internal import Store
 
-/// The secrets and configs of a deploy, in the form that the log stores.
-package struct DeployFiles: Sendable {
-    var files: [ReleaseFile]?
-    var skipApps: [String]?
-
-    package init() {}
-
-    func change(_ deploy: PutApp) -> Change {
-        var deploy = deploy
-        (deploy.files, deploy.skipApps) = (files, skipApps)
-        return .putApp(deploy)
-    }
-}
-
 extension PutAppRequest {
     /// The secrets that only backups use. They are not part of the release: a rollback must not restore old access keys.
     package var backupSecrets: Set<FileKey> {
@@ -33,15 +19,23 @@ extension NodeBackend {
     /// Seals the secrets of a deploy, and leaves out content that the cluster has already.
     /// - Parameter isPlan: nothing is sealed, because sealing may create the cluster's key. Below feature level 6 a plan has no
     ///   files: the client then writes them one by one.
-    package func deployFiles(of request: PutAppRequest, app: ObjectKey, isPlan: Bool) async throws -> DeployFiles {
-        var result = DeployFiles()
-        guard let files = request.files, !files.isEmpty else { return result }
-        do { try await core.require(.level6) } catch is Problem where isPlan { return result }
+    func deployFiles(of request: PutAppRequest, app: ObjectKey, isPlan: Bool) async throws -> [ReleaseFile]? {
+        guard let files = request.files, !files.isEmpty else { return nil }
+        do { try await core.require(.level6) } catch is Problem where isPlan { return nil }
         try await catchUp()
         var stored: [ReleaseFile] = []
         let separate: Set<FileKey> = request.backupSecrets
-        for file in files where !separate.contains(file.key) {
+        for file in files {
             var entry = ReleaseFile(kind: file.kind, name: file.name, staged: file.staged, shared: file.shared)
+            if separate.contains(file.key) {
+                guard file.data != nil else {
+                    throw Problem(
+                        .invalidSpec, "files: the backup credentials `\(file.name)` need `data`",
+                        hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
+                }
+                // Level 6 can only create it with the release. `Deployer` updates an existing one afterwards.
+                (entry.shared, entry.detached) = try await hasLevel7() ? (nil, true) : (true, nil)
+            }
             if let data = file.data {
                 entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
             } else if isPlan, let mark = request.given?["\(file.key)"], try await isNew(file.key, mark, app.namespace) {
@@ -50,31 +44,26 @@ extension NodeBackend {
             }
             stored.append(entry)
         }
-        (result.files, result.skipApps) = (stored, request.skipApps)
-        return result
+        return stored
     }
 
-    /// Creates the missing ones, which the release needs immediately.
-    /// - Returns: the content for existing ones. Write it after the release, so that a rejected deploy keeps working keys.
-    package func createBackupSecrets(of request: PutAppRequest, in namespace: String) async throws -> [ObjectKey:
-        SecretBytes]
-    {
-        let keys: Set<FileKey> = request.backupSecrets
-        var updates: [ObjectKey: SecretBytes] = [:]
-        for file in request.files ?? [] where keys.contains(file.key) {
-            guard let data = file.data else {
-                throw Problem(
-                    .invalidSpec, "files: the backup credentials `\(file.name)` need `data`",
-                    hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
+    /// Uploads the content that does not fit into the log entry of the deploy. It has no effect until the deploy names it.
+    func stageLargeFiles(of deploy: inout PutApp) async throws {
+        var space: Int = AppFile.inlineBytesMax
+        for (index, file) in (deploy.files ?? []).enumerated() {
+            guard let data = file.data else { continue }
+            // Sealing has made a secret larger by 16/9.
+            let size: Int = file.kind == .secret ? data.utf8.count * 9 / 16 : data.utf8.count
+            guard size > space else {
+                space -= size
+                continue
             }
-            let key: ObjectKey = ObjectKey(namespace: namespace, name: file.name)
-            if try await state.read({ try $0.newestSecret(key) }) == nil {
-                _ = try await putSecret(key, data)
-            } else {
-                updates[key] = data
-            }
+            let key: ObjectKey = ObjectKey(namespace: deploy.spec.key.namespace, name: file.name)
+            let staged: UInt64 = try await writePrerequisite(
+                .stageFile(StageFile(kind: file.kind, file: key, data: data)))
+            deploy.files?[index].staged = staged
+            deploy.files?[index].data = nil
         }
-        return updates
     }
 
     private func isNew(_ file: FileKey, _ mark: String, _ namespace: String) async throws -> Bool {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import HTTPAPI
 package import Model
 internal import Orchestrator
 internal import Store
@@ -77,9 +78,17 @@ extension NodeBackend {
         let tasks: [TaskRow] = try await state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
         try await refuseTakenPorts(of: target.services)
+        let present: [ServiceSpec] = try await state.read {
+            try $0.services(of: key).filter { !$0.removed }.map(\.spec)
+        }
+        // A rollback keeps the number of replicas.
+        let losses: [DeployLoss] = DeployLoss.between(present, target.services).filter { $0.kind != .replicas }
+        // The answer to a dry run has no app.
+        for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
         let (index, effect) = try await write(
             .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
         var result = try await written(key, index, effect)
+        result.value.losses = losses
         let gaps = try await rollbackWarnings(target, among: releases, of: key)
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
         return result

@@ -39,47 +39,18 @@ extension NodeBackend {
         return view
     }
 
-    /// Accepts the spec and starts a rollout; returns before the tasks run.
-    /// - Parameter canary: how many replicas get the release for now; nil for all.
+    /// Deploys a whole app without files; see `Deployer`.
     package func putApp(
-        _ spec: AppSpec, _ condition: Precondition, canary: CanaryShare?, pull: [String: PullPolicy],
-        files: DeployFiles = DeployFiles(), exactSize: Bool = false, volumes: VolumeClaims? = nil
+        _ spec: AppSpec, _ condition: Precondition, canary: String?, pull: [String: PullPolicy]
     ) async throws -> Written<AppView> {
-        // Before the images are looked up, so that a denied registry is not contacted.
-        try await enforcePolicies(on: .putApp(PutApp(spec: spec)), judgesScans: false)
-        try await refuseTakenPorts(of: spec.services)
-        let spec = try await withImageOwners(spec, pull: pull)
-        return try await put(
-            try await chooseImages(of: spec, pull: pull, resolve), condition, canary: canary, files: files,
-            exactSize: exactSize, volumes: volumes)
-    }
-
-    /// Writes an app whose images are chosen.
-    package func put(
-        _ chosen: ChosenApp, _ condition: Precondition, canary: CanaryShare? = nil, files: DeployFiles = DeployFiles(),
-        exactSize: Bool = false, volumes: VolumeClaims? = nil
-    ) async throws -> Written<AppView> {
-        let key = chosen.spec.key
-        let newVolumes = try await checkVolumeOwners(chosen, volumes)
-        let taken: [Reason] = try await takenPorts(chosen.spec.services)
-        let doubts = chosen.doubts + (try await sharedVolumes(key, chosen.spec.services)) + taken
-        if canary == nil { try await refuseWithoutRoom(for: chosen.spec, files: files) }
-        var deploy: PutApp = PutApp(spec: chosen.spec, condition: condition, canary: canary)
-        // Only where it matters, because the field needs feature level 6.
-        if exactSize, try await !state.read({ try $0.serviceSizes(of: key) }).isEmpty { deploy.exactSize = true }
-        let (at, effect) = try await write(files.change(deploy))
-        try await recordVolumeOwners(chosen, volumes, created: newVolumes)
-        var view = try await app(key)
-        if !doubts.isEmpty { view.warnings = (view.warnings ?? []) + doubts }
-        switch effect {
-        case .rollout(let id, let created): return Written(value: view, created: created, index: at, operation: id)
-        default: return Written(value: view, created: false, index: at, operation: nil)
-        }
+        var request: PutAppRequest = PutAppRequest(services: spec.services, canary: canary)
+        request.pull = pull
+        return try await Deployer(self).apply(request, for: spec.key, Deployer.Options(condition: condition))
     }
 
     /// A spec with the digests of its images and the volumes that these ask for.
-    package struct ChosenApp: Sendable {
-        package var spec: AppSpec
+    struct ChosenApp: Sendable {
+        var spec: AppSpec
         var doubts: [Reason] = []
         /// The volumes that were added for the images' `VOLUME` paths.
         var imageVolumes: [String] = []
@@ -116,16 +87,30 @@ extension NodeBackend {
         let found = try await ImageQuestions.answers(to: names) { [self] image in
             try await naming(otherTagsOf: ScopedName(image).name, in: key.namespace) { try await find(image) }
         }
+        var declared: [String: [String]] = [:]
         for index in open {
             let sent = spec.services[index]
             let image: ResolvedImage? = stored[sent.name] ?? (found[sent.storedImage] ?? nil)
             chosen.spec.services[index].imageDigest = image?.digest
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
-            let kept = running.first { $0.name == sent.name }?.mounts
-            let paths = ImageVolumes.paths(image?.volumes ?? [], for: sent, among: spec.services, kept: kept ?? [])
-            let added = ImageVolumes.mounts(paths, for: sent, of: key.name, kept: kept ?? [])
+            let kept = running.first { $0.name == sent.name }?.mounts ?? []
+            // A plan assumes that an image which it cannot read yet declares the same volumes as the present one.
+            let wanted: [String] = image?.volumes ?? kept.map(\.target)
+            declared[sent.name] = wanted
+            let paths = ImageVolumes.paths(wanted, for: sent, among: spec.services, kept: kept)
+            let added = ImageVolumes.mounts(paths, for: sent, of: key.name, kept: kept)
             chosen.spec.services[index].mounts += added
             for case .volume(let name) in added.map(\.source) { chosen.imageVolumes.append(name) }
+        }
+        for (index, sent) in spec.services.enumerated() {
+            chosen.spec.services[index].mounts = ImageVolumes.withOrigins(
+                sent, added: Array(chosen.spec.services[index].mounts.dropFirst(sent.mounts.count)),
+                declared: declared[sent.name], present: running.first { $0.name == sent.name }?.mounts ?? [],
+                app: key.name, formerly: former)
+        }
+        if chosen.spec.services.contains(where: { $0.mounts.contains { $0.fromImage != nil } }), try await !hasLevel7()
+        {
+            for index in spec.services.indices { chosen.spec.services[index].forgetMountOrigins() }
         }
         for (index, service) in chosen.spec.services.enumerated() {
             let old = running.first { $0.name == service.name }
@@ -134,6 +119,12 @@ extension NodeBackend {
             chosen.doubts += pod.doubts
         }
         return chosen
+    }
+
+    /// Waits if the level is about to rise, as in a node's first second.
+    func hasLevel7() async throws -> Bool {
+        do { try await core.require(.level7) } catch is Problem { return false }
+        return true
     }
 
     /// Warnings about volumes that another app writes as well.

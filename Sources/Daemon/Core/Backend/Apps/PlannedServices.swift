@@ -13,12 +13,7 @@ struct PlannedServices: Sendable {
 
     init(_ outlook: Outlook) {
         before = outlook.before
-        after = outlook.picture.services.filter { !$0.removed }.map { row in
-            var spec = row.spec
-            // The version it will have is not known yet.
-            spec.setVersions { _, version in version.flatMap { $0 > outlook.index ? nil : $0 } }
-            return spec
-        }
+        after = outlook.after
     }
 
     /// Sorted by name.
@@ -80,7 +75,7 @@ struct PlannedServices: Sendable {
             to: to.isEmpty ? nil : to.joined(separator: ", "))
     }
 
-    private static func masked(_ change: SpecChange) -> SpecChange {
+    static func masked(_ change: SpecChange) -> SpecChange {
         guard change.isOfEnvironment else { return change }
         return SpecChange(
             service: change.service, field: change.field, from: change.from.map { _ in hidden },

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Orchestrator
+internal import Store
 
 extension NodeBackend {
     /// A release that is to run whole beside the one before needs room for both, and is refused before anything of it begins.
-    func refuseWithoutRoom(for spec: AppSpec, given: [String: String] = [:], files: DeployFiles) async throws {
-        guard spec.services.contains(where: { $0.update?.mode == .blueGreen }) else { return }
-        var previewed = spec
-        let picture = try await outlook(of: &previewed, given, files: files).picture
+    func refuseWithoutRoom(for deploy: PutApp, given: [String: String]) async throws {
+        let spec: AppSpec = deploy.spec
+        guard deploy.canary == nil, spec.services.contains(where: { $0.update?.mode == .blueGreen }) else { return }
+        let picture = try await outlook(of: deploy, given).picture
         let coming = picture.services.filter(picture.isComing).map(\.name)
         guard !coming.isEmpty else { return }
         let places = try await forecast(picture).services

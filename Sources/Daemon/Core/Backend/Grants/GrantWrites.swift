@@ -5,19 +5,19 @@ internal import Model
 internal import Store
 
 extension NodeBackend {
-    /// Stores the grants of the work in a caller's change. It runs before the change is proposed, because work without a
-    /// grant has all permissions. A rejected change leaves only records that `GrantSweeper` deletes.
-    func storeGrants(for change: Change) async throws {
+    /// The grants of the work in a caller's change.
+    func grantRecords(for change: Change) async throws -> [ChangeRecords.Item] {
         let impact = change.impact
         guard impact.work != nil, let context = try RequestContext.required(), let namespace = impact.namespace else {
-            return
+            return []
         }
-        if case .rename = impact.work { return try await requireRoomForGrants(in: namespace) }
-        guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return }
+        if case .rename = impact.work {
+            try await requireRoomForGrants(in: namespace)
+            return []
+        }
+        guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return [] }
         try await catchUp()
-        let items = try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
-        guard !items.isEmpty, DryRun.current == nil else { return }
-        try await writePrerequisite(.changeRecords(ChangeRecords(items)))
+        return try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
     }
 
     /// - Parameter place: nil for all targets.

@@ -11,7 +11,6 @@ internal import Store
 extension NodeBackend {
     /// Sets `imageOwner` of every container, whatever the request said.
     func withImageOwners(_ spec: AppSpec, pull: [String: PullPolicy]) async throws -> AppSpec {
-        for serviceOperator in serviceOperators { try await serviceOperator.prepare(spec, self) }
         let present = try await state.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
         var spec = spec
         spec.services = try await withImageOwners(spec.services, in: spec.key.namespace, present: present) {

@@ -19,7 +19,7 @@ final class SchemaBook {
         (IPv4Subnet(IPv4Address(value: 0), prefix: 8), ["type": "string"]),
         (IPSubnet.v4(IPv4Subnet(IPv4Address(value: 0), prefix: 8)), ["type": "string"]),
         (Secret(""), ["type": "string"]), (SecretBytes([]), ["type": "string"]),
-        (QueryCell.null, [:]),
+        (QueryCell.null, [:]), (JSONValue.null, [:]),
         (ServiceSpec(name: "a", image: "a"), ["type": "object"]),
         (JobSpec(service: ServiceSpec(name: "a", image: "a")), ["type": "object"]),
         (SessionPurpose.attach, ["type": "object"]),

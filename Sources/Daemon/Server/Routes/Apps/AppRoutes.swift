@@ -3,13 +3,10 @@ internal import APIModel
 package import Backend
 package import HTTPAPI
 internal import HTTPTypes
-package import Model
+internal import Model
 
 package enum AppRoutes {
-    /// - Parameter admit: lets other features reject or adjust an authorized spec before it is planned or deployed.
-    package static func routes(
-        _ backend: NodeBackend, admit: @escaping @Sendable (AppSpec, _ files: [FileKey]) async throws -> AppSpec
-    ) -> [Route] {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(AppAPI.list, reads: .local) { request in
                 let list = try await backend.apps(namespace: try request.namespaceFilter())
@@ -27,48 +24,15 @@ package enum AppRoutes {
                 dryRun: .rejected(hint: "send the same body to POST /v1/apps/{name}/plan")
             ) {
                 request in
-                let condition = try request.condition()
-                let body = try request.json(for: AppAPI.put)
-                var spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
-                try Authorization.judge(request.caller, spec)
-                let canary = try body.canary.map { try CanaryShare($0) }
-                try request.judgeFiles(of: body, spec)
-                spec = try await admit(spec, (body.files ?? []).map(\.key))
-                let files = try await backend.deployFiles(of: body, app: spec.key, isPlan: false)
-                let credentials: [ObjectKey: SecretBytes] = try await backend.createBackupSecrets(
-                    of: body, in: spec.key.namespace)
-                let written: Written<AppView>
-                if let plan = request.query["plan"] {
-                    guard canary == nil else {
-                        throw Problem(
-                            .invalidSpec, "a plan cannot be combined with a canary",
-                            hint: "omit `canary` or `plan`")
-                    }
-                    written = try await backend.putApp(
-                        spec, condition, plan: plan, given: body.given ?? [:], pull: body.pull ?? [:], files: files,
-                        volumes: body.volumes)
-                } else {
-                    written = try await backend.putApp(
-                        spec, condition, canary: canary, pull: body.pull ?? [:], files: files,
-                        exactSize: try request.flag("exact_size"), volumes: body.volumes)
-                }
-                for (key, data) in credentials { _ = try await backend.putSecret(key, data) }
+                let options = try request.deployOptions(), body = try request.json(for: AppAPI.put)
+                let written = try await Deployer(backend).apply(body, for: try request.key("app"), options)
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
             Route(AppAPI.plan, reads: .linearizable, isAudited: false) { request in
-                let body = try request.json(for: AppAPI.plan)
-                var spec = try Validation.app(AppSpec(key: try request.key("app"), services: body.services))
-                try Authorization.judge(request.caller, spec)
-                try request.judgeFiles(of: body, spec)
-                spec = try await admit(spec, (body.files ?? []).map(\.key))
-                for (_, route) in body.routes {
-                    try request.permit(.write, .route)
-                    // The plan reads these secrets to check them.
-                    if route.users != nil || route.certificate != nil { try request.permit(.read, .secret) }
-                }
+                let options = try request.deployOptions(), body = try request.json(for: AppAPI.plan)
                 let index = await backend.appliedIndex()
-                let plan = try await backend.planApp(spec, body, expecting: request.query["plan"])
-                return try .json(plan, index: index)
+                return try .json(
+                    try await Deployer(backend).plan(body, for: try request.key("app"), options), index: index)
             },
             Route(AppAPI.stageFile) { request in
                 let key = try request.key("app"), file = try request.json(for: AppAPI.stageFile)
@@ -185,18 +149,7 @@ package enum AppRoutes {
 }
 
 extension APIRequest {
-    /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
-    fileprivate func judgeFiles(of body: PutAppRequest, _ spec: AppSpec) throws(Problem) {
-        // A plan tells whether a secret has the given content.
-        if (body.given ?? [:]).keys.contains(where: { $0.hasPrefix("secret/") }) { try permit(.read, .secret) }
-        var unused = body.backupSecrets.union(spec.services.flatMap(\.fileKeys))
-        for file in body.files ?? [] {
-            try file.validate()
-            guard unused.remove(file.key) != nil else {
-                throw Problem(
-                    .invalidSpec, "files: \(file.kind.rawValue) `\(file.name)` is listed twice, or no service uses it")
-            }
-            try permit(.write, file.kind == .secret ? .secret : .config)
-        }
+    fileprivate func deployOptions() throws(Problem) -> Deployer.Options {
+        Deployer.Options(condition: try condition(), plan: query["plan"], exactSize: try flag("exact_size"))
     }
 }

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Model
+internal import Store
+internal import Synchronization
+
+/// A request that is merged with the present app and has passed the checks that need no write.
+struct PreparedDeploy: Sendable {
+    /// With all services of the app.
+    var request: PutAppRequest
+    /// The app that it was merged with; nil and empty if there is none.
+    var version: UInt64?
+    var present: [ServiceSpec]
+    /// The validated spec, before its images were chosen.
+    var asked: AppSpec
+    var chosen: NodeBackend.ChosenApp
+    var command: PutApp
+    /// For a plan: the images that were looked up, by name.
+    var images: [String: ImagePlanView]
+    var newVolumes: Set<String>
+    var warnings: [Reason]
+
+    var given: [String: String] { request.given ?? [:] }
+
+    /// The backup credentials that a cluster at feature level 6 cannot update together with the release.
+    var laterSecrets: [(name: String, data: SecretBytes)] {
+        let keys: Set<FileKey> = request.backupSecrets.subtracting(
+            (command.files ?? []).filter { $0.detached == true }.map(\.key))
+        return (request.files ?? []).filter { keys.contains($0.key) }.compactMap { file in
+            file.data.map { (file.name, $0) }
+        }
+    }
+}
+
+extension ServiceRow {
+    /// The spec with the current number of replicas.
+    var deployed: ServiceSpec {
+        var copy: ServiceSpec = spec
+        if !copy.isGlobal { copy.replicas = replicas }
+        return copy
+    }
+}
+
+extension Deployer {
+    /// The steps that a plan and an apply share. None of them changes the app.
+    /// - Parameter isPlan: secrets are not sealed, and images that are still to be built are not looked up.
+    func prepare(_ sent: PutAppRequest, for key: ObjectKey, _ options: Options, isPlan: Bool) async throws
+        -> PreparedDeploy
+    {
+        let caller: Caller? = try RequestContext.required()?.caller
+        if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
+        let (version, present): (UInt64?, [ServiceSpec]) = try await backend.state.read { view in
+            (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
+        }
+        var request: PutAppRequest = sent
+        request.services = try sent.services(of: key.name, over: present)
+        var asked: AppSpec = try Validation.app(AppSpec(key: key, services: request.services))
+        try Self.judge(request, asked, by: caller)
+        let canary: CanaryShare? = try request.canary.map { try CanaryShare($0) }
+        guard canary == nil || options.plan == nil else {
+            throw Problem(.invalidSpec, "a plan cannot be combined with a canary", hint: "omit `canary` or `plan`")
+        }
+        for hook in backend.hooks {
+            asked = try await hook.admit(asked, files: (request.files ?? []).map(\.key), backend)
+        }
+
+        var command: PutApp = PutApp(spec: asked, condition: options.condition, canary: canary)
+        command.recreate = try await recreated(by: request, among: present)
+        command.files = try await backend.deployFiles(of: request, app: key, isPlan: isPlan)
+        if command.files != nil { command.skipApps = request.skipApps }
+        // Only where it matters, because the field needs feature level 6.
+        if options.exactSize, try await !backend.state.read({ try $0.serviceSizes(of: key) }).isEmpty {
+            command.exactSize = true
+        }
+        // Before the images are looked up, so that a rejected request contacts no registry.
+        try await backend.permit(.putApp(command))
+        try await backend.enforcePolicies(on: .putApp(command), judgesScans: false)
+        try await backend.refuseTakenPorts(of: asked.services)
+        for serviceOperator in backend.serviceOperators { try await serviceOperator.prepare(asked, backend) }
+
+        let (chosen, images): (NodeBackend.ChosenApp, [String: ImagePlanView]) =
+            options.choosesImages
+            ? try await chooseImages(of: asked, request, isPlan: isPlan) : (NodeBackend.ChosenApp(spec: asked), [:])
+        command.spec = chosen.spec
+        let newVolumes: Set<String> = try await backend.checkVolumeOwners(chosen, request.volumes)
+        if !isPlan || request.strict == true {
+            let earlier: [String: String] =
+                isPlan ? try await backend.news(among: request.given ?? [:], in: key.namespace) : [:]
+            try await backend.refuseWithoutRoom(for: command, given: earlier)
+        }
+        let shared: [Reason] = try await backend.sharedVolumes(key, chosen.spec.services)
+        let taken: [Reason] = try await backend.takenPorts(chosen.spec.services)
+        return PreparedDeploy(
+            request: request, version: version, present: present, asked: asked, chosen: chosen, command: command,
+            images: images, newVolumes: newVolumes, warnings: chosen.doubts + shared + taken)
+    }
+
+    /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
+    /// - Parameter caller: nil for the daemon's own work.
+    private static func judge(_ request: PutAppRequest, _ spec: AppSpec, by caller: Caller?) throws(Problem) {
+        func permit(_ verb: Authorization.Verb, _ kind: Authorization.Kind) throws(Problem) {
+            if let caller { try Authorization.judge(caller, verb, kind, namespace: spec.key.namespace) }
+        }
+        if let caller { try Authorization.judge(caller, spec) }
+        // A plan tells whether a secret has the given content.
+        if (request.given ?? [:]).keys.contains(where: { $0.hasPrefix("secret/") }) { try permit(.read, .secret) }
+        var unused: Set<FileKey> = request.backupSecrets.union(spec.services.flatMap(\.fileKeys))
+        for file in request.files ?? [] {
+            try file.validate()
+            guard unused.remove(file.key) != nil else {
+                throw Problem(
+                    .invalidSpec, "files: \(file.kind.rawValue) `\(file.name)` is listed twice, or no service uses it")
+            }
+            try permit(.write, file.kind == .secret ? .secret : .config)
+        }
+        for (_, route) in request.routes {
+            try permit(.write, .route)
+            // The plan reads these secrets to check them.
+            if route.users != nil || route.certificate != nil { try permit(.read, .secret) }
+        }
+    }
+
+    /// - Returns: nil if no deployed service is named, because the field needs feature level 7.
+    private func recreated(by request: PutAppRequest, among present: [ServiceSpec]) async throws -> [String]? {
+        let names: Set<String> = Set(request.recreate ?? [])
+        if let unknown = names.subtracting(request.services.map(\.name)).min() {
+            throw Problem(.invalidSpec, "recreate: the app has no service \(Validation.shown(unknown))")
+        }
+        let deployed: [String] = names.intersection(present.map(\.name)).sorted()
+        guard !deployed.isEmpty else { return nil }
+        guard request.canary == nil else {
+            throw Problem(.invalidSpec, "`recreate` cannot be combined with a canary", hint: "omit one of them")
+        }
+        do { try await backend.core.require(.level7) } catch let problem as Problem {
+            throw Problem(
+                problem.code, "cannot recreate unchanged tasks in a deploy: \(problem.detail)",
+                hint: "finish the upgrade, or deploy without --force-recreate and then run `hivemind restart`")
+        }
+        return deployed
+    }
+
+    /// A plan that is not strict reports a missing image instead of failing.
+    private func chooseImages(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
+        -> (NodeBackend.ChosenApp, [String: ImagePlanView])
+    {
+        let given: [String: String] = isPlan ? request.given ?? [:] : [:],
+            pull: [String: PullPolicy] = request.pull ?? [:]
+        let owned: AppSpec = try await backend.withImageOwners(spec, pull: pull)
+        let built: Set<String> = Set(spec.services.filter { given["image/\($0.image)"] != nil }.map(\.name))
+        let isLenient: Bool = isPlan && request.strict != true
+        let views = Mutex<[String: ImagePlanView]>([:])
+        let chosen = try await backend.chooseImages(of: owned, pull: pull.filter { !built.contains($0.key) }) {
+            stored in
+            let name: String = ScopedName(stored).name
+            guard given["image/\(name)"] == nil else { return nil }
+            do {
+                let found: ResolvedImage = try await resolve(stored)
+                views.withLock {
+                    $0[name] = ImagePlanView(name: name, digest: found.digest, isInRegistry: !found.isLocal)
+                }
+                return found
+            } catch {
+                guard isLenient, !(error is CancellationError) else { throw backend.problem(for: error) }
+                let view: ImagePlanView = ImagePlanView(name: name, reason: reason(for: error))
+                views.withLock { $0[name] = view }
+                return nil
+            }
+        }
+        return (chosen, views.withLock { $0 })
+    }
+}
