@@ -10,8 +10,14 @@ struct TaskNames: Sendable {
 
     private var clients: [UInt32: NameClient] = [:]
     private var hosts: [Host: UInt32] = [:]
+    /// The aliases that several services of an app have.
+    private var shared: [Host: [NamedService]] = [:]
 
     init(_ table: NameTable) {
+        for service in table.services {
+            for alias in service.aliases { shared[Host(app: service.app, name: alias), default: []].append(service) }
+        }
+        shared = shared.filter { $0.value.count > 1 }
         for client in table.clients {
             clients[client.address.value] = client
             if let name = client.own?.hostname { hosts[Host(app: client.app, name: name)] = client.address.value }
@@ -28,8 +34,7 @@ struct TaskNames: Sendable {
         }
         let isOwnService: Bool = own.service == service.service
         // Most queries are for another service with one replica, and need no text.
-        guard isOwnService || service.replicas.count > 1 || own.aliases.contains(where: service.aliases.contains)
-        else { return nil }
+        guard isOwnService || service.replicas.count > 1 || !shared.isEmpty else { return nil }
         func withPeers() -> [UInt32] { [address] + own.peers.map(\.value).filter { $0 != address } }
         // A task that is not ready looks for the peers that it needs to become ready.
         if tasks { return isOwnService && !service.endpoints.contains(client.address) ? withPeers() : nil }
@@ -41,8 +46,14 @@ struct TaskNames: Sendable {
         let isOwnName: Bool =
             text == own.service || text == "\(own.service).\(client.app.name).\(client.app.namespace).\(NameTable.zone)"
             || text != service.service && own.aliases.contains(text)
-        guard isOwnName else { return nil }
-        return own.hidesPeers ? [address] : withPeers()
+        if isOwnName { return own.hidesPeers ? [address] : withPeers() }
+        guard text != service.service, let holders = shared[Host(app: client.app, name: text)] else { return nil }
+        // As in Docker, a shared alias resolves to every service that has it on one of the client's networks.
+        let reachable: [UInt32] = holders.filter { holder in
+            guard let theirs = holder.networks, let ours = client.networks else { return true }
+            return ours.contains(where: theirs.contains)
+        }.flatMap { $0.vip.map { [$0] } ?? $0.endpoints }.map(\.value)
+        return reachable.isEmpty ? nil : reachable
     }
 
     /// The task with this generated host name in the client's app.

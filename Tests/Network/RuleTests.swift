@@ -39,6 +39,25 @@ private let dns = PublishedPort(hostPort: 5300, containerPort: 53, protocol: .ud
         #expect(Ruleset(node: node).marker != Ruleset(node: other).marker)
     }
 
+    @Test func `starting tasks are behind the VIP, but not behind a published port`() {
+        var starting = service(2, [5], [web])
+        starting.isStarting = true
+        let elements = state([starting]).elements.elements
+        #expect(elements[.ep] == ["10.211.0.2 . 0": "10.210.1.5"] && elements[.starting] == ["10.211.0.2": ""])
+        #expect(elements[.hostport] == nil && elements[.hp_none] == ["tcp . 8080": ""])
+    }
+
+    @Test func `one port has a different target on each address`() {
+        func port(_ host: String, _ target: UInt16) -> PublishedPort {
+            PublishedPort(hostPort: 8080, containerPort: target, protocol: .tcp, hostAddress: IPAddress(host))
+        }
+        let made = state([service(2, [5], [port("127.0.0.1", 80)]), service(3, [6], [port("127.0.0.2", 81)])])
+        let elements = made.elements.elements
+        #expect(elements[.bound]?.keys.sorted() == ["127.0.0.1 . tcp . 8080", "127.0.0.2 . tcp . 8080"])
+        #expect(elements[.hp_tcp] == ["8080 . 0": "10.210.1.5 . 80"])
+        #expect(elements[.ep_tcp] == ["127.0.0.2 . 8080 . 0": "10.210.1.6 . 81"])
+    }
+
     @Test func `a service is one element and one per endpoint`() {
         let elements = state([service(2, [5, 6], [web])]).elements.elements
         #expect(elements[.ep] == ["10.211.0.2 . 0": "10.210.1.5", "10.211.0.2 . 1": "10.210.1.6"])

@@ -7,8 +7,8 @@ import Testing
 
 struct ParserTests {
     @Test func `the port flags of one service share one limit`() throws {
-        #expect(try PortParser.ports(of: ["1-100", "101-200"]).count == 200)
-        #expect(throws: CLIError.self) { try PortParser.ports(of: ["1-100", "101-201"]) }
+        #expect(try PortParser.ports(of: ["1-100", "101-4096"]).count == 4096)
+        #expect(throws: CLIError.self) { try PortParser.ports(of: ["1-100", "101-4097"]) }
     }
 
     @Test(
@@ -93,7 +93,7 @@ struct ParserTests {
         ("80-82:80-81", "do not match"), ("127.0.0.1:80-81", "do not match"), ("81-80", "not a valid port range"),
         ("-1:80", "not a valid port range"), ("1-65536", "not a valid port range"), ("0-1", "not a valid port range"),
         ("1-2-3", "not a valid port range"),
-        ("20000-22000:20000-22000/udp", "2001 ports, more than the limit of 200"),
+        ("20000-25000:20000-25000/udp", "5001 ports, more than the limit of 4096"),
         ("80-81/sctp", "neither tcp nor udp"),
         ("my-host:80:80", "not a valid IP address"), ("my-host:80-81:80-81", "not a valid IP address"),
     ])

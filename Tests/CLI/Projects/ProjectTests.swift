@@ -97,6 +97,44 @@ import Testing
         _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
     }
 
+    @Test func `generated names fit and stay apart`() throws {
+        let long = "nightly-inventory-reconciliation-of-all-warehouses"
+        let (plan, _) = try plan(
+            """
+            name: warehouse-management-staging-in-the-northern-region
+            services:
+              \(long):
+                image: a
+                secrets: [\(long)]
+                volumes: ["own:/own"]
+                ports: ["10000-11000:10000-11000/udp"]
+              b: {image: a, volumes: ["a_b:/one", "a-b:/two"]}
+            volumes: {own: {name: "\(long)-{replica}"}, a_b: {name: a_b}, a-b: {name: a-b}}
+            secrets: {\(long): {file: ./password}}
+            """, files: ["password": "hidden"])
+        #expect(plan.refused.isEmpty, "\(plan.refused)")
+        _ = try Validation.app(AppSpec(key: ObjectKey(name: plan.app), services: plan.services))
+        try Validation.secretName(try #require(plan.files.first).name)
+        #expect(plan.services[0].aliases == [long] && plan.services[0].ports.count == 1001)
+        #expect(Set(plan.services[1].mounts.map(\.source)).count == 2)
+    }
+
+    @Test func `a global service has volumes on each node, unless it shares one with another kind of service`() throws {
+        let (plan, _) = try plan(
+            """
+            name: shop
+            services:
+              agent: {image: a, deploy: {mode: global}, volumes: ["state:/state"]}
+              reader: {image: a, deploy: {mode: global}, volumes: ["logs:/logs"]}
+              web: {image: a, volumes: ["logs:/logs"], depends_on: {agent: {condition: service_started, required: false}}}
+            volumes: {state: {}, logs: {}}
+            """)
+        #expect(plan.services.map(\.isGlobal) == [true, false, false])
+        #expect(plan.services[0].volume(at: "/state") == "shop-state-{replica}")
+        #expect(plan.volumes.contains("shop-state-{replica}") && plan.services[2].dependsOn?[0].required == false)
+        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == ["deploy.mode"])
+    }
+
     @Test func `each key has a verdict with its line`() throws {
         let (plan, _) = try plan(Self.shop, files: ["password.txt": "hidden"])
         func finding(_ service: String, _ key: String) -> KeyFinding? {
@@ -108,7 +146,7 @@ import Testing
         #expect(finding("web_server", "container_name")?.verdict == .honoured)
     }
 
-    @Test func `a port that is named for both kinds of addresses is published once`() throws {
+    @Test func `a port is published once on all addresses, or on each single address`() throws {
         let (plan, _) = try plan(
             """
             services:
@@ -120,9 +158,10 @@ import Testing
             plan.services[0].ports == [
                 PortSpec(hostPort: 8080, containerPort: 80),
                 PortSpec(hostPort: 81, containerPort: 81, hostAddress: IPAddress("127.0.0.1")),
+                PortSpec(hostPort: 81, containerPort: 81, hostAddress: IPAddress("::1")),
                 PortSpec(hostPort: 82, containerPort: 82, hostAddress: IPAddress("::1")),
             ])
-        #expect(plan.findings.filter { $0.verdict == .changed }.map(\.key) == ["ports[81]"])
+        #expect(plan.findings.filter { $0.verdict == .changed }.isEmpty)
     }
 
     @Test(arguments: [

@@ -337,7 +337,7 @@ import Testing
             app: ailing.app, name: "x", replicas: 2, generation: 1, vip: IPv4Address(value: 1), spec: ailing.spec)
         func endpoints(_ tasks: [TaskRow], _ sick: Set<TaskID>) -> [IPv4Address] {
             Tables.make(index: 1, services: [service], tasks: tasks, ailing: sick, ports: [])
-                .balancing.services.flatMap(\.endpoints)
+                .balancing.services.flatMap(\.publicEndpoints)
         }
         #expect(endpoints([ailing, well], ["t"]) == [well.address])
         #expect(endpoints([ailing], ["t"]) == [ailing.address])

@@ -239,6 +239,25 @@ final class Fleet {
 
     private func note(_ value: UInt64) { trace = (trace ^ value) &* 0x0000_0100_0000_01b3 }
 
+    /// Checks one service of each table, because reading all tasks every time would be slow.
+    private func checkStarting(_ names: NameTable, _ balancing: BalancingTable) throws {
+        let starting: [BalancedService] = balancing.services.filter { $0.isStarting == true }
+        guard !starting.isEmpty, balancing.index == core.appliedIndex else { return }
+        let chosen: BalancedService = starting[Int(balancing.index % UInt64(starting.count))]
+        guard let service = names.services.first(where: { $0.vip == chosen.vip }) else { return }
+        let (tasks, nodes) = try state.read { (try $0.tasks(app: service.app), try $0.nodes()) }
+        let down: Set<NodeID> = Set(nodes.filter { $0.liveness == .down }.map(\.id))
+        for task in tasks where task.service == service.service && !task.status.state.isTerminal {
+            let mayServe: Bool = task.goal == .run && !task.isQuiet && !task.isPaused && !down.contains(task.node)
+            if mayServe, task.status.ready {
+                throw Violation(.startingLast, "starting tasks of \(service.app) get traffic, but \(task.id) is ready")
+            }
+            if !mayServe, chosen.endpoints.contains(task.address) {
+                throw Violation(.startingLast, "task \(task.id) gets traffic, but it is not starting")
+            }
+        }
+    }
+
     private func feed(_ event: NodeCore.Event) throws {
         for effect in try core.step(event, now: time) {
             switch effect {
@@ -249,7 +268,9 @@ final class Fleet {
                     try feed(.accepted(Accepted(token: proposal.token, position: last.entry.position)))
                 }
             case .placement(let app, let reason): refusals[app] = reason
-            case .publish(_, let balancing): try feed(.programmed(balancing.index))
+            case .publish(let names, let balancing):
+                try checkStarting(names, balancing)
+                try feed(.programmed(balancing.index))
             case .halt(let message): throw Violation(.noTrap, message)
             case .applied(let entries): try answer(entries)
             // Its own machine is none of the fleet's.

@@ -38,6 +38,7 @@ enum Invariant: String, CaseIterable {
     case placedWell = "tasks are placed only where they may run"
     case reasonsGiven = "what is not placed has a reason"
     case answersFirst = "nothing gets traffic before it answers"
+    case startingLast = "starting tasks get traffic only while no task is ready"
     case pictureKept = "the picture that is kept is the one made anew"
     case jobsCounted = "a job is tried as often as it may be, and a schedule fires once a time"
     case jobsOnce = "each requested run happens exactly once"

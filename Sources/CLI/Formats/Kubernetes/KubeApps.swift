@@ -58,6 +58,11 @@ enum KubeApps {
             templates: templates(spec, app: name, &draft), spec: pod)
         guard var service = shared.service(&draft) else { return nil }
         service.restart = restart(object, pod, &draft)
+        if isGlobal, let claim = service.volumes(of: [Int]()).first {
+            draft.say(
+                .changed, pod["volumes"] ?? pod,
+                "each node gets its own volume for the claim `\(claim)`; other workloads do not see that data")
+        }
         return KubeApp(
             namespace: object.namespace, name: name, service: service, labels: own, ports: shared.ports,
             node: object.node)

@@ -15,8 +15,11 @@ struct AutomationMapping {
     private let project: Project
     private let app: String
     private let sources: FileSources
+    /// The names of the volumes in the cluster, by those in the file.
+    private let volumes: [String: String]
 
-    init(_ project: Project, app: String, services: [ServiceSpec], sources: FileSources) {
+    init(_ project: Project, app: String, services: [ServiceSpec], sources: FileSources, volumes: [String: String]) {
+        self.volumes = volumes
         (self.project, self.app, self.services, self.sources) = (project, app, services, sources)
         for index in services.indices { readService(index) }
         for volume in project.volumes { readVolume(volume) }
@@ -64,7 +67,7 @@ struct AutomationMapping {
         let root: String = "volumes.\(volume.name).\(RouteMapping.key)"
         var users: [(rank: Int, index: Int, mount: String)] = []
         for (index, spec) in services.enumerated() {
-            for mount in spec.mounts where mount.source == .volume(volume.nameHere) {
+            for mount in spec.mounts where mount.source == .volume(volumes[volume.name] ?? volume.nameHere) {
                 let rank: Int = (project.services[index].profiles.isEmpty ? 0 : 2) + (mount.readOnly ? 1 : 0)
                 users.append((rank, index, mount.target))
             }
@@ -208,7 +211,7 @@ struct AutomationMapping {
         return try entry.require("volume", example: paths.first ?? "data") { (key: String) -> String? in
             try entry.read(key) { (member: Value) -> String in
                 let text: String = try ExtensionEntry.scalar(member)
-                let name: String = project.volumes.first { $0.name == text }?.nameHere ?? text
+                let name: String = volumes[text] ?? text
                 guard let path = paths.first(where: { $0 == PathText.clean(text) || spec.volume(at: $0) == name })
                 else { throw Self.noVolume(text) }
                 return path

@@ -292,6 +292,7 @@ package struct ComposeExport: Sendable {
                     list.map { need -> (String, JSONValue) in
                         var entry: [String: JSONValue] = ["condition": .text(words[need.condition] ?? "")]
                         if need.restart == true { entry["restart"] = .bool(true) }
+                        if need.required == false { entry["required"] = .bool(false) }
                         return (names[need.service] ?? need.service, .object(entry))
                     },
                     uniquingKeysWith: { $1 }))

@@ -29,7 +29,7 @@ struct FileSources: Sendable {
     ) {
         let key = "\(kind.rawValue)s.\(source.name)"
         let own = given[kind]?[source.name]
-        let name = own ?? "\(app).\(source.name)"
+        let name = own ?? ObjectName.file(source.name, kind, app: app)
         func refuse(_ message: String, remedy: KeyFinding.Remedy? = nil) {
             unread.append(ProjectPlan.GivenFile(kind: kind, name: name, content: SecretBytes([])))
             findings.append(KeyFinding(.refused, nil, key, message, at: source.place))

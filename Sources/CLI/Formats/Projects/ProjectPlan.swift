@@ -23,6 +23,8 @@ package struct ProjectPlan: Sendable {
         package var configs: [String: String] = [:]
         /// Every node can write a release's files into a volume (feature level 6).
         package var copiesFiles = true
+        /// Below level 7, the options that version 0.3.0 lacks are left out with a warning.
+        package var level: FeatureLevel = .newest
         package var renewsAnonymousVolumes = false
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
@@ -128,9 +130,11 @@ package struct ProjectPlan: Sendable {
             findings += images.findings
         }
         takeLinks(of: project.services, names)
-        let automation: AutomationMapping = AutomationMapping(project, app: app, services: services, sources: sources)
+        let automation: AutomationMapping = AutomationMapping(
+            project, app: app, services: services, sources: sources, volumes: known.names)
         services = automation.services
         findings += automation.findings
+        takeNodeVolumes(of: project.services)
         // Credentials come first, because their content must fit into the deploy request.
         files = sources.backupCredentials(of: services) + files + sources.used(by: services)
         unreadFiles = sources.unread
@@ -218,14 +222,54 @@ package struct ProjectPlan: Sendable {
         routes += web.routes
     }
 
-    /// A link is a name that one service alone sees; here all of the app do.
+    /// In Docker only one service sees the alias of a link. Here the whole app does, so an alias can have only one meaning.
     private mutating func takeLinks(of given: [Project.Service], _ names: [String: String]) {
-        for link in given.flatMap(\.links) {
-            let parts = link.split(separator: ":", maxSplits: 1).map(String.init)
-            guard parts.count == 2, let name = names[parts[0]],
-                let index = services.firstIndex(where: { $0.name == name })
-            else { continue }
-            services[index].aliases = Set((services[index].aliases ?? []) + [parts[1].lowercased()]).sorted()
+        for service in given {
+            for link in service.links {
+                let parts: [String] = link.split(separator: ":", maxSplits: 1).map(String.init)
+                guard parts.count == 2, let index = services.firstIndex(where: { $0.name == names[parts[0]] })
+                else { continue }
+                let alias: String = parts[1].lowercased()
+                let holder: ServiceSpec? = services.first {
+                    $0.name != services[index].name && ($0.name == alias || $0.aliases?.contains(alias) == true)
+                }
+                if holder == nil, ObjectName.isAlias(alias) {
+                    services[index].aliases = Set((services[index].aliases ?? []) + [alias]).sorted()
+                    continue
+                }
+                let fault: String = holder.map { "already resolves to `\($0.name)`" } ?? "is not a valid DNS name"
+                findings.append(
+                    KeyFinding(
+                        .changed, service.name, "links",
+                        "\(Validation.shown(alias)) \(fault); connect to `\(parts[0])` instead",
+                        at: service.place(of: "links")))
+            }
+        }
+    }
+
+    /// A global service gets its volumes on each node, as in Swarm. One that needs a volume of a single node runs once, as in
+    /// Docker Compose.
+    private mutating func takeNodeVolumes(of given: [Project.Service]) {
+        func mounted(_ spec: ServiceSpec) -> [String] { spec.mounts.compactMap { spec.volume(at: $0.target) } }
+        func pinned() -> (index: Int, volume: String)? {
+            let single: Set<String> = Set(services.filter { !$0.isGlobal }.flatMap(mounted))
+                .union(externalVolumes.filter { !ReplicaVolumes.isOwn($0) })
+            for index in services.indices where services[index].isGlobal {
+                if let name = mounted(services[index]).first(where: single.contains) { return (index, name) }
+            }
+            return nil
+        }
+        while let (index, volume) = pinned() {
+            services[index].mode = nil
+            findings.append(
+                KeyFinding(
+                    .changed, given[index].name, "deploy.mode",
+                    "the service runs only on the node of volume `\(volume)`, which is external or shared with a service "
+                        + "that is not global", at: given[index].place(of: "deploy")))
+        }
+        for index in services.indices where services[index].isGlobal {
+            services[index].useNodeVolumes()
+            volumes += mounted(services[index]).filter { !externalVolumes.contains($0) }
         }
     }
 

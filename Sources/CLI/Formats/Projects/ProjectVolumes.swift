@@ -27,6 +27,7 @@ struct ProjectVolumes: Sendable {
     /// - Parameter services: their names here, by those in the file.
     init(_ project: Project, app: String, services: [String: String], on ground: ProjectPlan.Ground) {
         for volume in project.volumes { add(volume, of: project) }
+        separateSimilarNames(in: project, services: services, on: ground)
         var uses: [Use] = []
         for service in project.services {
             for mount in service.mounts {
@@ -86,6 +87,35 @@ struct ProjectVolumes: Sendable {
         }
         names[volume.name] = volume.nameHere
         if volume.isExternal { external.append(volume.nameHere) } else { own.append(volume.nameHere) }
+    }
+
+    /// Docker keeps `a_b` and `a-b` apart, but both become `a-b` here. All but the first get a hash, unless they are deployed.
+    private mutating func separateSimilarNames(
+        in project: Project, services: [String: String], on ground: ProjectPlan.Ground
+    ) {
+        var first: [String: Project.Volume] = [:]
+        for volume in project.volumes.sorted(by: { $0.realName < $1.realName }) where !volume.isExternal {
+            guard let name = names[volume.name], !ReplicaVolumes.isOwn(name) else { continue }
+            guard let other = first[name], other.realName != volume.realName else {
+                first[name] = volume
+                continue
+            }
+            let isDeployed: Bool = project.services.contains { service in
+                let deployed: ServiceSpec? = ground.present.first { $0.name == services[service.name] }
+                return service.mounts.contains {
+                    $0.source == volume.name && deployed?.volume(at: PathText.clean($0.target)) == name
+                }
+            }
+            let separate: String = ObjectName.make(volume.realName, besides: [name])
+            let message: String =
+                isDeployed
+                ? "shares the volume `\(name)` with `\(other.name)`; to separate them, set another `name`"
+                : "the volume is named `\(separate)`, because `\(other.name)` has the name `\(name)`"
+            findings.append(KeyFinding(.changed, nil, "volumes.\(volume.name)", message, at: volume.place))
+            guard !isDeployed else { continue }
+            names[volume.name] = separate
+            own.append(separate)
+        }
     }
 
     private static func bound(_ options: [String: String], in directory: String) -> Bound? {
@@ -171,7 +201,6 @@ extension ProjectVolumes {
 extension Project.Volume {
     /// What it is called here: of `data-{replica}` each replica has its own.
     package var nameHere: String {
-        // What is wrong with such a name is said where it is mounted.
-        ReplicaVolumes.isOwn(realName) ? realName.lowercased().replacing("_", with: "-") : ObjectName.make(realName)
+        ReplicaVolumes.isOwn(realName) ? ObjectName.replicaVolume(realName) : ObjectName.make(realName)
     }
 }

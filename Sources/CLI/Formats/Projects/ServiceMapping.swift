@@ -159,8 +159,13 @@ struct ServiceMapping: Sendable {
                 case .healthy: .healthy
                 case .completed: .completed
                 }
+            let isOptional: Bool = !dependency.isRequired && mounts.ground.level >= .level7
+            if !dependency.isRequired, !isOptional {
+                say(.changed, "depends_on", "`required: false` has no effect until all nodes are upgraded")
+            }
             return ServiceDependency(
-                service: name, condition: condition, restart: dependency.restarts ? true : nil)
+                service: name, condition: condition, restart: dependency.restarts ? true : nil,
+                required: isOptional ? false : nil)
         }
         return known.isEmpty ? nil : known
     }
@@ -208,8 +213,17 @@ struct ServiceMapping: Sendable {
         if let hostname, hostname.utf8.count <= 63, !hostname.contains("_") { spec.hostname = hostname }
         var aliases = [service.name, service.containerName, hostname].compactMap(\.self)
         aliases += service.networks.flatMap(\.aliases)
+        for alias in aliases where !ObjectName.isAlias(alias) {
+            say(.changed, "networks", "\(Validation.shown(alias)) is not a valid DNS name and does not resolve")
+        }
+        // Docker cannot resolve these either if they are longer than a DNS label.
         aliases += ["\(project)-\(service.name)-1", "\(project)_\(service.name)_1"]
-        spec.aliases = Array(Set(aliases.map { $0.lowercased() }).subtracting([name]).sorted().prefix(50))
+        let valid: [String] = Set(aliases.filter(ObjectName.isAlias).map { $0.lowercased() }).subtracting([name])
+            .sorted()
+        spec.aliases = Array(valid.prefix(50))
+        if valid.count > 50 {
+            say(.changed, "networks", "a service has at most 50 aliases; those after `\(valid[49])` do not resolve")
+        }
         // What people rely on of it holds; `hivemind ps` shows another.
         if service.containerName != nil, networkOf == nil {
             say(.honoured, "container_name", "other services can reach the service by this name")
@@ -252,6 +266,7 @@ struct ServiceMapping: Sendable {
             return []
         }
         var ports: [PortSpec] = []
+        var named: [HostPort: [PortSpec]] = [:]
         for port in service.ports {
             let shown = "ports[\(port.target)]"
             guard let kind = PortProtocol(rawValue: port.kind.rawValue), let target = UInt16(exactly: port.target)
@@ -275,16 +290,22 @@ struct ServiceMapping: Sendable {
             let spec = PortSpec(
                 hostPort: published, containerPort: target, protocol: kind, mode: isHost ? .host : .ingress,
                 hostAddress: address)
-            // Files for both kinds of addresses name a port once for each.
-            if published != nil, let known = ports.first(where: { $0.isSame(as: spec) }) {
+            let number: HostPort = HostPort(published ?? 0, protocol: kind)
+            // Files for both address families name a port once for each.
+            let separatesAddresses: Bool = mounts.ground.level >= .level7
+            if published != nil,
+                let known = named[number]?.first(where: {
+                    $0.isSame(as: spec) && (!separatesAddresses || $0.overlaps(spec))
+                })
+            {
                 if let own = known.hostAddress, own != address {
                     say(
-                        .changed, shown,
-                        "published only on \(own); a port is published on either one address or all addresses",
+                        .changed, shown, "published only on \(own), not on \(address?.description ?? "all addresses")",
                         at: port.place)
                 }
                 continue
             }
+            named[number, default: []].append(spec)
             ports.append(spec)
         }
         return ports

@@ -9,7 +9,7 @@ package enum PortParser {
         + "target=80,published=8080,mode=host"
 
     /// More of one service are refused by the daemon.
-    private static let rangeMax = 200
+    private static let rangeMax: Int = Validation.portsMax
 
     package static func port(_ text: String) throws(CLIError) -> PortSpec {
         text.contains("=") ? try long(text) : try short(text, within: text)

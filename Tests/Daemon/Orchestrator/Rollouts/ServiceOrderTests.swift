@@ -57,6 +57,21 @@ import Testing
         #expect(try next(ground).contains("web"))
     }
 
+    @Test(arguments: [true, false])
+    func `a failed dependency ends the release only if it is required`(isRequired: Bool) throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        var services = Self.services(.completed)
+        services[1].dependsOn?[0].required = isRequired ? nil : false
+        try ground.deploy(Self.key, services)
+        try assign(&ground, "t1")
+        #expect(try next(ground).isEmpty)
+        try report(&ground, TaskStatus(state: .failed, ready: false, startedAt: ground.now))
+        #expect(try next(ground) == (isRequired ? [] : ["web"]))
+        _ = try ground.settle(Self.key)
+        #expect(try ground.state.read { try $0.rollout(app: Self.key) }?.state == (isRequired ? .failed : .succeeded))
+    }
+
     @Test func `what has to end may take its time, what does not answer may not`() throws {
         for condition in [ServiceDependency.Condition.completed, .healthy] {
             var ground = try Ground(nodes: 1)

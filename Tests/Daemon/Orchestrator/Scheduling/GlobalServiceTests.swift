@@ -54,6 +54,35 @@ import Testing
         #expect(try ground.places(key) == ["n1", "n2", "n3"])
     }
 
+    @Test func `each node keeps its own volume through updates, drains and new nodes`() throws {
+        var ground = try Ground(nodes: 2)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        func deploy(_ image: String) throws {
+            let mounts = [MountSpec(source: .volume("state"), target: "/state")]
+            let spec = ServiceSpec(name: "agent", image: image, mounts: mounts, mode: .global)
+            try ground.deploy(key, [try Validation.service(spec)])
+        }
+        func mounted() throws -> [String: [String]] {
+            _ = try ground.settle(key)
+            let tasks = try ground.state.read { try $0.tasks(app: key) }.filter { $0.goal == .run }
+            return Dictionary(tasks.map { ($0.node.raw, $0.ownSpec.volumes(of: [Int]())) }, uniquingKeysWith: +)
+        }
+        try deploy("agent:1")
+        let first = try mounted()
+        #expect(first.values.joined().sorted() == ["state-1", "state-2"])
+        try ground.apply(.setNode(SetNode(node: "n1", availability: .drained)))
+        #expect(try mounted().keys.sorted() == ["n2"])
+        var third = Ground.node(3)
+        third.version = BuildInfo.version
+        try ground.apply(.putNode(third))
+        #expect(try mounted()["n3"] == ["state-3"])
+        #expect(try ground.state.read { try $0.volumes() }.map(\.users) == [["agent"], ["agent"], ["agent"]])
+        try ground.apply(.setNode(SetNode(node: "n1", availability: .active)))
+        try deploy("agent:2")
+        #expect(try mounted() == first.merging(["n3": ["state-3"]]) { $1 })
+        #expect(try rollout(ground) == .succeeded)
+    }
+
     @Test func `it cannot be scaled`() throws {
         var ground = try ground()
         #expect(throws: Problem.self) {

@@ -16,7 +16,7 @@ package struct KeptVolumes: Sendable {
         let templates = services.flatMap { service in
             service.mounts.compactMap { mount -> (name: String, replicas: Int)? in
                 guard case .volume(let name) = mount.source, ReplicaVolumes.isOwn(name) else { return nil }
-                return (name, service.replicas)
+                return (name, service.isGlobal ? .max : service.replicas)
             }
         }
         var found: [(replica: Int, name: String)] = []

@@ -139,6 +139,7 @@ extension ProjectPlan.Ground {
     package static func find(for project: Project, _ client: Client, isSocket: Bool, present: CurrentApp?) async throws
         -> Self
     {
+        try project.checkIsOwner(of: present?.services ?? [])
         var ground = Self(isThisMachine: false, files: .current, present: present?.services ?? [])
         ground.formerNames = present?.formerNames ?? []
         if isSocket {

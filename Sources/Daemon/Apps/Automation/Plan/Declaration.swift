@@ -40,7 +40,8 @@ package struct Declaration: Hashable, Sendable {
     package var settings: ObjectSettings
     package var isServiceStopped: Bool = false
 
-    package static func all(of service: ServiceSpec, in app: ObjectKey) -> [Declaration] {
+    /// - Parameter nodeNumbers: for a global service, the numbers of the volumes that its nodes have.
+    package static func all(of service: ServiceSpec, in app: ObjectKey, nodeNumbers: [Int]? = nil) -> [Declaration] {
         var found: [Declaration] = []
         func add(_ kind: DeclarationView.Kind, _ name: String, _ part: String?, _ settings: ObjectSettings) {
             let key: ObjectKey = ObjectKey(namespace: app.namespace, name: name)
@@ -49,7 +50,9 @@ package struct Declaration: Hashable, Sendable {
         func volumes(at path: String) -> [String] {
             guard let name = service.volume(at: path) else { return [] }
             guard ReplicaVolumes.isOwn(name) else { return [name] }
-            return ReplicaVolumes.numbers(of: service.replicas).map { ReplicaVolumes.name(name, of: $0) }
+            return (nodeNumbers ?? Array(ReplicaVolumes.numbers(of: service.replicas))).map {
+                ReplicaVolumes.name(name, of: $0)
+            }
         }
         for item in service.automation?.schedules ?? [] {
             let cron: CronRequest = CronRequest(

@@ -13,7 +13,14 @@ extension AutomationPlan {
         for (app, service) in try view.declaringServices(namespace: namespace) {
             let isStopped: Bool =
                 try view.stopTime(of: app) != nil || view.serviceStopTimes(of: app)[service.name] != nil
-            for var item in Declaration.all(of: service, in: app) {
+            var nodeNumbers: [Int]?
+            if service.hasNodeVolumes {
+                let used: [VolumeRow] = try view.volumes(namespace: app.namespace).filter {
+                    $0.users.contains(app.name)
+                }
+                nodeNumbers = service.replicaNumbers(among: used.map(\.key.name))
+            }
+            for var item in Declaration.all(of: service, in: app, nodeNumbers: nodeNumbers) {
                 item.isServiceStopped = isStopped
                 plan.declarations.append(item)
                 if [.backup, .standby].contains(item.id.kind), try view.volume(item.id.key)?.node == nil {

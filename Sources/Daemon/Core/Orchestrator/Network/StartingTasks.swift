@@ -14,7 +14,8 @@ enum StartingTasks {
         guard !service.removed, followsDocker(service.spec) else { return [] }
         // A readiness probe is an explicit request for no traffic.
         let running: [TaskRow] = tasks.filter {
-            isLiving($0, silent) && $0.status.pid != nil && !$0.isQuiet && $0.spec.health?.separate == nil
+            isLiving($0, silent) && ($0.status.pid != nil || $0.status.state == .starting) && !$0.isQuiet
+                && $0.spec.health?.separate == nil
         }
         let reachable: [TaskRow] = running.filter { silent[$0.node] == nil }
         return (reachable.isEmpty ? running : reachable).map(\.address).sorted()

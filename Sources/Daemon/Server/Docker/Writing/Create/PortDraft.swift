@@ -20,7 +20,9 @@ struct PortDraft: Hashable {
                 let port: PortDraft = try PortDraft(name, binding)
                 // `0.0.0.0` and `::` are one binding here.
                 if !ports.contains(port) { ports.append(port) }
-                guard ports.count <= 200 else { throw host.invalid("PortBindings", "at most 200 ports") }
+                guard ports.count <= Validation.portsMax else {
+                    throw host.invalid("PortBindings", "at most \(Validation.portsMax) ports")
+                }
             }
         }
         let exposed: Set<String> = Set(try config.map("ExposedPorts").keys)
@@ -31,7 +33,9 @@ struct PortDraft: Hashable {
                 $0.spec.containerPort == port.spec.containerPort && $0.spec.protocol == port.spec.protocol
             }
             if !isBound { ports.append(port) }
-            guard ports.count <= 200 else { throw config.invalid("ExposedPorts", "at most 200 ports") }
+            guard ports.count <= Validation.portsMax else {
+                throw config.invalid("ExposedPorts", "at most \(Validation.portsMax) ports")
+            }
         }
         return ports
     }
