@@ -100,6 +100,21 @@ extension Applier {
             "SELECT namespace, name FROM volumes WHERE node = ? AND deleting = 1 ORDER BY namespace, name", [node.raw]
         ).map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("name")) }
         for key in keys { _ = try removeVolume(VolumeChange(volume: key)) }
+        // A global service no longer needs its volumes of this node, so the user can delete them.
+        let uses = try db.rows(
+            """
+            SELECT u.namespace, u.volume, u.app FROM volume_users u
+            JOIN volumes v ON v.namespace = u.namespace AND v.name = u.volume
+            WHERE v.node = ? ORDER BY u.namespace, u.volume, u.app
+            """, [node.raw])
+        for use in uses {
+            let (namespace, volume, app) = (use.text("namespace"), use.text("volume"), use.text("app"))
+            let services: [ServiceRow] = try serviceRows(ObjectKey(namespace: namespace, name: app))
+            guard services.contains(where: { $0.spec.isGlobal && !$0.spec.replicaNumbers(among: [volume]).isEmpty })
+            else { continue }
+            try db.run(
+                "DELETE FROM volume_users WHERE namespace = ? AND volume = ? AND app = ?", [namespace, volume, app])
+        }
     }
 
     /// Apps whose spec or living tasks mount it.
