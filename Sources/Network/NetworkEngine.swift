@@ -212,6 +212,7 @@ actor NetworkEngine {
         }
         let handles = try handles()
         try folder.ensure()
+        if let text = request.macAddress { try folder.setHardware(text, of: name) }
         let attachment = makeAttachment(name, address, node)
         // Known before it exists: a failure half way must not let another task have the address.
         let before = attachments.updateValue(address, forKey: name)
@@ -222,7 +223,8 @@ actor NetworkEngine {
     }
 
     func makeAttachment(_ name: LinkName, _ address: IPv4Address, _ node: NodeNetwork) -> Attachment {
-        Attachment(name: name, address: address, path: folder.handle(name), mtu: mtu, twins: node.twins)
+        Attachment(name: name, address: address, path: folder.handle(name), mtu: mtu, twins: node.twins,
+ hardware: folder.hardware(of: name) ?? .container(address))
     }
 
     private func ensureRules(
@@ -276,7 +278,7 @@ actor NetworkEngine {
         let handles = try handles()
         let address = if let known = attachments[name] { known } else { try attachmentsInKernel(handles)[name] }
         if let link = try handles.socket.link(named: name.description) { try handles.socket.deleteLink(link) }
-        try NetworkNamespace.remove(folder.handle(name))
+        try folder.remove(name)
         attachments[name] = nil
         if let address { silent[address] = nil }
         for firewall in handles.firewalls {
@@ -438,7 +440,7 @@ actor NetworkEngine {
             guard let name = LinkName(link: link.name), name.isWhole || known.contains(name) else { continue }
             try handles.socket.deleteLink(link)
         }
-        for name in known { try NetworkNamespace.remove(folder.handle(name)) }
+        for name in known { try folder.remove(name) }
         try OverlaySetup.removeDevice(handles.socket)
         let ranges = node ?? NodeNetwork(subnet: AddressRanges.standard.containers, ranges: .standard)
         try NodeSetup(node: ranges).remove(handles.socket)

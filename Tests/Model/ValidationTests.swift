@@ -146,7 +146,7 @@ import Testing
         ("aliases", { $0.aliases = ["a..b"] }),
         ("aliases", { $0.aliases = ["a b"] }),
         ("depends_on", { $0.dependsOn = [ServiceDependency(service: "none")] }),
-        ("stop_timeout_milliseconds", { $0.stopTimeoutMilliseconds = 3_600_001 }),
+        ("stop_timeout_milliseconds", { $0.stopTimeoutMilliseconds = Validation.stopTimeoutMillisecondsMax + 1 }),
         ("update.parallelism", { $0.update = UpdateRules(parallelism: -1) }),
         ("update.delay_milliseconds", { $0.update = UpdateRules(delayMilliseconds: 86_400_001) }),
         ("update.max_failure_permille", { $0.update = UpdateRules(maxFailurePermille: 1001) }),

@@ -54,6 +54,11 @@ package enum Privilege: String, Sendable, CaseIterable {
     case hostNetwork = "host_network"
     case hostPID = "host_pid"
     case hostPath = "host_path"
+    case hostIPC = "host_ipc"
+    case hostUTS = "host_uts"
+    case hostCgroup = "host_cgroup"
+    case sharedMounts = "shared_mounts"
+    case oomProtection = "oom_protection"
 
     /// A privileged container also has all capabilities and devices, and is unconfined.
     package func isUsed(by container: ServiceSpec) -> Bool {
@@ -62,10 +67,15 @@ package enum Privilege: String, Sendable, CaseIterable {
         switch self {
         case .privileged: return isPrivileged || options.hasPrivilegedHook
         case .capabilities: return isPrivileged || options.hasPrivilegedHook || !container.capabilitiesAdd.isEmpty
-        case .devices: return isPrivileged || options.devices?.isEmpty == false
+        case .devices: return isPrivileged || options.devices?.isEmpty == false || options.deviceCgroupRules != nil
         case .unconfined: return isPrivileged || options.unconfined?.isEmpty == false
         case .hostNetwork: return options.network == ContainerNetworkMode.host
         case .hostPID: return options.hostProcesses == true
+        case .hostIPC: return options.usesHost(.ipc)
+        case .hostUTS: return options.usesHost(.uts)
+        case .hostCgroup: return options.usesHost(.cgroup)
+        case .sharedMounts: return container.mounts.contains { $0.propagation?.isShared == true }
+        case .oomProtection: return options.evadesOOMKiller
         case .hostPath: return container.mounts.contains { if case .bind = $0.source { true } else { false } }
         }
     }

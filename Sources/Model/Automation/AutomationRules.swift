@@ -50,7 +50,7 @@ extension Validation {
         if let window = item.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
             throw Problem(.invalidSpec, "the window of schedule `\(item.name)` is not between 1 second and 1 year")
         }
-        guard !spec.hasReplicaVolumes, spec.options?.networkOf == nil else {
+        guard !spec.hasReplicaVolumes, spec.options?.hostService == nil else {
             throw Problem(
                 .invalidSpec,
                 "a service with per-replica volumes or with the network of another service cannot have schedules",

@@ -228,6 +228,8 @@ public struct RefusedNode: Hashable, Codable, Sendable {
 public struct AttachmentRequest: Hashable, Codable, Sendable {
     public var task: TaskID
     public var address: IPv4Address
+    /// `02:42:ac:11:00:02`. Nil keeps the address of an earlier request for the task, or derives one.
+    public var macAddress: String?
 
     public init(task: TaskID, address: IPv4Address) {
         self.task = task

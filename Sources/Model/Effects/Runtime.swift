@@ -195,6 +195,8 @@ public struct ContainerSpec: Hashable, Codable, Sendable {
     public var address: IPv4Address?
     /// The task whose network and address these are; nil for its own.
     public var networkOf: TaskID?
+    /// The running container of `ContainerOptions.hostService`; nil for a service without one.
+    public var hostContainer: ContainerID?
     /// Lines of /etc/resolv.conf come from these.
     public var nameServers: [IPv4Address]
     /// Tried in this order behind a name without a dot.
@@ -317,7 +319,7 @@ public struct ObservedContainer: Hashable, Codable, Sendable {
     public var isPaused = false
     /// It was made before the machine was last started: whether it began is not known.
     public var isOfEarlierBoot = false
-    /// The task whose network it has; nil for one with its own.
+    /// The task whose network or other namespaces it has; nil for one with its own.
     public var networkOf: TaskID?
 
     public init(

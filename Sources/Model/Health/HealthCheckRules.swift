@@ -81,7 +81,9 @@ extension Validation {
     ) {
         checkTime(interval, least: 100, "\(field).interval", &faults)
         checkTime(timeout, least: 10, "\(field).timeout", &faults)
-        if !(1...1000).contains(retries) { faults.add("\(field).retries", "\(retries) is not between 1 and 1000") }
+        if !(1...healthRetriesMax).contains(retries) {
+            faults.add("\(field).retries", "\(retries) is not between 1 and \(healthRetriesMax)")
+        }
     }
 
     private static func checkTime(_ value: Int64, least: Int64, _ field: String, _ faults: inout SpecFaults) {

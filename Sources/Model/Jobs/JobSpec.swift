@@ -118,6 +118,9 @@ extension Validation {
                 "attach", "cannot attach to a job: its output is logged",
                 hint: "use `hivemind run` for an interactive program")
         }
+        if spec.service.options?.ipcOf ?? spec.service.options?.processesOf != nil {
+            faults.add("options", "a job has only one service, so it cannot share the IPC or PID namespace of another")
+        }
         if let other = spec.service.options?.networkOf {
             faults.add(
                 "options.network_of", "a job has only one service, so it cannot share the network of \(shown(other))",

@@ -9,6 +9,8 @@ extension Validation {
     ]
     /// A container has these for itself; all others are the node's.
     private static let sysctls = ["net.", "fs.mqueue.", "kernel.msg", "kernel.shm"]
+    /// It may be set only to `ContainerOptions.domainName`.
+    public static let domainSysctl: String = "kernel.domainname"
 
     /// Nil when nothing is left of it.
     static func options(_ options: ContainerOptions?, _ field: String, _ faults: inout SpecFaults) -> ContainerOptions?
@@ -16,6 +18,9 @@ extension Validation {
         guard var options else { return nil }
         for name in (options.sysctls ?? [:]).keys.sorted()
         where name != "kernel.sem" && !sysctls.contains(where: { name.hasPrefix($0) }) {
+            if name == domainSysctl, options.sysctls?[name]?.lowercased() == options.domainName?.lowercased() {
+                continue
+            }
             faults.add(
                 "\(field).sysctls", "\(shown(name)) applies to the whole node and cannot be set for one container",
                 hint: "set it on the nodes: sysctl -w \(name)=…")
@@ -42,6 +47,12 @@ extension Validation {
         }
         checkResolver(&options, field, &faults)
         checkHostNames(&options, field, &faults)
+        checkCgroupOptions(&options, field, &faults)
+        checkNamespaces(&options, field, &faults)
+        options.unsetVariables = options.unsetVariables.flatMap { $0.isEmpty ? nil : Set($0).sorted() }
+        let unset: [(String, String)] = (options.unsetVariables ?? []).map { ($0, "") }
+        checkPairs(Dictionary(uniqueKeysWithValues: unset), "\(field).unset_variables", &faults)
+        if options.healthTiming == HealthTiming() { options.healthTiming = nil }
         for (name, words) in [("post_start", options.postStart), ("pre_stop", options.preStop)] {
             if words?.isEmpty == true { faults.add("\(field).\(name)", "is empty") }
             checkArguments(words, "\(field).\(name)", &faults)
@@ -94,7 +105,7 @@ extension Validation {
         }
         let counts = [
             options.facts?.count, options.sysctls?.count, options.extraHosts?.count, options.groupAdd?.count,
-            options.devices?.count, options.expand?.count,
+            options.devices?.count, options.expand?.count, options.deviceCgroupRules?.count, options.ioLimits?.count,
         ]
         if counts.contains(where: { $0 ?? 0 > 200 }) { faults.add(field, "has a list of more than 200 entries") }
         // Empty and absent are one spec.
@@ -119,12 +130,12 @@ extension Validation {
                     field, "cannot publish ports, because the container shares the network of \(shown(host))",
                     hint: "publish the ports on that service: both containers can listen on them")
             }
-            if spec.hasReplicaVolumes || spec.beforeRelease != nil {
-                faults.add(
-                    field,
-                    "a service that shares the network of another cannot have per-replica volumes or a "
-                        + "before-release command", hint: "remove them, or give the service its own network")
-            }
+        }
+        if let options = spec.options, options.hostService != nil, spec.hasReplicaVolumes || spec.beforeRelease != nil {
+            faults.add(
+                field,
+                "a service that shares the \(options.sharedPart) of another cannot have per-replica volumes or a "
+                    + "before-release command", hint: "remove them, or give the service its own \(options.sharedPart)")
         }
         guard let mode = spec.options?.network else { return }
         if !spec.ports.isEmpty {
@@ -196,25 +207,34 @@ extension Validation {
     /// A network can be that of another service of the same app that has one of its own.
     static func checkSharedNetworks(of services: [ServiceSpec], _ faults: inout SpecFaults) {
         for service in services {
-            guard let name = service.options?.networkOf else { continue }
-            let field = "services.\(service.name).options.network_of"
+            guard let options = service.options, let name = options.hostService else { continue }
+            let key: String = options.networkOf != nil ? "network_of" : options.ipcOf != nil ? "ipc_of" : "processes_of"
+            let field = "services.\(service.name).options.\(key)"
             guard let host = services.first(where: { $0.name == name }), host.name != service.name else {
                 faults.add(field, "this app has no other service \(shown(name))")
                 continue
             }
-            if service.options?.network != nil {
+            if options.networkOf != nil, options.network != nil {
                 faults.add(field, "cannot be combined with `network`", hint: "remove this field or the network setting")
             }
-            if !host.isInCluster {
+            if options.networkOf != nil, !host.isInCluster {
                 faults.add(
                     field, "\(shown(name)) has no network of its own", hint: "specify the service that owns the network"
                 )
+            } else if let other = host.options?.hostService {
+                faults.add(
+                    field, "\(shown(name)) itself shares a namespace of \(shown(other))",
+                    hint: "share the namespaces of \(shown(other)) in both services")
+            }
+            if options.ipcOf != nil, host.options?.ipcShareable != true {
+                faults.add(
+                    field, "the IPC namespace of \(shown(name)) is not shareable", hint: "set ipc_shareable there")
             }
             if host.update?.mode == .blueGreen {
                 faults.add(
                     field,
-                    "cannot share the network of \(shown(name)), because its blue-green rollouts run two releases "
-                        + "with separate networks", hint: "remove the update mode `blue_green` from that service")
+                    "cannot share the \(options.sharedPart) of \(shown(name)), because its blue-green rollouts run two releases "
+                        + "side by side", hint: "remove the update mode `blue_green` from that service")
             }
             if service.isGlobal, !host.isGlobal {
                 faults.add(field, "this service runs on every node, but \(shown(name)) does not")

@@ -54,7 +54,7 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     /// Compose's `pre_stop`. Together they may take as long as the stop timeout, which starts after them.
     public var preStopHooks: [LifecycleHook]?
 
-    // Validation rejects the following options: see `ServiceSpec.reservedFields`.
+    // The following options need feature level 7: see `ServiceSpec.removeLevel7Options`.
 
     /// Compose's `cpu_shares`: the relative CPU weight; nil for 1024.
     public var cpuShares: Int?
@@ -70,11 +70,26 @@ public struct ContainerOptions: Hashable, Codable, Sendable {
     public var deviceCgroupRules: [String]?
     /// The node's namespaces that it uses in place of its own.
     public var hostNamespaces: [HostNamespace]?
+    /// Other services may join its IPC namespace, which includes `/dev/shm`.
+    public var ipcShareable: Bool?
     /// Another service of the app whose IPC namespace it joins.
     public var ipcOf: String?
     /// Another service of the app whose PID namespace it joins.
     public var processesOf: String?
+    /// In lower case, with colons; nil for one that is derived from the IP address.
     public var macAddress: String?
+    /// Compose's `mem_swappiness`, from 0 to 100. Only cgroup v1 has it.
+    public var swappiness: Int?
+    /// At its memory limit the container waits and is not killed. Only cgroup v1 has it.
+    public var oomKillDisabled: Bool?
+    /// Limits and weights for single block devices.
+    public var ioLimits: [IOLimit]?
+    /// Environment variables of the image that the container does not get.
+    public var unsetVariables: [String]?
+    /// The most restarts of a task by the policy `on-failure`; nil for no limit.
+    public var restartsMax: Int?
+    /// Overrides the timing of the image's health check.
+    public var healthTiming: HealthTiming?
 
     public init(
         sysctls: [String: String]? = nil, ulimits: [String: ResourceLimit]? = nil, shmSize: Int64? = nil,
@@ -130,6 +145,59 @@ public enum HostNamespace: String, Hashable, Codable, Sendable, CaseIterable {
     case ipc, uts, cgroup
 }
 
+/// Compose's `blkio_config` for one block device. Rates are per second.
+public struct IOLimit: Hashable, Codable, Sendable {
+    /// The device file on the node.
+    public var device: String
+    public var weight: Int?
+    public var readBytes: Int64?
+    public var writeBytes: Int64?
+    public var readOperations: Int64?
+    public var writeOperations: Int64?
+
+    public init(device: String) { self.device = device }
+}
+
+/// A rule of the device cgroup that allows access, such as `c 189:* rmw`.
+public struct DeviceRule: Hashable, Sendable {
+    /// `a` for all devices, `b` or `c`.
+    public var type: String
+    /// Nil for any number.
+    public var major: Int64?
+    public var minor: Int64?
+    public var access: String
+
+    public init?(_ text: String) {
+        let words: [Substring] = text.split(separator: " ")
+        guard words.count == 3, ["a", "b", "c"].contains(words[0]), words[2].count <= 3,
+            words[2].allSatisfy({ "rwm".contains($0) })
+        else { return nil }
+        let numbers: [Substring] = words[1].split(separator: ":", omittingEmptySubsequences: false)
+        guard numbers.count == 2, numbers.allSatisfy({ $0 == "*" || UInt32($0) != nil }) else { return nil }
+        (type, access) = (String(words[0]), String(words[2]))
+        (major, minor) = (Int64(numbers[0]), Int64(numbers[1]))
+    }
+}
+
+/// The times of a health check whose test comes from the image. A nil field keeps the image's value.
+public struct HealthTiming: Hashable, Codable, Sendable {
+    public var intervalMilliseconds: Int64?
+    public var timeoutMilliseconds: Int64?
+    public var retries: Int?
+    public var startPeriodMilliseconds: Int64?
+
+    public init() {}
+
+    public func applied(to check: HealthCheck) -> HealthCheck {
+        var check: HealthCheck = check
+        check.intervalMilliseconds = intervalMilliseconds ?? check.intervalMilliseconds
+        check.timeoutMilliseconds = timeoutMilliseconds ?? check.timeoutMilliseconds
+        check.retries = retries ?? check.retries
+        check.startPeriodMilliseconds = startPeriodMilliseconds ?? check.startPeriodMilliseconds
+        return check
+    }
+}
+
 /// What a container can be told of itself.
 public enum ContainerFact: String, Hashable, Codable, Sendable, CaseIterable {
     /// What it calls itself.
@@ -147,6 +215,17 @@ public enum ContainerFact: String, Hashable, Codable, Sendable, CaseIterable {
 }
 
 extension ContainerOptions {
+    /// The service whose network, IPC or PID namespace the container joins. It runs next to a task of that service.
+    public var hostService: String? { networkOf ?? ipcOf ?? processesOf }
+
+    /// What it shares with `hostService`, for messages.
+    var sharedPart: String { networkOf != nil ? "network" : ipcOf != nil ? "IPC namespace" : "PID namespace" }
+
+    public func usesHost(_ namespace: HostNamespace) -> Bool { hostNamespaces?.contains(namespace) == true }
+
+    /// The kernel would kill other processes of the node first when memory runs out.
+    public var evadesOOMKiller: Bool { oomScoreAdjustment ?? 0 < 0 || oomKillDisabled == true }
+
     var needsLevel6: Bool {
         ordinals != nil || domainName != nil || expand != nil || postStart != nil || preStop != nil
             || postStartHooks != nil || preStopHooks != nil
@@ -164,6 +243,9 @@ public enum ContainerNetworkMode: String, Hashable, Codable, Sendable, CaseItera
 extension ServiceSpec {
     /// It has an address of its own in the cluster.
     public var isInCluster: Bool { options?.network == nil && options?.networkOf == nil }
+
+    /// What it shares with `ContainerOptions.hostService`, for messages.
+    public var sharedPart: String { options?.sharedPart ?? "network" }
 }
 
 /// As `setrlimit` takes it; -1 for no limit.

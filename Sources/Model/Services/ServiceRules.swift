@@ -6,7 +6,6 @@ internal import BaseText
 extension Validation {
     /// - Parameter path: prefix of the field names in faults, empty for a service by itself.
     static func normalised(_ spec: ServiceSpec, _ path: String, _ faults: inout SpecFaults) -> ServiceSpec {
-        guard checkReservedFields(of: spec, path, &faults) else { return spec }
         guard spec.otherContainers.isEmpty else { return normalised(pod: spec, path, &faults) }
         var spec = spec
         func field(_ name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }
@@ -80,6 +79,7 @@ extension Validation {
         checkDockerSocket(of: spec, field("options.docker_socket"), &faults)
         if let check = spec.health { spec.health = health(check, spec.ports, field("health"), &faults) }
         spec.options = options(spec.options, field("options"), &faults)
+        checkOptions(against: &spec, field("options"), &faults)
         checkNetwork(of: spec, field("ports"), &faults)
         spec.aliases = aliases(spec.aliases, field("aliases"), &faults)
         spec.discovery = discovery(spec.discovery, field("discovery"), &faults)
@@ -164,7 +164,8 @@ extension Validation {
     static func hostnameFault(_ text: String) -> String? {
         if text.isEmpty || text.utf8.count > 63 { return "\(shown(text)) does not have 1 to 63 characters" }
         for label in text.split(separator: ".", omittingEmptySubsequences: false) {
-            if let fault = labelFault(label.lowercased(), max: 63) {
+            // Docker accepts underscores.
+            if let fault = labelFault(String(label.lowercased().map { $0 == "_" ? "x" : $0 }), max: 63) {
                 return "\(shown(text)): \(shown(String(label))) \(fault)"
             }
         }
@@ -214,6 +215,7 @@ extension Validation {
                 if mode == "1777" { mount.mode = nil }
             }
             normaliseSubPath(of: &mount, field, &faults)
+            normaliseFlags(of: &mount, field, &faults)
             switch mount.source {
             case .emptyDirectory(let directory): check(directory, field, &faults)
             case .volume(let name):

@@ -48,7 +48,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var stopSignal: String?
     /// Signal name. Its containers stay when files have new versions, and are sent this; nil for new tasks then.
     public var reloadSignal: String?
-    /// Between the stop signal and SIGKILL, 0...3,600,000.
+    /// Between the stop signal and SIGKILL, at most `Validation.stopTimeoutMillisecondsMax`.
     public var stopTimeoutMilliseconds: Int
     /// Nil for any node that takes tasks.
     public var placement: Placement?
@@ -296,13 +296,15 @@ public struct MountSpec: Hashable, Codable, Sendable {
     public var subPathExpression: String?
     /// The container of the pod that has this mount; nil for the main one.
     public var container: String?
-    /// For a host path; nil for `rprivate`. See `ServiceSpec.reservedFields`, also for `noCopy`.
+    /// For a host path; nil for `rprivate`.
     public var propagation: MountPropagation?
     /// True if a new volume is not filled with the image's files.
     public var noCopy: Bool?
     /// Whether the image's `VOLUME` requested it, or the user. Stamped by the API from feature level 7 on; nil where the
     /// volume's name tells (`ImageVolumes.made`).
     public var fromImage: Bool?
+    /// Further options of mount(8): see `MountFlags`. Nil for none, never empty.
+    public var flags: [String]?
 
     public init(source: Source, target: String, readOnly: Bool = false, mode: String? = nil) {
         self.source = source
@@ -317,7 +319,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
     }
     private enum CodingKeys: String, CodingKey {
         case type, source, target, readOnly, sizeBytes, mode, options
-        case inMemory, subPath, subPathExpression, container, propagation, noCopy, fromImage
+        case inMemory, subPath, subPathExpression, container, propagation, noCopy, fromImage, flags
     }
 
     public init(from decoder: any Decoder) throws {
@@ -345,6 +347,7 @@ public struct MountSpec: Hashable, Codable, Sendable {
         propagation = try container.decodeIfPresent(MountPropagation.self, forKey: .propagation)
         noCopy = try container.decodeIfPresent(Bool.self, forKey: .noCopy)
         fromImage = try container.decodeIfPresent(Bool.self, forKey: .fromImage)
+        flags = try container.decodeIfPresent([String].self, forKey: .flags)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -378,12 +381,18 @@ public struct MountSpec: Hashable, Codable, Sendable {
         try container.encodeIfPresent(propagation, forKey: .propagation)
         try container.encodeIfPresent(noCopy, forKey: .noCopy)
         try container.encodeIfPresent(fromImage, forKey: .fromImage)
+        try container.encodeIfPresent(flags, forKey: .flags)
     }
 }
 
 /// Whether later mounts below a host path are shared between the node and the container, as in mount(8).
 public enum MountPropagation: String, Hashable, Codable, Sendable, CaseIterable {
     case `private`, rprivate, shared, rshared, slave, rslave
+
+    /// Mounts that the container makes appear on the node.
+    public var isShared: Bool { self == .shared || self == .rshared }
+    /// Mounts that the node makes appear in the container, but not the other way round.
+    public var isSlave: Bool { self == .slave || self == .rslave }
 }
 
 public enum PortProtocol: String, Hashable, Codable, Sendable, CaseIterable {

@@ -132,8 +132,11 @@ private enum SpecFields {
                 case .tmpfs(let size): "memory\(size.map { " of \($0) bytes" } ?? "")"
                 }
             let part = (mount.subPath ?? mount.subPathExpression).map { ", subpath \($0)" } ?? ""
+            var flags: [String] = mount.flags ?? []
+            if let propagation = mount.propagation { flags.append(propagation.rawValue) }
+            if mount.noCopy == true { flags.append("nocopy") }
             fields["volume \(mount.target)\(mount.container.map { " of \($0)" } ?? "")"] =
-                source + part + (mount.readOnly ? ", read only" : "")
+                source + part + (mount.readOnly ? ", read only" : "") + flags.map { ", \($0)" }.joined()
         }
         for other in spec.otherContainers {
             let name = other.spec.name

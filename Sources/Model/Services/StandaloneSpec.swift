@@ -86,6 +86,7 @@ extension Validation {
             (service.pod != nil, "a pod"), (service.placement != nil, "placement rules"),
             (service.resources.isReserving, "reservations"), (service.hasReplicaVolumes, "per-replica volumes"),
             (service.secrets != nil || service.configs != nil, "secrets or configs"),
+            (service.options?.ipcOf ?? service.options?.processesOf != nil, "another IPC or PID namespace"),
             (service.beforeRelease != nil, "a before-release command"), (service.routes != nil, "routes"),
             (service.health?.separate != nil, "separate probes"),
             (service.attach != nil && service.attach != .console, "an attach mode other than `console`"),

@@ -9,7 +9,8 @@ public enum Validation {
     /// Per service. Every node holds sockets and firewall entries for each port.
     public static let portsMax: Int = 4096
     public static let memoryBytesMin: Int64 = 4 << 20
-    public static let stopTimeoutMillisecondsMax = 3_600_000
+    public static let stopTimeoutMillisecondsMax = 7 * 86_400_000
+    public static let healthRetriesMax: Int = 1_000_000
     public static let configBytesMax = 1 << 20
 
     /// Name of an app, a service, a namespace or a volume: a DNS label of at most 40 characters.

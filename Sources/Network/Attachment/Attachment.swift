@@ -18,6 +18,8 @@ struct Attachment {
     let mtu: Int?
     /// Nil: the container has IPv4 alone.
     let twins: IPv6Twins?
+    /// Of the container's end.
+    let hardware: HardwareAddress
 
     /// Makes what is missing; builds the pair anew unless what is there are the two ends of one pair with the right
     /// addresses.
@@ -29,7 +31,7 @@ struct Attachment {
         let outside = try socket.link(named: name.description)
         let link: Link
         if let outside, inside.isPeer(of: outside), outside.hardware == .gateway,
-            inside.interface?.hardware == .container(address), inside.addresses.allSatisfy({ $0 == address })
+            inside.interface?.hardware == hardware, inside.addresses.allSatisfy({ $0 == address })
         {
             link = outside
         } else {
@@ -48,7 +50,7 @@ struct Attachment {
     private func lead(
         _ socket: borrowing NetlinkSocket, to link: Int32, source: IPv4Address
     ) throws(NetworkError) {
-        try socket.setNeighbour(address, .container(address), link: link)
+        try socket.setNeighbour(address, hardware, link: link)
         try socket.setRoute(Route(destination: IPv4Subnet(address, prefix: 32), target: .link(link), source: source))
     }
 
@@ -62,7 +64,7 @@ struct Attachment {
             try NetworkNamespace.run(in: path) { () throws(NetworkError) in try Inside.clear() }
         }
         let namespace = try Descriptor(opening: path, O_RDONLY)
-        try socket.addPair(name, namespace: namespace, peerAddress: .container(address), mtu: mtu)
+        try socket.addPair(name, namespace: namespace, peerAddress: hardware, mtu: mtu)
         guard let link = try socket.link(named: name.description) else {
             throw NetworkError(
                 .notFound, "network interface `\(name)` disappeared",

@@ -72,6 +72,28 @@ struct NamespaceFolder: Sendable {
 
     func handle(_ name: LinkName) -> String { "\(path)/\(name.task)" }
 
+    /// A symbolic link whose target is the MAC address that a service chose. Repairs need it after a restart of the daemon.
+    private func hardwareLink(_ name: LinkName) -> String { "\(handle(name)).mac" }
+
+    func setHardware(_ text: String, of name: LinkName) throws(NetworkError) {
+        guard symlink(text, hardwareLink(name)) == 0 || errno == EEXIST else {
+            throw .system("cannot create `\(hardwareLink(name))`", errno: errno)
+        }
+    }
+
+    func hardware(of name: LinkName) -> HardwareAddress? {
+        var text: [CChar] = Array(repeating: 0, count: 17)
+        guard readlink(hardwareLink(name), &text, 17) == 17 else { return nil }
+        let parts: [Substring] = String(decoding: text.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self).split(separator: ":")
+        let bytes: [UInt8] = parts.compactMap { UInt8($0, radix: 16) }
+        return bytes.count == 6 ? HardwareAddress(bytes: bytes) : nil
+    }
+
+    func remove(_ name: LinkName) throws(NetworkError) {
+        unlink(hardwareLink(name))
+        try NetworkNamespace.remove(handle(name))
+    }
+
     func ensure() throws(NetworkError) {
         var made = ""
         for part in path.split(separator: "/", omittingEmptySubsequences: true) {

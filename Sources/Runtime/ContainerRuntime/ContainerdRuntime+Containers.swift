@@ -21,7 +21,7 @@ enum ContainerLabel {
     static let stopTimeout = "hivemind/stop-timeout"
     /// The start of the machine since which it was made.
     static let boot = "hivemind/boot"
-    /// The task whose network it has.
+    /// The task whose network or other namespaces it has.
     static let networkOf = "hivemind/network-of"
     /// Variables to expand in probe commands, one on each line.
     static let expand = "hivemind/expand"
@@ -234,10 +234,13 @@ extension ContainerdRuntime {
         try await deliverFiles(of: container, for: user)
         let edits = try NamedDevices.edits(for: service, user: user, in: configuration.deviceDirectories)
         user.additionalGids += edits.groups.filter { !user.additionalGids.contains($0) }
+        try checkPropagation(of: service)
+        let shared: SharedNamespaces = try await sharedNamespaces(of: container)
         let document = try OCISpec(
             container: container, image: image.config, user: user, host: host,
             filesDirectory: files.directory(container.id), memoryDirectory: memory.directory(container.id),
-            devices: DeviceFiles.of(service) + edits.devices, edits: edits, node: groups.place.own
+            devices: DeviceFiles.of(service) + edits.devices, edits: edits, node: groups.place.own,
+            shared: shared, disks: DeviceFiles.disks(of: service)
         ).document()
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.withoutEscapingSlashes]
@@ -262,7 +265,7 @@ extension ContainerdRuntime {
             request.container.labels[ContainerLabel.stopSignal] = signal
         }
         request.container.labels[ContainerLabel.boot] = configuration.boot
-        if let host = container.networkOf { request.container.labels[ContainerLabel.networkOf] = host.raw }
+        if let host = container.networkOf ?? container.hostContainer?.parts?.task { request.container.labels[ContainerLabel.networkOf] = host.raw }
         request.container.runtime.name = "io.containerd.runc.v2"
         // By hand: the library's own packing adds a prefix containerd 1.6 does not know.
         request.container.runtime.options.typeURL = Containerd_Runc_V1_Options.protoMessageName

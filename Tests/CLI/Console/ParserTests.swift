@@ -222,7 +222,7 @@ struct ParserTests {
     @Test(arguments: [
         ("t", "not an absolute path"), ("/t:64m", "neither size="), ("/t:size=x", "not a size"),
         ("/t:mode=9", "not octal"),
-        ("/t:exec", "cannot run"), ("/t:uid=5", "writable by every user"),
+        ("/t:remount", "neither size="), ("/t:uid=x", "neither size="),
     ])
     func `bad memory mounts are refused with the cause`(text: String, cause: String) {
         expectRefusal(cause) { try MountParser.tmpfs(text) }

@@ -20,15 +20,17 @@ import Testing
     }
 
     @Test(arguments: [
-        ("platform: linux/s390x", "platform"), ("runtime: nvidia", "runtime"), ("cpuset: '0,1'", "cpuset"),
+        ("platform: linux/s390x", "platform"), ("runtime: nvidia", "runtime"), ("memswap_limit: 1g", "memswap_limit"),
         ("pull_policy: daily", "pull_policy"), ("dns: [127.0.0.1, 192.0.2.53]", "dns"),
         ("build: {context: ., platforms: [linux/s390x]}", "build.platforms"),
         ("networks: {default: {ipv4_address: 10.1.0.2}}", "networks.default.ipv4_address"),
         ("networks: {default: {ipv6_address: 'fd00::2'}}", "networks.default.ipv6_address"),
-        ("networks: {default: {mac_address: '02:00:00:00:00:02'}}", "networks.default.mac_address"),
-        ("environment: [NOWHERE]", "environment"), ("healthcheck: {interval: 5s}", "healthcheck"),
+        ("networks: {default: {mac_address: '01:00:00:00:00:02'}}", "networks.default.mac_address"),
+        ("environment: ['A B=c']", "environment"), ("healthcheck: {interval: 48h}", "healthcheck.interval"),
+        ("hostname: 'a b'", "hostname"), ("ipc: none", "ipc"), ("stop_grace_period: 999h", "stop_grace_period"),
+        ("logging: {driver: syslog}", "logging"), ("tmpfs: ['/t:size=10%']", "tmpfs[/t]"),
         (
-            "deploy: {restart_policy: {condition: on-failure, max_attempts: 3}}",
+            "deploy: {restart_policy: {condition: any, max_attempts: 3}}",
             "deploy.restart_policy.max_attempts"
         ),
     ])
@@ -41,7 +43,7 @@ import Testing
     @Test(arguments: [
         "platform: \(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)", "runtime: runc",
         "runtime: nvidia, gpus: all", "pull_policy: always", "healthcheck: {disable: false}",
-        "deploy: {restart_policy: {condition: any, delay: 5s}}", "environment: {A: ''}",
+        "dns: ''", "ipc: shareable", "cgroup: private", "user: '5:'", "deploy: {restart_policy: {condition: any, delay: 5s}}", "environment: {A: ''}",
     ])
     func `a key that asks for what is there anyway is not`(keys: String) throws {
         let changed = try Self.plan(keys).findings.filter { $0.verdict == .changed && $0.key != "gpus" }

@@ -285,7 +285,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("network_mode: 'container:c'", "network_mode"), ("pid: 'service:b'", "pid"),
+        ("network_mode: 'container:c'", "network_mode"), ("pid: 'container:c'", "pid"),
         ("network_mode: 'service:b', ports: ['80:80']", "ports"),
         ("ports: ['5000:5000/sctp']", "ports[5000]"), ("tmpfs: ['/run:size=x']", "tmpfs"),
         ("deploy: {placement: {constraints: ['node.zone']}}", "deploy.placement.constraints"),
@@ -377,7 +377,7 @@ import Testing
         #expect(result.status == 0 && result.err.contains("note: web: dns: "), "\(result)")
         let spec = try #require(try daemon.written.first?.services.first)
         #expect(spec.labels[OriginLabel.compose] == "web" && spec.aliases?.contains("front") == true)
-        try write(", ipc: host")
+        try write(", ipc: 'container:c'")
         let strict = FakeDaemon().on("GET /v1/nodes?consistency=local", .ok(Sample.list(Sample.node)))
             .on("GET /v1/apps/web", .problem(Problem(.notFound, "no")))
         let refused = await hivemind("up", directory.path, daemon: strict)
@@ -386,7 +386,7 @@ import Testing
         let check = await hivemind("app", "check", directory.path, "-o", "json", daemon: strict)
         #expect(check.status == 2 && check.out.contains(#""verdict": "refused""#), "\(check)")
         let config = await hivemind("app", "config", directory.path, "-o", "json", daemon: strict)
-        #expect(config.status == 0 && config.out.contains(#""ipc": "host""#), "\(config)")
+        #expect(config.status == 0 && config.out.contains(#""ipc": "container:c""#), "\(config)")
     }
 
     @Test func `relative paths begin where --project-directory says`() async throws {

@@ -186,18 +186,9 @@ import Testing
         #expect(shared.services.first?.mounts.first?.export == NFSExport(server: "nas", path: "/x"))
     }
 
-    @Test(arguments: [
-        ("'/proc:/x:rslave'", "volumes[/x]", "later"),
-        ("'data:/x:nocopy'", "volumes[/x]", "filled with the image's files"),
-    ])
-    func `an option of a mount that has no effect is named`(mount: String, key: String, words: String) throws {
-        let text = "name: a\nservices: {a: {image: a, volumes: [\(mount)]}}\nvolumes: {data: {}}\n"
-        let plan = try Self.plan(text)
-        let changed = plan.findings.filter { $0.verdict == .changed }
-        #expect(changed.map(\.key) == [key] && changed.first?.message.contains(words) == true, "\(plan.findings)")
-    }
-
-    @Test func `memory has the rights that the file says, and what it cannot have is named`() throws {
+    @Test func `a tmpfs has the mode, owner and flags that the file gives it`() throws {
+        var owned = MountSpec(source: .tmpfs(sizeBytes: 1 << 20), target: "/run", mode: "700")
+        owned.flags = ["exec", "uid=999"]
         let text = """
             name: a
             services:
@@ -211,11 +202,9 @@ import Testing
             plan.services.first?.mounts == [
                 MountSpec(source: .tmpfs(sizeBytes: 1 << 20), target: "/long", mode: "700"),
                 MountSpec(source: .tmpfs(sizeBytes: nil), target: "/plain", mode: "700"),
-                // Its owner is not the one who was meant: so everybody may write.
-                MountSpec(source: .tmpfs(sizeBytes: 1 << 20), target: "/run"),
+                owned,
             ])
-        let changed = plan.findings.filter { $0.verdict == .changed }
-        #expect(changed.map(\.key) == ["tmpfs[/run]", "tmpfs[/run]"], "\(plan.findings)")
+        #expect(plan.findings.allSatisfy { $0.verdict == .honoured }, "\(plan.findings)")
     }
 
     @Test func `each replica has its own of a volume with its number`() throws {

@@ -44,6 +44,18 @@ import Testing
             networkOf: "db", facts: ["NODE": .node], hostProcesses: true, logSize: 1 << 20, dns: ["192.0.2.53"],
             dnsSearch: ["lan"], dnsOptions: ["ndots:2"], unconfined: [.seccomp])
         spec.aliases = ["front"]
+        (spec.mounts[0].propagation, spec.mounts[0].noCopy, spec.mounts[0].flags) = (.rslave, true, ["exec"])
+        var options = spec.options ?? ContainerOptions()
+        (options.cpuShares, options.cpuset, options.memorySwapBytes, options.swappiness) = (2, "0", -1, 1)
+        (options.oomScoreAdjustment, options.oomKillDisabled, options.ioWeight) = (1, true, 10)
+        (options.deviceCgroupRules, options.hostNamespaces, options.ipcShareable) = (["a *:* r"], [.uts], true)
+        (options.ipcOf, options.processesOf, options.macAddress) = ("db", "db", "02:00:00:00:00:01")
+        var (limit, timing) = (IOLimit(device: "/dev/sda"), HealthTiming())
+        (limit.weight, limit.readBytes, limit.writeBytes, limit.readOperations, limit.writeOperations) = (10, 1, 1, 1, 1)
+        (timing.intervalMilliseconds, timing.timeoutMilliseconds) = (100, 10)
+        (timing.retries, timing.startPeriodMilliseconds) = (1, 1)
+        (options.ioLimits, options.healthTiming, options.unsetVariables, options.restartsMax) = ([limit], timing, ["A"], 1)
+        spec.options = options
         spec.options?.ordinals = Ordinals(prefix: "web", start: 1)
         spec.options?.domainName = "peers"
         spec.options?.expand = ["NODE"]

@@ -158,7 +158,8 @@ package enum DatabaseService {
             ),
             (spec.isGlobal, "be a global service", "set a number of replicas"),
             (
-                !spec.isInCluster || spec.options?.hostProcesses == true, "have a network mode or a PID mode",
+                !spec.isInCluster || spec.options?.hostProcesses == true || spec.options?.hostService != nil,
+                "have a network mode or a PID mode",
                 "remove it"
             ),
             (

@@ -34,6 +34,6 @@ extension ComposeCheckView.Finding {
 extension Project {
     /// Without those that a finding of the plan says again.
     package var remarkFindings: [ComposeCheckView.Finding] {
-        remarks.filter { $0.code != .droppedWords }.map { ComposeCheckView.Finding($0) }
+        remarks.map { ComposeCheckView.Finding($0) }
     }
 }

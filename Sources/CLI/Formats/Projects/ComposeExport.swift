@@ -28,7 +28,7 @@ package struct ComposeExport: Sendable {
                 losses.append("`\(spec.name)`: the additional container \(other.spec.name)")
             }
             if spec.pod?.fileGroup != nil { losses.append("`\(spec.name)`: the group that owns its volumes") }
-            for mount in spec.mainContainer.mounts where mount.subPath ?? mount.subPathExpression != nil {
+            for mount in spec.mainContainer.mounts where mount.subPathExpression != nil || mount.subPath != nil && !mount.isVolume {
                 losses.append("`\(spec.name)`: the subpath of \(mount.target)")
             }
         }
@@ -57,7 +57,8 @@ package struct ComposeExport: Sendable {
             for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: API access with the role \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
-            var entry = Self.service(spec, names).compactMapValues(\.self)
+            var entry = Self.service(spec, names).merging(OptionExport.entries(of: spec, services: names.services)) { $1 }
+                .compactMapValues(\.self)
             entry["post_start"] = AutomationExport.hooks(spec.options?.postStartHooks, command: spec.options?.postStart)
             entry["pre_stop"] = AutomationExport.hooks(spec.options?.preStopHooks, command: spec.options?.preStop)
             let mine = routes.filter { route in
@@ -179,12 +180,12 @@ package struct ComposeExport: Sendable {
             "image": .text(spec.image),
             "entrypoint": list(spec.entrypoint?.map(literal)),
             "command": list(spec.command?.map(literal)),
-            "environment": map(spec.environment),
+            "environment": environment(spec),
             "labels": map(spec.labels.filter { !$0.key.hasPrefix("com.docker.compose.") }),
             "user": spec.user.map { .text($0) },
             "working_dir": spec.workingDirectory.map { .text($0) },
             "hostname": spec.hostname.map { .text($0) },
-            "restart": .text(spec.restart.rawValue),
+            "restart": .text(spec.restart.rawValue + (options?.restartsMax.map { ":\($0)" } ?? "")),
             "ports": ports(spec),
             "volumes": mounts(spec, names),
             "healthcheck": health(spec),
@@ -198,7 +199,7 @@ package struct ComposeExport: Sendable {
             "stop_grace_period": duration(Int64(spec.stopTimeoutMilliseconds)),
             "secrets": files(.secret, of: spec, names.files),
             "configs": files(.config, of: spec, names.files),
-            "sysctls": map(options?.sysctls),
+            "sysctls": map(options?.sysctls?.filter { $0.key != Validation.domainSysctl }),
             "ulimits": options?.ulimits.map { limits in
                 .object(limits.mapValues { .object(["soft": .integer($0.soft), "hard": .integer($0.hard)]) })
             },
@@ -211,13 +212,18 @@ package struct ComposeExport: Sendable {
                 options?.devices?.map { $0.isNamed ? $0.source : "\($0.source):\($0.target):\($0.permissions)" }),
             "privileged": options?.privileged.map { .bool($0) },
             "init": options?.initProcess.map { .bool($0) },
-            "pid": options?.hostProcesses == true ? .text("host") : nil,
             "network_mode":
                 (options?.network?.rawValue
                 ?? options?.networkOf.map { "service:\(names.services[$0] ?? $0)" }).map { .text($0) },
             "tty": spec.attach == .console ? .bool(true) : nil,
             "stdin_open": spec.attach == .console ? .bool(true) : nil,
         ]
+    }
+
+    private static func environment(_ spec: ServiceSpec) -> JSONValue? {
+        var entries: [String: JSONValue] = spec.environment.mapValues { .text(literal($0)) }
+        for name in spec.options?.unsetVariables ?? [] where entries[name] == nil { entries[name] = JSONValue.null }
+        return entries.isEmpty ? nil : .object(entries)
     }
 
     private static func logging(_ size: Int64?) -> JSONValue? {
@@ -240,7 +246,7 @@ package struct ComposeExport: Sendable {
     }
 
     private static func mounts(_ spec: ServiceSpec, _ names: Names) -> JSONValue? {
-        var all: [MountSpec] = spec.mounts
+        var all: [MountSpec] = spec.mounts.filter { OptionExport.tmpfs($0) == nil }
         if let socket = spec.options?.dockerSocket {
             all.append(MountSpec(source: .bind(DockerSocket.standardPath), target: socket.target))
         }
@@ -252,10 +258,13 @@ package struct ComposeExport: Sendable {
                 switch mount.source {
                 case .volume(let name):
                     (entry["type"], entry["source"]) = (.text("volume"), .text(names.volumes[name] ?? name))
+                    entry["volume"] = OptionExport.details(of: mount)
                 case .nfs(let export):
                     (entry["type"], entry["source"]) = (.text("volume"), .text(names.exports[export] ?? ""))
                     entry["volume"] = .object(["nocopy": .bool(true)])
-                case .bind(let path): (entry["type"], entry["source"]) = (.text("bind"), .text(path))
+                case .bind(let path):
+                    (entry["type"], entry["source"]) = (.text("bind"), .text(path))
+                    entry["bind"] = OptionExport.details(of: mount)
                 // A volume without a name is the closest that Compose has.
                 case .emptyDirectory(let directory): entry["type"] = .text(directory.isInMemory ? "tmpfs" : "volume")
                 case .tmpfs(let size):
@@ -278,6 +287,7 @@ package struct ComposeExport: Sendable {
                     "source": .text(names.key(kind, file.name)), "target": .text(file.target ?? file.name),
                 ]
                 if let mode = file.mode { entry["mode"] = .text("0\(mode)") }
+                if let ids = file.ownerIDs { (entry["uid"], entry["gid"]) = (.text("\(ids.user)"), .text("\(ids.group)")) }
                 return .object(entry)
             })
     }
@@ -300,7 +310,7 @@ package struct ComposeExport: Sendable {
     }
 
     private static func health(_ spec: ServiceSpec) -> JSONValue? {
-        guard let check = spec.health else { return nil }
+        guard let check = spec.health else { return OptionExport.healthTiming(spec.options?.healthTiming) }
         let first: UInt16 = spec.ports.first(where: { $0.protocol == .tcp })?.containerPort ?? 80
         let words: [String]
         switch check.probe {

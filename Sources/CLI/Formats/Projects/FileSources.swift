@@ -10,6 +10,8 @@ struct FileSources: Sendable {
     private var given: [FileKind: [String: String]] = [:]
     private var names: [FileKind: [String: String]] = [:]
     private var files: [ProjectPlan.GivenFile] = []
+    /// Docker mounts the file of such a source, so a script stays executable.
+    private(set) var executables: Set<FileKey> = []
     /// What could not be read now, and may be there from another time.
     private(set) var unread: [ProjectPlan.GivenFile] = []
 
@@ -47,6 +49,7 @@ struct FileSources: Sendable {
                 names[kind, default: [:]][source.name] = name
                 return
             }
+            if local.isExecutable(path) { executables.insert(FileKey(kind, name)) }
         case .variable(let name, let value):
             guard let value else { return refuse("environment variable `\(name)` is not set", remedy: .setVariable) }
             content = Array(value.utf8)

@@ -8,7 +8,7 @@ enum HookMapping {
         var hooks: [LifecycleHook] = []
         for entry in service[key]?.list ?? [] {
             var hook: LifecycleHook = LifecycleHook(command: entry["command"]?.list?.compactMap(\.text) ?? [])
-            (hook.user, hook.workingDirectory) = (entry["user"]?.text, entry["working_dir"]?.text)
+            (hook.user, hook.workingDirectory) = (entry["user"]?.text, entry["working_dir"]?.text.map(PathText.clean))
             hook.privileged = entry["privileged"]?.bool
             var variables: [String: String] = [:]
             for (name, value) in entry["environment"]?.map?.entries ?? [] { variables[name] = value.text }

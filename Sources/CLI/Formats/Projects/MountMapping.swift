@@ -62,26 +62,22 @@ struct MountMapping: Sendable {
     /// - Returns: what is not as the mount says.
     mutating func add(_ mount: Project.Mount, of service: String, mode: String? = nil) -> [Verdict] {
         let count = mounts.count
+        var mount: Project.Mount = mount
+        mount.target = PathText.clean(mount.target)
         var verdicts: [Verdict] = []
         if let verdict = take(mount, of: service, mode: mode) { verdicts.append(verdict) }
         guard mounts.count > count else { return verdicts }
         switch mounts[count].source {
         case .bind:
-            let word = mount.propagation ?? ""
-            if word.hasSuffix("shared") || word.hasSuffix("slave") {
-                verdicts.append(
-                    (
-                        .changed,
-                        "mount propagation is not supported: later mounts below this path are not shared between "
-                            + "host and container"
-                    ))
-            }
-        case .volume:
-            if mount.staysEmpty {
-                verdicts.append(
-                    (.changed, "`nocopy` has no effect: a new volume is filled with the image's files at this path"))
-            }
-        case .tmpfs, .nfs, .emptyDirectory: break
+            let propagation: MountPropagation? = MountPropagation(rawValue: mount.propagation ?? "rprivate")
+            if propagation == nil { verdicts.append((.refused, "unknown propagation `\(mount.propagation ?? "")`")) }
+            mounts[count].propagation = propagation == .rprivate ? nil : propagation
+            if mount.recursion == "disabled" { mounts[count].flags = [MountFlags.nonRecursive] }
+            if mount.recursion == "readonly" { mounts[count].flags = [MountFlags.recursiveReadOnly] }
+        case .volume where mount.kind == .volume && known.bound[mount.source ?? ""] == nil:
+            mounts[count].noCopy = mount.staysEmpty ? true : nil
+            mounts[count].subPath = mount.subpath
+        case .volume, .tmpfs, .nfs, .emptyDirectory: break
         }
         return verdicts
     }
@@ -96,10 +92,15 @@ struct MountMapping: Sendable {
                 mounts.append(MountSpec(source: .nfs(export), target: mount.target, readOnly: isReadOnly))
                 return nil
             }
-            if mount.subpath != nil { return (.refused, "mounting a subpath of a volume is not supported") }
+            if var memory = known.memory[mount.source ?? ""] {
+                (memory.target, memory.readOnly) = (mount.target, memory.readOnly || mount.isReadOnly)
+                mounts.append(memory)
+                return nil
+            }
             if let source = mount.source, let path = known.bound[source] {
                 var mount = mount
-                mount.source = path.path
+                if let fault = mount.subpath.flatMap(SubPath.fault) { return (.refused, "the subpath \(fault)") }
+                mount.source = mount.subpath.map { PathText.clean("\(path.path)/\($0)") } ?? path.path
                 mount.isReadOnly = mount.isReadOnly || path.isReadOnly
                 // As in Docker: such a path has to be there.
                 mount.makesSource = false
@@ -118,7 +119,7 @@ struct MountMapping: Sendable {
                 (.changed, "a new anonymous volume `\(name)` is mounted; the previous data stays in volume `\($0)`")
             }
         case .tmpfs:
-            append(.tmpfs(sizeBytes: mount.sizeBytes.map(Int64.init)), mount)
+            append(TmpfsMapping.source(bytes: mount.sizeBytes.map(Int64.init)), mount)
             guard let mode else { return nil }
             do throws(CLIError) {
                 mounts[mounts.count - 1].mode = try MountParser.mode(mode) { .usage($0) }

@@ -130,6 +130,7 @@ package struct ProjectPlan: Sendable {
             findings += images.findings
         }
         takeLinks(of: project.services, names)
+        shareNamespaces(of: project.services)
         let automation: AutomationMapping = AutomationMapping(
             project, app: app, services: services, sources: sources, volumes: known.names)
         services = automation.services
@@ -153,12 +154,6 @@ package struct ProjectPlan: Sendable {
                     .refused, nil, "\(RouteMapping.key).routes",
                     "move the routes into the service that should receive the requests",
                     at: extra.place))
-        }
-        for remark in project.remarks where remark.code == .droppedWords {
-            guard let place = remark.place else { continue }
-            findings.append(
-                KeyFinding(
-                    .refused, remark.service, "command", "\(remark.message); use the form sh -c '…'", at: place))
         }
     }
 
@@ -222,6 +217,22 @@ package struct ProjectPlan: Sendable {
         routes += web.routes
     }
 
+    /// Only a service whose IPC namespace is in use becomes shareable, so that `ipc: shareable` alone changes nothing.
+    private mutating func shareNamespaces(of given: [Project.Service]) {
+        for (service, guest) in zip(given, services) {
+            guard let name = guest.options?.hostService, let host = services.firstIndex(where: { $0.name == name })
+            else { continue }
+            if guest.options?.networkOf == nil, let other = services[host].options?.hostService {
+                let key: String = guest.options?.ipcOf == nil ? "pid" : "ipc"
+                let message: String = "`\(name)` itself shares a namespace of `\(other)`; name `\(other)` in both services"
+                findings.append(KeyFinding(.refused, service.name, key, message, at: service.place(of: key)))
+            }
+            guard guest.options?.ipcOf != nil else { continue }
+            services[host].options = services[host].options ?? ContainerOptions()
+            services[host].options?.ipcShareable = true
+        }
+    }
+
     /// In Docker only one service sees the alias of a link. Here the whole app does, so an alias can have only one meaning.
     private mutating func takeLinks(of given: [Project.Service], _ names: [String: String]) {
         for service in given {
@@ -273,6 +284,17 @@ package struct ProjectPlan: Sendable {
         }
     }
 
+    /// The keys of the secrets, configs and volumes that these services use, as findings have them.
+    private static func resourceKeys(of services: [Project.Service]) -> Set<String> {
+        var keys: Set<String> = []
+        for service in services {
+            keys.formUnion(service.secrets.map { "secrets.\($0.source)" })
+            keys.formUnion(service.configs.map { "configs.\($0.source)" })
+            keys.formUnion(service.mounts.compactMap(\.source).map { "volumes.\($0)" })
+        }
+        return keys
+    }
+
     /// Some of its services, and what has to be there for them.
     /// - Parameters:
     ///   - chosen: as they are called in the file.
@@ -296,6 +318,11 @@ package struct ProjectPlan: Sendable {
         part.externalVolumes.removeAll { !sources.contains(.volume($0)) }
         part.routes.removeAll { $0.spec.service.map { !names.contains($0) } ?? false }
         part.findings.removeAll { $0.service.map { !chosen.contains($0) } ?? false }
+        let unused: Set<String> = Self.resourceKeys(of: project.services)
+            .subtracting(Self.resourceKeys(of: project.services.filter { chosen.contains($0.name) }))
+        part.findings.removeAll { finding in
+            finding.service == nil && unused.contains { [$0, "\($0).driver", "\($0).driver_opts"].contains(finding.key) }
+        }
         return part
     }
 }

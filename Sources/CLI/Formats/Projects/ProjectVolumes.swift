@@ -18,6 +18,8 @@ struct ProjectVolumes: Sendable {
     private(set) var names: [String: String] = [:]
     private(set) var bound: [String: Bound] = [:]
     private(set) var exports: [String: DriverOptions] = [:]
+    /// Volumes of type tmpfs that only one container mounts, without their targets.
+    private(set) var memory: [String: MountSpec] = [:]
     /// The project's own, and those it takes from elsewhere.
     private(set) var own: [String] = []
     private(set) var external: [String] = []
@@ -70,6 +72,8 @@ struct ProjectVolumes: Sendable {
                     .honoured, nil, "\(key).driver_opts", "the volume is a bind mount of `\(path.path)`",
                     at: volume.place(of: "driver_opts")))
             return
+        } else if volume.driverOptions["type"] == "tmpfs" {
+            if addMemory(volume, of: project) { return }
         } else if !volume.driverOptions.isEmpty {
             let place = volume.place(of: "driver_opts")
             do throws(CLIError) {
@@ -116,6 +120,34 @@ struct ProjectVolumes: Sendable {
             names[volume.name] = separate
             own.append(separate)
         }
+    }
+
+    /// - Returns: false if it has to be an ordinary volume, because a tmpfs belongs to one container.
+    private mutating func addMemory(_ volume: Project.Volume, of project: Project) -> Bool {
+        var (uses, hasSubPath): (Int, Bool) = (0, false)
+        for service in project.services {
+            let isLent: Bool = project.services.contains { other in
+                (other["volumes_from"]?.list ?? []).contains { $0.text?.prefix { $0 != ":" } == service.name[...] }
+            }
+            for mount in service.mounts where mount.kind == .volume && mount.source == volume.name {
+                uses += max(1, service.replicas) + (isLent ? 1 : 0)
+                hasSubPath = hasSubPath || mount.subpath != nil
+            }
+        }
+        var finding: KeyFinding = KeyFinding(
+            .changed, nil, "volumes.\(volume.name).driver_opts",
+            "the volume is stored on disk without its mount options, and keeps its data, because a tmpfs cannot be shared",
+            at: volume.place(of: "driver_opts"))
+        defer { findings.append(finding) }
+        guard uses <= 1, !hasSubPath else { return false }
+        do throws(CLIError) {
+            // A volume does not have the restrictions of a service's `tmpfs`.
+            let tmpfs: TmpfsMapping = try TmpfsMapping(target: "/", options: "exec,suid,dev,\(volume.driverOptions["o"] ?? "")")
+            memory[volume.name] = tmpfs.mount
+            finding.message = (["the container gets an empty tmpfs; the image's files are not copied into it"] + tmpfs.changes)
+                .joined(separator: "; ")
+        } catch { (finding.verdict, finding.message) = (.refused, error.message) }
+        return true
     }
 
     private static func bound(_ options: [String: String], in directory: String) -> Bound? {

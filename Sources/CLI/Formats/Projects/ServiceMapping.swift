@@ -52,18 +52,22 @@ struct ServiceMapping: Sendable {
         spec.entrypoint = service.entrypoint
         spec.command = service.command.flatMap { $0.isEmpty ? nil : $0 }
         spec.environment = environment()
-        // `${UID}:${GID}` where neither is exported.
-        spec.user = service.user.flatMap { $0.isEmpty || $0 == ":" ? nil : $0 }
-        spec.workingDirectory = service.workingDirectory
-        spec.labels = service.labels
+        // `${UID}:${GID}` where one or both are not exported.
+        spec.user = service.user.map { $0.hasSuffix(":") ? String($0.dropLast()) : $0 }.flatMap(Self.filled)
+        spec.workingDirectory = service.workingDirectory.flatMap(Self.filled).map(PathText.clean)
+        spec.labels = service.labels.filter { pair in accepts("labels") { $0.labels = [pair.key: pair.value] } }
         spec.readOnlyRoot = service.isReadOnly
         spec.capabilitiesAdd = service.capabilitiesAdded
         spec.capabilitiesDrop = service.capabilitiesDropped
-        spec.stopSignal = service.stopSignal
-        if let grace = service.stopGracePeriod { spec.stopTimeoutMilliseconds = Int(grace / .milliseconds(1)) }
-        spec.restart = restart()
+        spec.stopSignal = service.stopSignal.flatMap(Self.filled)
+        if let grace = service.stopGracePeriod {
+            let most: Int64 = Int64(Validation.stopTimeoutMillisecondsMax)
+            spec.stopTimeoutMilliseconds = Int(milliseconds(grace, within: 0...most, "stop_grace_period"))
+        }
+        var options = options()
+        (spec.restart, options.restartsMax) = restart()
         spec.dependsOn = dependencies()
-        spec.health = health()
+        (spec.health, options.healthTiming) = health()
         spec.ports = ports()
         spec.resources = resources()
         spec.resources.reservedDevices = reservations()
@@ -73,7 +77,10 @@ struct ServiceMapping: Sendable {
         mount(&spec)
         pace(&spec)
         secure(&spec)
-        var options = options()
+        identify(&options)
+        var kernel: KernelMapping = KernelMapping(service) { [self] in self.service(named: $0) }
+        kernel.apply(to: &options, limits: spec.resources)
+        findings += kernel.findings
         options.postStartHooks = HookMapping.hooks("post_start", of: service, &findings)
         options.preStopHooks = HookMapping.hooks("pre_stop", of: service, &findings)
         spec.options = options.isEmpty ? nil : options
@@ -84,8 +91,39 @@ struct ServiceMapping: Sendable {
                 say(.changed, "stdin_open", "standard input is always a terminal; connect to it with `hivemind attach`")
             }
         }
+        if mounts.ground.level < .level7 { leaveOutNewOptions(&spec) }
         others()
         return spec
+    }
+
+    private static func filled<T: Collection>(_ list: T) -> T? { list.isEmpty ? nil : list }
+
+    /// Tries a setting that Docker accepts in any form. An invalid one is left out with a warning.
+    private mutating func accepts(_ key: String, _ set: (inout ServiceSpec) -> Void) -> Bool {
+        var alone: ServiceSpec = ServiceSpec(name: "alone", image: "alone", options: ContainerOptions())
+        set(&alone)
+        guard let fault = Validation.faults(of: alone).first?.fault else { return true }
+        say(.changed, key, "left out: \(fault)")
+        return false
+    }
+
+    private mutating func milliseconds(_ time: Duration, within range: ClosedRange<Int64>, _ key: String) -> Int64 {
+        let given: Double = time / .milliseconds(1)
+        if given >= Double(range.lowerBound), given <= Double(range.upperBound) { return Int64(given) }
+        let used: Int64 = given < Double(range.lowerBound) ? range.lowerBound : range.upperBound
+        say(.changed, key, "is out of range; \(DurationText.text(milliseconds: used)) is used")
+        return used
+    }
+
+    /// A file that version 0.3.0 deployed must deploy while such nodes are left.
+    private mutating func leaveOutNewOptions(_ spec: inout ServiceSpec) {
+        let needed: Set<String> = ["host_namespaces", "ipc_of", "processes_of", "device_cgroup_rules"]
+        for field in spec.removeLevel7Options() {
+            let name: String = field.hasPrefix("options.") ? String(field.dropFirst("options.".count)) : field
+            say(
+                needed.contains(name) ? .refused : .changed, name,
+                "needs version 0.4.0 on all nodes; upgrade them, then deploy again", at: service.place)
+        }
     }
 
     // MARK: - What runs
@@ -109,44 +147,35 @@ struct ServiceMapping: Sendable {
 
     private mutating func environment() -> [String: String] {
         var environment: [String: String] = [:]
-        var unset: [String] = []
-        for variable in service.environment {
-            if let value = variable.value { environment[variable.name] = value } else { unset.append(variable.name) }
-        }
-        if !unset.isEmpty {
-            let names = unset.map { "`\($0)`" }.joined(separator: ", ")
-            say(.changed, "environment", "no value is set for \(names); the image's default applies, if it has one")
+        for variable in service.environment where variable.value != nil {
+            let isValid: Bool = accepts("environment") { $0.environment = [variable.name: ""] }
+            if isValid { environment[variable.name] = variable.value }
         }
         return environment
     }
 
-    private mutating func restart() -> RestartPolicy {
-        if let policy = service.deploy?.restart, policy.condition != "none" {
-            let key = "deploy.restart_policy"
-            if let attempts = policy.attemptsMax, attempts > 0 {
-                say(
-                    .changed, "\(key).max_attempts",
-                    "restarts are not limited; the container is restarted with increasing delays")
+    private mutating func restart() -> (policy: RestartPolicy, attemptsMax: Int?) {
+        let policy: Project.Deploy.RestartPolicy? = service.deploy?.restart
+        let attempts: Int? = policy?.attemptsMax.flatMap { $0 > 0 ? $0 : nil }
+        if let policy, policy.condition != "none" {
+            if attempts != nil, policy.condition != "on-failure" {
+                say(.changed, "deploy.restart_policy.max_attempts", "has an effect only with `condition: on-failure`")
             } else if policy.delay != nil || policy.window != nil {
                 say(
-                    .ignored, "\(key).delay",
+                    .ignored, "deploy.restart_policy.delay",
                     "the restart delay increases automatically while the container keeps failing")
             }
         }
-        switch service.deploy?.restart?.condition {
-        case "none": return .no
-        case "on-failure": return .onFailure
-        case "any": return .always
+        switch policy?.condition {
+        case "none": return (.no, nil)
+        case "on-failure": return (.onFailure, attempts)
+        case "any": return (.always, nil)
         default: break
         }
         switch service.restart {
-        case .no: return .no
-        case .always, .unlessStopped: return .always
-        case .onFailure(let attempts):
-            if attempts != nil {
-                say(.changed, "restart", "restarts are not limited; the container is restarted with increasing delays")
-            }
-            return .onFailure
+        case .no: return (.no, nil)
+        case .always, .unlessStopped: return (.always, nil)
+        case .onFailure(let attempts): return (.onFailure, attempts)
         }
     }
 
@@ -170,35 +199,37 @@ struct ServiceMapping: Sendable {
         return known.isEmpty ? nil : known
     }
 
-    private mutating func health() -> HealthCheck? {
-        guard let given = service.healthCheck else { return nil }
-        if given.isDisabled { return HealthCheck(.disabled) }
+    /// - Returns: a check, or the timing for the image's check if the file has no test.
+    private mutating func health() -> (check: HealthCheck?, timing: HealthTiming?) {
+        guard let given = service.healthCheck else { return (nil, nil) }
+        if given.isDisabled { return (HealthCheck(.disabled), nil) }
+        if given.startInterval != nil {
+            say(.ignored, "healthcheck.start_interval", "the node decides how often a starting container is checked")
+        }
+        // As in Docker, 0 stands for the default.
+        func time(_ duration: Duration?, least: Int64, _ key: String) -> Int64? {
+            guard let duration, duration > .zero else { return nil }
+            return milliseconds(duration, within: least...86_400_000, "healthcheck.\(key)")
+        }
+        var timing: HealthTiming = HealthTiming()
+        timing.intervalMilliseconds = time(given.interval, least: 100, "interval")
+        timing.timeoutMilliseconds = time(given.timeout, least: 10, "timeout")
+        timing.startPeriodMilliseconds = time(given.startPeriod, least: 0, "start_period")
+        if let retries = given.retries, retries > 0 {
+            timing.retries = min(retries, Validation.healthRetriesMax)
+            if timing.retries != retries {
+                say(.changed, "healthcheck.retries", "is out of range; \(Validation.healthRetriesMax) is used")
+            }
+        }
         let words: [String]
         switch given.test {
         case .shell(let line): words = ["/bin/sh", "-c", line]
         case .command(let command): words = command
-        case nil:
-            let times = service["healthcheck"]?.map?.keys.filter { $0 != "disable" } ?? []
-            if !times.isEmpty {
-                say(
-                    .changed, "healthcheck",
-                    "the image's health check keeps its own timing; to change the timing, also set `test`")
-            }
-            return nil
+        case nil: return (nil, timing == HealthTiming() ? nil : timing)
         }
-        if given.startInterval != nil {
-            say(.ignored, "healthcheck.start_interval", "the node decides how often a starting container is checked")
-        }
-        // As in Docker: every 30 s, 30 s long, three failures; and 0 stands for these.
-        func milliseconds(_ duration: Duration?, _ standard: Int64) -> Int64 {
-            guard let duration, duration > .zero else { return standard }
-            return Int64(duration / .milliseconds(1))
-        }
-        let retries = given.retries ?? 0
-        return HealthCheck(
-            .command(words), intervalMilliseconds: max(100, milliseconds(given.interval, 30_000)),
-            timeoutMilliseconds: max(10, milliseconds(given.timeout, 30_000)), retries: retries > 0 ? retries : 3,
-            startPeriodMilliseconds: milliseconds(given.startPeriod, 0))
+        let standard: HealthCheck = HealthCheck(
+            .command(words), intervalMilliseconds: 30_000, timeoutMilliseconds: 30_000, startPeriodMilliseconds: 0)
+        return (timing.applied(to: standard), nil)
     }
 
     // MARK: - Names and ports
@@ -210,7 +241,9 @@ struct ServiceMapping: Sendable {
             hostname = nil
             say(.changed, "hostname", "templates are not expanded; each container gets its own host name")
         }
-        if let hostname, hostname.utf8.count <= 63, !hostname.contains("_") { spec.hostname = hostname }
+        if let text = hostname, !text.isEmpty, accepts("hostname", { $0.hostname = text }) { spec.hostname = text }
+        // A name that is only too long for the kernel still resolves.
+        if hostname?.utf8.count ?? 0 <= 63 { hostname = spec.hostname }
         var aliases = [service.name, service.containerName, hostname].compactMap(\.self)
         aliases += service.networks.flatMap(\.aliases)
         for alias in aliases where !ObjectName.isAlias(alias) {
@@ -246,8 +279,11 @@ struct ServiceMapping: Sendable {
     private var network: ContainerNetworkMode? { service.networkMode.flatMap { ContainerNetworkMode(rawValue: $0) } }
 
     /// The service whose network it has: by its name, or by that of its container.
-    private var networkOf: String? {
-        let parts = service.networkMode?.split(separator: ":", maxSplits: 1).map(String.init) ?? []
+    private var networkOf: String? { service(named: service.networkMode) }
+
+    /// - Parameter reference: `service:NAME` or `container:NAME`.
+    private func service(named reference: String?) -> String? {
+        let parts = reference?.split(separator: ":", maxSplits: 1).map(String.init) ?? []
         guard parts.count == 2 else { return nil }
         return parts[0] == "service" ? names[parts[1]] : parts[0] == "container" ? containers[parts[1]] : nil
     }
@@ -320,7 +356,7 @@ struct ServiceMapping: Sendable {
         return Double(quota) / Double(period > 0 ? period : 100_000)
     }
 
-    private func resources() -> Resources {
+    private mutating func resources() -> Resources {
         let (limits, reserved) = (service.deploy?.limits, service.deploy?.reservations)
         // What no machine has still fits, and is refused by the rules for services.
         func millis(_ cpus: Double?) -> Int? {
@@ -333,7 +369,12 @@ struct ServiceMapping: Sendable {
             memoryBytes: (service.memoryBytes ?? limits?.memoryBytes).map(Int64.init),
             reservedCpuMillis: millis(reserved?.cpus),
             reservedMemoryBytes: (service.memoryReservedBytes ?? reserved?.memoryBytes).map(Int64.init))
-        if let most = service.pidsMax ?? limits?.pidsMax, most > 0 { resources.pidsMax = Int64(most) }
+        // The kernel has no more processes than that.
+        if let most = service.pidsMax, most != 0 { resources.pidsMax = most < 0 ? 1 << 22 : Int64(min(most, 1 << 22)) }
+        if let limit = resources.cpuMillis, resources.reservedCpuMillis ?? 0 > limit {
+            resources.reservedCpuMillis = limit
+            say(.changed, "deploy.resources.reservations.cpus", "is above the CPU limit, so only the limit is reserved")
+        }
         return resources
     }
 
@@ -416,53 +457,34 @@ struct ServiceMapping: Sendable {
         }
         spec.mounts = mounts.mounts
         for text in service.temporary {
-            let (known, changes) = Self.memory(text)
             do throws(CLIError) {
-                let mount = try MountParser.tmpfs(known)
-                spec.mounts.append(mount)
-                for change in changes { say(.changed, "tmpfs[\(mount.target)]", change) }
+                let tmpfs: TmpfsMapping = try TmpfsMapping(text)
+                spec.mounts.append(tmpfs.mount)
+                for change in tmpfs.changes { say(.changed, "tmpfs[\(tmpfs.mount.target)]", change) }
             } catch { say(.refused, "tmpfs", error.message) }
         }
         spec[.secret] = files(.secret, service.secrets) + mounts.secrets
         spec[.config] = files(.config, service.configs) + mounts.configs
     }
 
-    /// - Returns: what memory can have here, and what becomes of the rest.
-    private static func memory(_ text: String) -> (text: String, changes: [String]) {
-        let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
-        guard parts.count == 2 else { return (text, []) }
-        var kept: [Substring] = []
-        var (isRun, isOwned) = (false, false)
-        for option in parts[1].split(separator: ",") {
-            switch option.prefix(while: { $0 != "=" }) {
-            case "exec": isRun = true
-            case "uid", "gid": isOwned = isOwned || !option.hasSuffix("=0")
-            default: kept.append(option)
-            }
-        }
-        var changes: [String] = []
-        if isRun { changes.append("`exec` has no effect: programs cannot be run from the tmpfs") }
-        if isOwned {
-            // With the rights that were meant for its owner, that one could not write to it.
-            kept.removeAll { $0.hasPrefix("mode=") }
-            changes.append("the tmpfs is owned by root and writable by all users")
-        }
-        return (kept.isEmpty ? parts[0] : "\(parts[0]):\(kept.joined(separator: ","))", changes)
-    }
-
     private mutating func files(_ kind: FileKind, _ uses: [Project.FileUse]) -> [FileSpec] {
         uses.compactMap { use in
             // One that could not be read was refused where it is declared.
             guard let name = sources.name(kind, use.source) else { return nil }
-            var mode = UInt16(truncatingIfNeeded: use.mode)
-            if use.user != nil || use.group != nil {
-                // It belongs to the container's user, who may be another one.
-                mode |= 0o444
+            let isScript: Bool = !use.hasMode && sources.executables.contains(FileKey(kind, name))
+            var file: FileSpec = FileSpec(
+                name: name, target: PathText.clean(use.target),
+                mode: FileSpec.mode(isScript ? 0o555 : UInt16(truncatingIfNeeded: use.mode)))
+            let ids: [String?] = [use.user, use.group].map { $0.flatMap(Self.filled) }
+            guard ids != [nil, nil] else { return file }
+            file.owner = ids.map { $0 ?? "0" }.joined(separator: ":")
+            if file.ownerIDs == nil || mounts.ground.level < .level6 {
+                (file.owner, file.mode) = (nil, FileSpec.mode(file.permissions | 0o444))
                 say(
                     .changed, "\(kind.rawValue)s[\(use.source)]",
-                    "uid and gid have no effect; the file is readable by all users in the container")
+                    "uid and gid must be numbers, and need version 0.3.0 on all nodes; all users can read the file")
             }
-            return FileSpec(name: name, target: use.target, mode: FileSpec.mode(mode))
+            return file
         }
     }
 
@@ -482,7 +504,9 @@ struct ServiceMapping: Sendable {
     }
 
     private mutating func options() -> ContainerOptions {
-        func filled<T: Collection>(_ list: T) -> T? { list.isEmpty ? nil : list }
+        func filled<T: Collection>(_ list: T) -> T? { Self.filled(list) }
+        // An unset variable leaves an empty entry, which Docker skips.
+        func words(_ list: [String]) -> [String]? { filled(list.filter { !$0.isEmpty }) }
         let hosts = service.extraHosts.map { line in
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
             return ExtraHost(name: parts[0], address: parts.count > 1 ? parts[1] : "")
@@ -500,12 +524,37 @@ struct ServiceMapping: Sendable {
             sysctls: filled(service.sysctls),
             ulimits: filled(
                 service.limits.mapValues { ResourceLimit(soft: Int64($0.soft), hard: Int64($0.hard)) }),
-            shmSize: service.sharedMemoryBytes.flatMap { $0 == 0 ? nil : Int64($0) }, extraHosts: filled(hosts),
-            groupAdd: filled(service.groups), devices: filled(devices), privileged: service.isPrivileged ? true : nil,
+            shmSize: service.sharedMemoryBytes.flatMap { $0 == 0 ? nil : Int64(max($0, 4096)) }, extraHosts: filled(hosts),
+            groupAdd: words(service.groups), devices: filled(devices), privileged: service.isPrivileged ? true : nil,
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
-            networkOf: networkOf, hostProcesses: service.pidNamespace == "host" ? true : nil,
-            logSize: try? service.logSize(), dns: filled(service.dns), dnsSearch: filled(service.dnsSearch),
-            dnsOptions: filled(service.dnsOptions), unconfined: Confinement.lifted(by: service.securityOptions))
+            networkOf: networkOf,
+            logSize: try? service.logSize(), dns: words(service.dns), dnsSearch: words(service.dnsSearch),
+            dnsOptions: words(service.dnsOptions), unconfined: Confinement.lifted(by: service.securityOptions))
+    }
+
+    /// Sets the domain name and the MAC address, and names the image's variables that the service unsets.
+    private mutating func identify(_ options: inout ContainerOptions) {
+        let unset: [String] = service.environment.filter { $0.value == nil }.map(\.name).sorted()
+        options.unsetVariables = Self.filled(unset.filter { name in accepts("environment") { $0.environment = [name: ""] } })
+        if let domain = service["domainname"]?.text.flatMap(Self.filled) {
+            if service["uts"]?.text == "host" || domain.utf8.count > 64 {
+                say(.changed, "domainname", "has no effect with `uts: host`, or with more than 64 characters")
+            } else if accepts("domainname", { $0.options?.domainName = domain }) {
+                options.domainName = domain
+                options.sysctls = (options.sysctls ?? [:]).merging([Validation.domainSysctl: domain]) { $1 }
+            }
+        }
+        var addresses: [(key: String, text: String?)] = service.networks.map {
+            ("networks.\($0.network).mac_address", $0.values["mac_address"]?.text)
+        }
+        addresses.append(("mac_address", service["mac_address"]?.text))
+        for case (let key, let text?) in addresses where !text.isEmpty && text != options.macAddress {
+            if options.macAddress != nil || network != nil || networkOf != nil {
+                say(.changed, key, "has no effect: a container has at most one network interface of its own")
+            } else if accepts(key, { $0.options?.macAddress = text }) {
+                options.macAddress = text
+            }
+        }
     }
 
     /// `gpus`, and the devices that `deploy` reserves. Docker lets any number of containers use them at once.

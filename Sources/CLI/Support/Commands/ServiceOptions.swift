@@ -265,8 +265,8 @@ package struct ServiceOptions: ParsableArguments {
         // Docker counts in seconds.
         let text = UInt(stopTimeout) == nil ? stopTimeout : "\(stopTimeout)s"
         let time = try DurationParser.milliseconds(text, flag: "--stop-timeout")
-        guard time <= 3_600_000 else {
-            throw .usage("--stop-timeout `\(stopTimeout)` is longer than an hour", hint: "specify at most 1h")
+        guard time <= Validation.stopTimeoutMillisecondsMax else {
+            throw .usage("--stop-timeout `\(stopTimeout)` is longer than a week", hint: "specify at most 7d")
         }
         return Int(time)
     }

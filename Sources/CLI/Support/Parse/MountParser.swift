@@ -61,7 +61,7 @@ package enum MountParser {
         return .volume(text)
     }
 
-    /// `/path[:size=64m,mode=1777]`; what holds for every one (`rw,noexec,nosuid,nodev`) may be said.
+    /// `/path[:size=64m,mode=1777,uid=5,exec]`. The default is `rw,noexec,nosuid,nodev`.
     package static func tmpfs(_ text: String) throws(CLIError) -> MountSpec {
         func refuse(_ why: String) -> CLIError {
             .usage("--tmpfs `\(text)`: \(why)", hint: "use /path, /path:size=64m or /path:size=64m,mode=700")
@@ -70,19 +70,21 @@ package enum MountParser {
         guard parts[0].hasPrefix("/") else { throw refuse("`\(parts[0])` is not an absolute path in the container") }
         var mount = MountSpec(source: .tmpfs(sizeBytes: nil), target: parts[0])
         guard parts.count == 2 else { return mount }
+        var flags: Set<String> = []
         for option in parts[1].split(separator: ",", omittingEmptySubsequences: false) {
             let halves = option.split(separator: "=", maxSplits: 1).map(String.init)
             switch (halves.first, halves.count) {
             case ("size", 2): mount.source = .tmpfs(sizeBytes: try SizeParser.bytes(halves[1], flag: "--tmpfs size"))
             case ("mode", 2): mount.mode = try mode(halves[1]) { refuse($0) }
             case ("ro", 1): mount.readOnly = true
-            case ("rw", 1), ("noexec", 1), ("nosuid", 1), ("nodev", 1): break
-            case ("exec", 1): throw refuse("exec is not supported: programs cannot run from a tmpfs")
-            case ("uid", 2), ("gid", 2):
-                throw refuse("uid and gid are not supported: a tmpfs is owned by root and writable by every user")
-            default: throw refuse("`\(option)` is neither size=… nor mode=…")
+            case ("rw", 1): mount.readOnly = false
+            case ("noexec", 1), ("nosuid", 1), ("nodev", 1): flags.remove(String(option.dropFirst(2)))
+            case _ where option == "uid=0" || option == "gid=0": break
+            case _ where MountFlags.isForTmpfs(String(option)): flags.insert(String(option))
+            default: throw refuse("`\(option)` is neither size=…, mode=…, uid=…, gid=… nor a flag such as exec")
             }
         }
+        mount.flags = flags.isEmpty ? nil : flags.sorted()
         return mount
     }
 

@@ -108,7 +108,7 @@ public struct AppPicture: Hashable, Sendable {
         silent = NodeRow.silent(nodes)
         isStopped = facts.isStopped
         stoppedServices = facts.stoppedServices
-        if services.contains(where: { !$0.removed && $0.spec.options?.networkOf != nil }) {
+        if services.contains(where: { !$0.removed && $0.spec.options?.hostService != nil }) {
             stoppedServices.formUnion(withoutHosts())
             guestHomes = try state.volumeHomes()
         }
@@ -255,7 +255,11 @@ extension TaskRow {
     public var hasEndedWell: Bool { isCompleted || hasEnded && !status.state.isTerminal && status.exitCode == 0 }
 
     /// Ended by itself, well or not, and is not to be started again.
-    public var isOver: Bool { isCompleted || goal == .run && status.state == .failed && spec.restart == .no }
+    public var isOver: Bool {
+        if isCompleted { return true }
+        guard goal == .run, status.state == .failed else { return false }
+        return spec.restart == .no || status.restarts >= spec.options?.restartsMax ?? Int.max
+    }
 
     /// No other begins because its node is to be empty: what runs once goes on to its end where it is.
     ///
@@ -264,9 +268,9 @@ extension TaskRow {
     public func staysToItsEnd(among services: [ServiceRow]) -> Bool {
         if isOver || spec.standalone != nil { return true }
         guard goal == .run, spec.runsOnce else { return false }
-        let host = spec.options?.networkOf ?? service
+        let host = spec.options?.hostService ?? service
         return services.allSatisfy { other in
-            let isBeside = other.name == host || other.spec.options?.networkOf == host
+            let isBeside = other.name == host || other.spec.options?.hostService == host
             return other.removed || other.name == service || !isBeside || other.spec.runsOnce
         }
     }

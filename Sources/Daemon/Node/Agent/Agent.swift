@@ -337,18 +337,30 @@ package final class Agent: Service {
             app: request.app, mounts: mounts, files: given, networkNamespace: network?.namespacePath,
             address: request.address,
             nameServers: [AddressRanges.nameServer], searchDomains: domains,
-            hostname: request.service.hostname ?? request.service.generatedHostname(of: request.task))
-        container.networkOf = request.networkOf
+            hostname: Self.hostname(for: request))
+        (container.networkOf, container.hostContainer) = (request.networkOf, request.hostContainer)
         let started = try await effects.runtime.start(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }
         return await listening(started, request)
     }
 
+    /// As in Docker, a container in the node's network has the node's host name.
+    private static func hostname(for request: StartRequest) -> String {
+        if let name = request.service.hostname { return name }
+        let options: ContainerOptions? = request.service.options
+        var bytes: [CChar] = Array(repeating: 0, count: 256)
+        guard options?.network == .host || options?.usesHost(.uts) == true, gethostname(&bytes, 255) == 0 else {
+            return request.service.generatedHostname(of: request.task)
+        }
+        return String(decoding: bytes.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
+    }
+
     /// Nil for one that has no address in the cluster.
     private func attach(_ request: StartRequest) async throws -> NetworkAttachment? {
         guard request.service.isInCluster || request.networkOf != nil else { return nil }
-        return try await effects.networking.attach(
-            AttachmentRequest(task: request.networkOf ?? request.task, address: request.address))
+        var attachment: AttachmentRequest = .init(task: request.networkOf ?? request.task, address: request.address)
+        attachment.macAddress = request.service.options?.macAddress
+        return try await effects.networking.attach(attachment)
     }
 
     /// A member of a pod has no network of its own.
@@ -389,11 +401,13 @@ package final class Agent: Service {
             case .volume(let name):
                 let key = ObjectKey(namespace: request.app.namespace, name: name)
                 let volume = try await effects.volumes.ensure(key)
-                if !volume.isSeeded { unseeded.append(key) }
+                // With `nocopy` the volume stays new, so another service's image can still fill it.
+                let seeds: Bool = !volume.isSeeded && mount.noCopy != true
+                if seeds { unseeded.append(key) }
                 mounts.append(
                     ContainerMount(
                         kind: .bind(source: volume.path), target: mount.target, readOnly: mount.readOnly,
-                        seedsFromImage: !volume.isSeeded))
+                        seedsFromImage: seeds))
             case .bind(let path):
                 var status = stat()
                 guard stat(path, &status) == 0 else {

@@ -369,7 +369,7 @@ package final class SimulatedRuntime: Runtime {
                     id: $0.spec.id, task: $0.spec.task, attempt: $0.spec.attempt, state: $0.state,
                     startedAt: $0.startedAt, readiness: Self.readiness($0.spec.service))
                 container.isPaused = $0.isPaused
-                container.networkOf = $0.spec.networkOf
+                container.networkOf = $0.spec.networkOf ?? $0.spec.hostContainer?.parts?.task
                 return container
             }.sorted { $0.id < $1.id }
         }

@@ -13,6 +13,8 @@ struct CgroupFacts: Hashable, Sendable {
     var limitsSwap: Bool
     /// Without any, no container starts.
     var isMounted = true
+    /// The kernel's I/O scheduler has weights. runc fails if it is given one otherwise.
+    var weighsIO: Bool = false
 
     static let root = "/sys/fs/cgroup"
 
@@ -22,11 +24,16 @@ struct CgroupFacts: Hashable, Sendable {
         }
         if let controllers = HostFacts.text("\(root)/cgroup.controllers") {
             let groups = (try? FileManager.default.contentsOfDirectory(atPath: root)) ?? []
-            return unified(controllers: controllers) { file in
-                groups.contains { access("\(root)/\($0)/\(file)", F_OK) == 0 }
-            }
+            func isInGroup(_ file: String) -> Bool { groups.contains { access("\(root)/\($0)/\(file)", F_OK) == 0 } }
+            var facts: CgroupFacts = unified(controllers: controllers, isInGroup: isInGroup)
+            // The root has no weights, but it has the cost model that `io.weight` needs.
+            facts.weighsIO = access("\(root)/io.cost.qos", F_OK) == 0 || isInGroup("io.bfq.weight")
+            return facts
         }
-        return divided(table: HostFacts.text("/proc/cgroups") ?? "") { access("\(root)/\($0)", F_OK) == 0 }
+        func has(_ file: String) -> Bool { access("\(root)/\(file)", F_OK) == 0 }
+        var facts: CgroupFacts = divided(table: HostFacts.text("/proc/cgroups") ?? "", has: has)
+        facts.weighsIO = has("blkio/blkio.weight") || has("blkio/blkio.bfq.io_serviced")
+        return facts
     }
 
     /// - Parameters:

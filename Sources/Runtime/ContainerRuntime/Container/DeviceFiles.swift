@@ -38,6 +38,23 @@ enum DeviceFiles {
         return found.reversed().filter { seen.insert($0.node.path).inserted }.reversed()
     }
 
+    /// The block devices whose I/O the service limits, by their paths.
+    static func disks(of service: ServiceSpec) throws(RuntimeError) -> [String: OCIDocument.DeviceNode] {
+        var disks: [String: OCIDocument.DeviceNode] = [:]
+        for path in (service.options?.ioLimits ?? []).map(\.device) {
+            var found: [Device] = []
+            var info: stat = stat()
+            if stat(path, &info) == 0, info.st_mode & S_IFMT == S_IFBLK { collect(path, as: path, noAccess, into: &found) }
+            guard let node = found.first?.node else {
+                throw RuntimeError(
+                    .mountSourceMissing, "cannot limit I/O on `\(path)`: this node has no such block device",
+                    hint: "specify a whole disk of the node; `lsblk -dp` lists them")
+            }
+            disks[path] = node
+        }
+        return disks
+    }
+
     static func collect(
         _ source: String, as target: String, _ permissions: String, skipping: Set<String> = [],
         into found: inout [Device]

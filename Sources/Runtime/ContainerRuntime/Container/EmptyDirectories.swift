@@ -12,13 +12,15 @@ struct EmptyDirectories: Sendable {
     /// Creates the directory unless an earlier container of the task has.
     /// - Parameter group: owns it and, by the setgid bit, all that is created in it.
     /// - Returns: its path.
-    func ensure(_ directory: EmptyDirectory, of task: TaskID, group: UInt32?) throws(RuntimeError) -> String {
+    func ensure(
+        _ directory: EmptyDirectory, of task: TaskID, group: UInt32?, isSticky: Bool = false
+    ) throws(RuntimeError) -> String {
         let parent = "\(root)/\(task.raw)", path = "\(parent)/\(directory.name)"
         // Other users of the node must not reach directories that everybody may write.
         for step in [root, parent] where mkdir(step, 0o700) != 0 && errno != EEXIST {
             throw TaskFiles.failure("create directory", step)
         }
-        let mode: mode_t = group == nil ? 0o777 : 0o2777
+        let mode: mode_t = (group == nil ? 0o777 : 0o2777) | (isSticky ? 0o1000 : 0)
         if access(path, F_OK) != 0 {
             // It gets its name last, so that a crash cannot leave it with the wrong mode.
             let draft = "\(path).new"

@@ -5,7 +5,8 @@ struct OCIDocument: Encodable, Equatable {
     var ociVersion = "1.0.2"
     var process: Process
     var root: Root
-    var hostname: String
+    /// Nil in the UTS namespace of the node.
+    var hostname: String?
     var mounts: [Mount]
     /// By the moment they run at: `createContainer`.
     var hooks: [String: [Hook]]?
@@ -78,6 +79,7 @@ struct OCIDocument: Encodable, Equatable {
         var sysctl: [String: String]
         var seccomp: Seccomp?
         var devices: [DeviceNode]?
+        var rootfsPropagation: String?
     }
 
     /// A device file to make.
@@ -98,13 +100,31 @@ struct OCIDocument: Encodable, Equatable {
 
     struct Resources: Encodable, Equatable {
         struct Memory: Encodable, Equatable {
-            var limit: Int64
+            var limit: Int64?
             var swap: Int64?
+            var reservation: Int64?
+            var swappiness: Int?
+            var disableOOMKiller: Bool?
         }
         struct CPU: Encodable, Equatable {
-            var shares: UInt64
-            var quota: Int64
-            var period: UInt64
+            var shares: UInt64?
+            var quota: Int64?
+            var period: UInt64?
+            var cpus: String?
+        }
+        struct BlockIO: Encodable, Equatable {
+            struct Entry: Encodable, Equatable {
+                var major: Int64
+                var minor: Int64
+                var weight: Int?
+                var rate: Int64?
+            }
+            var weight: Int?
+            var weightDevice: [Entry] = []
+            var throttleReadBpsDevice: [Entry] = []
+            var throttleWriteBpsDevice: [Entry] = []
+            var throttleReadIOPSDevice: [Entry] = []
+            var throttleWriteIOPSDevice: [Entry] = []
         }
         struct PIDs: Encodable, Equatable { var limit: Int64 }
         struct Device: Encodable, Equatable {
@@ -118,6 +138,7 @@ struct OCIDocument: Encodable, Equatable {
         var memory: Memory?
         var cpu: CPU?
         var pids: PIDs?
+        var blockIO: BlockIO?
     }
 
     struct Seccomp: Encodable, Equatable {

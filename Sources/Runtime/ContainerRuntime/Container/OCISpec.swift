@@ -20,6 +20,9 @@ struct OCISpec {
     var edits = NamedDevices.Edits()
     /// `GroupPlace.own`: several nodes on one machine share the cgroup tree.
     var node: String
+    var shared: SharedNamespaces = SharedNamespaces()
+    /// The block devices of `ContainerOptions.ioLimits`, by their paths.
+    var disks: [String: OCIDocument.DeviceNode] = [:]
 
     private static let path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -38,12 +41,11 @@ struct OCISpec {
                 capabilities: .init(bounding: capabilities, effective: capabilities, permitted: capabilities),
                 rlimits: limits(),
                 noNewPrivileges: service.noNewPrivileges == true || host.forbidsNewPrivileges,
-                // Never below this process's own: that needs a capability, and runc's error would name something else.
-                oomScoreAdj: max(0, host.oomScoreAdjustment),
+                oomScoreAdj: oomScoreAdjustment(),
                 apparmorProfile: isWithout(.apparmor) ? nil : host.appArmorProfile
             ),
             root: .init(readonly: service.readOnlyRoot),
-            hostname: container.hostname,
+            hostname: service.options?.usesHost(.uts) == true ? nil : container.hostname,
             mounts: mounts(),
             hooks: edits.hooks,
             linux: OCIDocument.Linux(
@@ -54,7 +56,8 @@ struct OCISpec {
                 readonlyPaths: isWithout(.systempaths) ? [] : Self.readonlyPaths,
                 sysctl: sysctls(),
                 seccomp: isWithout(.seccomp) ? nil : SeccompProfile.make(capabilities: Set(capabilities)),
-                devices: devices.isEmpty ? nil : devices.map(\.node)
+                devices: devices.isEmpty ? nil : devices.map(\.node),
+                rootfsPropagation: rootPropagation()
             ),
             annotations: [
                 ContainerLabel.stopSignal: service.stopSignal ?? image.stopSignal ?? "SIGTERM",
@@ -124,6 +127,10 @@ struct OCISpec {
             }
         }
         image.environment.forEach(set)
+        for name in container.service.options?.unsetVariables ?? [] {
+            lines[name] = nil
+            names.removeAll { $0 == name }
+        }
         edits.environment.forEach(set)
         for (name, value) in container.service.environment.sorted(by: { $0.key < $1.key }) { set("\(name)=\(value)") }
         for (name, fact) in (container.service.options?.facts ?? [:]).sorted(by: { $0.key < $1.key }) {
@@ -188,6 +195,12 @@ struct OCISpec {
             .init(
                 destination: DockerIdentity.markerPath, type: "bind", source: etc + DockerIdentity.markerPath,
                 options: ["bind", "rprivate", "ro"]))
+        for (target, source) in shared.directories {
+            guard let index = mounts.firstIndex(where: { $0.destination == target }) else { continue }
+            mounts[index] = .init(
+                destination: target, type: "bind", source: source,
+                options: ["rbind", "rprivate", "nosuid", "noexec", "nodev"])
+        }
         for name in TaskFiles.names {
             mounts.append(
                 .init(
@@ -224,13 +237,17 @@ struct OCISpec {
     private func entries(_ mount: ContainerMount) -> [OCIDocument.Mount] {
         let access = mount.readOnly ? "ro" : "rw"
         let target = Self.normalized(mount.target)
+        let given: MountSpec? = container.service.mounts.first { $0.target == mount.target }
+        let flags: [String] = given?.flags ?? []
         switch mount.kind {
         case .bind(let source):
-            let options = ["rbind", "rprivate", access] + container.restrictions(of: mount)
+            var options: [String] = flags.contains(MountFlags.nonRecursive) ? [] : ["rbind"]
+            options += [(given?.propagation ?? .rprivate).rawValue, access] + flags + container.restrictions(of: mount)
             return [.init(destination: target, type: "bind", source: source, options: options)]
         case .tmpfs(let size):
             let mode = container.mode(of: mount)
-            var options = ["nosuid", "nodev", "noexec", "mode=\(mode)", access]
+            var options: [String] = ["suid", "dev", "exec"].filter { !flags.contains($0) }.map { "no\($0)" }
+            options += ["mode=\(mode)", access] + flags
             if let size { options.append("size=\(size)") }
             // runc gives memory the mode of the directory it covers, whatever is asked for: so it covers one of that mode.
             let directory = TaskFiles.modeDirectory(mode, in: filesDirectory)
@@ -274,15 +291,19 @@ struct OCISpec {
     // MARK: Isolation and limits
 
     private func namespaces() -> [OCIDocument.Namespace] {
-        var list = ["ipc", "mount", "uts"].map { OCIDocument.Namespace(type: $0) }
-        if container.service.options?.hostProcesses != true { list.append(.init(type: "pid")) }
+        let options: ContainerOptions = container.service.options ?? ContainerOptions()
+        var list: [OCIDocument.Namespace] = []
+        if !options.usesHost(.ipc) { list.append(.init(type: "ipc", path: shared.ipc)) }
+        list.append(.init(type: "mount"))
+        if !options.usesHost(.uts) { list.append(.init(type: "uts")) }
+        if options.hostProcesses != true { list.append(.init(type: "pid", path: shared.pid)) }
         switch container.service.options?.network {
         case nil: list.append(.init(type: "network", path: container.networkNamespace))
         case .some(.none): list.append(.init(type: "network"))
         case .host: break
         }
         // As in Docker: the v2 tree is hidden behind a namespace, v1 trees are shown read-only.
-        if host.cgroups.isUnified { list.append(.init(type: "cgroup")) }
+        if host.cgroups.isUnified, !options.usesHost(.cgroup) { list.append(.init(type: "cgroup")) }
         return list
     }
 
@@ -291,6 +312,7 @@ struct OCISpec {
         let missing = host.cgroups.missing
         var result = OCIDocument.Resources(devices: Self.standardDevices + deviceRules())
         result.setLimits(limits, cgroups: host.cgroups)
+        tune(&result)
         if limits.pidsMax > 0, !missing.contains("pids") { result.pids = .init(limit: limits.pidsMax) }
         return result
     }

@@ -37,10 +37,58 @@ extension OCISpec {
         return standard.merging(given) { _, own in own }
     }
 
+    /// A value below this process's own needs a capability. Without it, runc's error would name something else.
+    func oomScoreAdjustment() -> Int {
+        guard let wanted = container.service.options?.oomScoreAdjustment else { return max(0, host.oomScoreAdjustment) }
+        return host.capabilities.contains("CAP_SYS_RESOURCE") ? wanted : max(wanted, host.oomScoreAdjustment)
+    }
+
+    /// A mount propagates only if the container's root does.
+    func rootPropagation() -> String? {
+        let all: [MountPropagation] = container.service.mounts.compactMap(\.propagation)
+        return all.contains(where: \.isShared) ? "shared" : all.contains(where: \.isSlave) ? "rslave" : nil
+    }
+
+    /// Adds the cgroup settings other than the main limits. Like Docker, it leaves out those that the kernel lacks.
+    func tune(_ resources: inout OCIDocument.Resources) {
+        let options: ContainerOptions = container.service.options ?? ContainerOptions()
+        let cgroups: CgroupFacts = host.cgroups
+        var cpu: OCIDocument.Resources.CPU = resources.cpu ?? .init()
+        if let shares = options.cpuShares, !cgroups.missing.contains("cpu") { cpu.shares = UInt64(shares) }
+        cpu.cpus = options.cpuset
+        if cpu != .init() { resources.cpu = cpu }
+
+        var memory: OCIDocument.Resources.Memory = resources.memory ?? .init()
+        if memory.swap != nil, let total = options.memorySwapBytes { memory.swap = total }
+        memory.reservation = container.service.resources.reservedMemoryBytes
+        if !cgroups.isUnified { (memory.swappiness, memory.disableOOMKiller) = (options.swappiness, options.oomKillDisabled) }
+        if memory != .init(), !cgroups.missing.contains("memory") { resources.memory = memory }
+
+        var io: OCIDocument.Resources.BlockIO = .init(weight: cgroups.weighsIO ? options.ioWeight : nil)
+        for limit in options.ioLimits ?? [] {
+            guard let disk = disks[limit.device] else { continue }
+            func entries(_ rate: Int64?) -> [OCIDocument.Resources.BlockIO.Entry] {
+                rate == nil ? [] : [.init(major: disk.major, minor: disk.minor, rate: rate)]
+            }
+            if let weight = limit.weight, cgroups.weighsIO {
+                io.weightDevice.append(.init(major: disk.major, minor: disk.minor, weight: weight))
+            }
+            io.throttleReadBpsDevice += entries(limit.readBytes)
+            io.throttleWriteBpsDevice += entries(limit.writeBytes)
+            io.throttleReadIOPSDevice += entries(limit.readOperations)
+            io.throttleWriteIOPSDevice += entries(limit.writeOperations)
+        }
+        if io != .init() { resources.blockIO = io }
+    }
+
     /// Rules for what may be used, after those that hold for everybody.
     func deviceRules() -> [OCIDocument.Resources.Device] {
         if isPrivileged { return [.init(allow: true, access: "rwm")] }
-        return devices.filter { $0.permissions != DeviceFiles.noAccess }.map { device in
+        let rules: [OCIDocument.Resources.Device] = (container.service.options?.deviceCgroupRules ?? [])
+            .compactMap(DeviceRule.init).map {
+                .init(allow: true, type: $0.type, major: $0.major, minor: $0.minor, access: $0.access)
+            }
+        return rules + devices.filter { $0.permissions != DeviceFiles.noAccess }.map { device in
             .init(
                 allow: true, type: device.node.type, major: device.node.major, minor: device.node.minor,
                 access: device.permissions)

@@ -109,7 +109,8 @@ extension Readiness {
     /// What the service says, else the image's own check, else that something listens at the service's ports, else at one the
     /// image exposes.
     static func of(_ service: ServiceSpec, _ image: ImageConfig) -> Readiness {
-        if let check = service.health ?? image.health, check.isActive { return .healthy(check) }
+        let timing: HealthTiming = service.options?.healthTiming ?? HealthTiming()
+        if let check = service.health ?? image.health.map(timing.applied), check.isActive { return .healthy(check) }
         let published = Set(service.ports.map { Listening.Port($0.containerPort, $0.protocol) })
         if !published.isEmpty {
             return .listening(

@@ -42,7 +42,8 @@ struct PolicyApply: AsyncParsableCommand {
 
             With `mode: warn`, a deploy that breaks the policy succeeds with a warning.
             The privileges are privileged, capabilities, devices, unconfined,
-            host_network, host_pid and host_path; `allow: []` permits none of them.
+            host_network, host_pid, host_path, host_ipc, host_uts, host_cgroup,
+            shared_mounts and oom_protection; `allow: []` permits none of them.
             `unscanned` (deny, warn or allow; default deny) applies to images without a
             scan or with an outdated one; see `hivemind image scan`.
 

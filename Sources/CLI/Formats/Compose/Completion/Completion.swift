@@ -70,7 +70,19 @@ struct Completion {
         }
         Checks(all: all, declared: model, isForNames: isForNames, isForShowing: isForShowing).check(project, &findings)
         try findings.throwFaults()
-        project.remarks = findings.remarks
+        project.remarks = findings.remarks.filter { $0.code != .droppedWords || project.runsCommand(of: $0) }
         return project
+    }
+}
+
+extension Project {
+    /// False if the remark's command belongs to an inactive service, or was replaced by a later file or by `extends`.
+    fileprivate func runsCommand(of remark: Remark) -> Bool {
+        services.contains { service in
+            let hooks: [Value] = (service["post_start"]?.list ?? []) + (service["pre_stop"]?.list ?? [])
+            let commands: [Value?] = [service["command"], service["entrypoint"]] + hooks.map { $0["command"] }
+            return (service.name == remark.service || service.resolved["extends"] != nil)
+                && commands.contains { $0 != nil && $0?.place == remark.place }
+        }
     }
 }

@@ -106,7 +106,8 @@ extension Project.Mount {
         self.init(
             kind: kind, source: map.text("source"), target: target, isReadOnly: map.flag("read_only"),
             makesSource: kind == .bind && bind?["create_host_path"]?.bool != false,
-            propagation: bind?["propagation"]?.text, staysEmpty: volume?["nocopy"]?.bool ?? false,
+            propagation: bind?["propagation"]?.text, recursion: bind?["recursive"]?.text,
+ staysEmpty: volume?["nocopy"]?.bool ?? false,
             subpath: volume?["subpath"]?.text ?? map["image"]?["subpath"]?.text,
             sizeBytes: map["tmpfs"]?.map?.bytes("size"), place: place)
     }
@@ -119,7 +120,8 @@ extension Project.FileUse {
         let target = map.text("target") ?? source
         self.init(
             source: source, target: target.hasPrefix("/") ? target : directory + target, user: map.text("uid"),
-            group: map.text("gid"), mode: map.text("mode").flatMap { Int($0, radix: 8) } ?? 0o444)
+            group: map.text("gid"), mode: map.text("mode").flatMap { Int($0, radix: 8) } ?? 0o444,
+ hasMode: map["mode"] != nil)
     }
 }
 

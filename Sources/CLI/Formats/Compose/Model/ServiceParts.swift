@@ -101,6 +101,8 @@ extension Project {
         /// Whether a path that does not exist becomes a directory.
         public var makesSource: Bool
         public var propagation: String?
+        /// `enabled`, `disabled`, `writable` or `readonly`: how the mounts below a path are mounted.
+        public var recursion: String?
         /// Whether a new volume stays empty, instead of getting what the image has there.
         public var staysEmpty: Bool
         /// Within the volume or image.
@@ -119,6 +121,8 @@ extension Project {
         public var user: String?
         public var group: String?
         public var mode: Int
+        /// The file states the mode.
+        public var hasMode: Bool
     }
 
     public struct Device: Sendable, Equatable {

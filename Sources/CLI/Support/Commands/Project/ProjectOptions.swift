@@ -150,7 +150,8 @@ extension ProjectPlan.Ground {
         let hasPaths =
             !ground.isThisMachine
             && (mounts.contains { $0.kind == .bind } || project.volumes.contains { !$0.driverOptions.isEmpty })
-        if hasPaths { ground.copiesFiles = await client.featureLevel() ?? .newest >= .level6 }
+        ground.level = await client.featureLevel() ?? .newest
+        if hasPaths { ground.copiesFiles = ground.level >= .level6 }
         if hasPaths || mounts.contains(where: { $0.kind == .volume && $0.source == nil }) {
             let namespace = client.namespace ?? ObjectKey.defaultNamespace
             let volumes = try await client.call(VolumeAPI.list).value.items

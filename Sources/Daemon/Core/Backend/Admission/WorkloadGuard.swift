@@ -152,10 +152,10 @@ struct Workloads: Sendable {
     }
 
     func judge(_ purpose: SessionPurpose, in spec: ServiceSpec, of app: ObjectKey) throws(Problem) {
-        let network = spec.options?.networkOf ?? spec.name
+        let network = spec.options?.hostService ?? spec.name
         let neighbours = items.filter {
             $0.key == app && !$0.isSchedule && $0.spec.name != spec.name
-                && ($0.spec.options?.networkOf ?? $0.spec.name) == network
+                && ($0.spec.options?.hostService ?? $0.spec.name) == network
         }
         let group = [spec] + neighbours.map(\.spec)
         if case .port = purpose {

@@ -63,10 +63,10 @@ enum WhyApp {
                     hint: "hivemind start \(key.name)/\(service.name)\(context(of: key))")
             } else {
                 // A guest is where its host is, and nobody stopped it itself.
-                let host: String = service.spec.options?.networkOf ?? ""
+                let host: String = service.spec.options?.hostService ?? ""
                 let command = times[host] == nil ? "app scale \(key.name)/\(host) 1" : "start \(key.name)/\(host)"
                 reason = Reason(
-                    .stopped, "shares the network of service `\(host)`, which has no running replica",
+                    .stopped, "shares the \(service.spec.sharedPart) of service `\(host)`, which has no running replica",
                     hint: "hivemind \(command)\(context(of: key))")
             }
             items.append(WhyView.Item(about: "service \(service.name)", reason: reason))

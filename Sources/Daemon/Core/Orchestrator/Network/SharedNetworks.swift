@@ -2,12 +2,12 @@
 internal import Model
 internal import Store
 
-// Services whose containers have the network of another one's: a guest is where a task of its host is.
+// A guest joins the network, IPC or PID namespace of another service, its host. It runs where a task of its host runs.
 
 extension AppPicture {
     /// Services that have the network of `service`.
     private func guests(of service: ServiceRow) -> [ServiceRow] {
-        services.filter { !$0.removed && $0.spec.options?.networkOf == service.name }
+        services.filter { !$0.removed && $0.spec.options?.hostService == service.name }
     }
 
     /// Others have its network.
@@ -15,7 +15,7 @@ extension AppPicture {
 
     /// No task of it has to be where another one is.
     func isAlone(_ service: ServiceRow) -> Bool {
-        service.spec.options?.networkOf == nil && guests(of: service).isEmpty
+        service.spec.options?.hostService == nil && guests(of: service).isEmpty
     }
 
     /// Wanted tasks of a service as it is now.
@@ -53,7 +53,7 @@ extension AppPicture {
     func withoutHosts() -> [String] {
         var names: [String] = []
         for service in services where !service.removed {
-            guard let name = service.spec.options?.networkOf else { continue }
+            guard let name = service.spec.options?.hostService else { continue }
             let isEmpty = services.contains { $0.name == name && $0.replicas == 0 }
             if isEmpty || stoppedServices.contains(name) { names.append(service.name) }
         }
@@ -64,7 +64,7 @@ extension AppPicture {
     /// guest has its data.
     func apart(_ service: ServiceRow) -> Set<TaskID> {
         if service.spec.isGlobal || isAlone(service) { return [] }
-        if let name = service.spec.options?.networkOf { return apart(guest: service, from: name) }
+        if let name = service.spec.options?.hostService { return apart(guest: service, from: name) }
         guard let home = home(forHost: service) else { return [] }
         let mine = present(service)
         let strangers = mine.filter { $0.node != home }
@@ -117,10 +117,10 @@ extension AppPicture {
 
     /// Puts those to create where they belong together; what has to wait for its host is left out.
     func keepingTogether(_ creations: [Rollout.Creation]) -> [Rollout.Creation] {
-        guard services.contains(where: { $0.spec.options?.networkOf != nil }) else { return creations }
+        guard services.contains(where: { $0.spec.options?.hostService != nil }) else { return creations }
         return creations.compactMap { creation -> Rollout.Creation? in
             if creation.service.spec.isGlobal { return creation }
-            if let name = creation.service.spec.options?.networkOf { return beside(name, creation) }
+            if let name = creation.service.spec.options?.hostService { return beside(name, creation) }
             return reachable(creation)
         }
     }
@@ -182,11 +182,13 @@ extension NodeReconciler {
     struct NetworkHost: Hashable, Sendable {
         var task: TaskID
         var address: IPv4Address
+        /// Its container when the guest started.
+        var container: ContainerID?
     }
 
     /// Of the newest task of its host that runs here, one without such a guest before others; nil while there is none.
     func networkHost(for row: TaskRow) -> NetworkHost? {
-        guard let name = row.spec.options?.networkOf else { return nil }
+        guard let name = row.spec.options?.hostService else { return nil }
         if row.spec.standalone != nil {
             guard let host = locals[TaskID(name)], host.row.goal == .run, case .up = host.phase else { return nil }
             return NetworkHost(task: host.row.id, address: host.row.address)
@@ -205,7 +207,7 @@ extension NodeReconciler {
             let isFree = !taken.contains(local.row.id), isOtherFree = !taken.contains(other.id)
             if isFree == isOtherFree ? local.row.sequence > other.sequence : isFree { best = local.row }
         }
-        return best.map { NetworkHost(task: $0.id, address: $0.address) }
+        return best.map { NetworkHost(task: $0.id, address: $0.address, container: locals[$0.id]?.container) }
     }
 
     /// Why a container is to begin again: its network belongs to a task that ends, and another has taken that one's place.
@@ -213,7 +215,7 @@ extension NodeReconciler {
     /// So does one that is not to be started again when it ends: a server may be like that, and without its network it can do
     /// nothing. A command before a release must not run twice.
     func lostNetwork(of local: Local) -> Reason? {
-        guard let name = local.row.spec.options?.networkOf, local.row.goal == .run,
+        guard let name = local.row.spec.options?.hostService, local.row.goal == .run,
             ReleaseCommand.service(ofTask: local.row.service) == nil
         else { return nil }
         if let id = local.host?.task, let host = locals[id], host.row.goal == .run {
@@ -224,6 +226,6 @@ extension NodeReconciler {
             }
         }
         guard networkHost(for: local.row) != nil else { return nil }
-        return Reason(.replaced, "`\(name)`, whose network it shares, was replaced")
+        return Reason(.replaced, "`\(name)`, whose \(local.row.spec.sharedPart) it shares, was replaced")
     }
 }

@@ -36,6 +36,8 @@ public struct StartRequest: Hashable, Sendable {
     public var address: IPv4Address
     /// That task; nil for a network of its own.
     public var networkOf: TaskID?
+    /// The container whose IPC or PID namespace it joins.
+    public var hostContainer: ContainerID?
     public var discard: [ContainerID]
 
     public init(

@@ -60,10 +60,16 @@ extension NodeReconciler.Local {
 
     /// What its container, or the next one, is made from.
     var request: StartRequest {
-        StartRequest(
+        var request: StartRequest = StartRequest(
             task: row.id, attempt: attempt, app: row.app, service: row.ownSpec.mainContainer,
-            address: host?.address ?? row.address,
-            networkOf: host?.task, discard: leftovers)
+            address: networkOwner?.address ?? row.address, networkOf: networkOwner?.task, discard: leftovers)
+        if row.spec.options?.ipcOf ?? row.spec.options?.processesOf != nil { request.hostContainer = host?.container }
+        return request
+    }
+
+    /// Its host, unless it shares only the IPC or PID namespace with that.
+    var networkOwner: NodeReconciler.NetworkHost? {
+        row.spec.options?.hostService == row.spec.options?.networkOf ? host : nil
     }
 
     /// Nobody knows whether a program that has never answered hears signals: it begins anew.

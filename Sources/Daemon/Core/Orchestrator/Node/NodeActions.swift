@@ -80,9 +80,10 @@ extension NodeReconciler {
                         "waiting for the leader to confirm that volume `\(volume)` was not restored on another node")
                     return
                 }
-                if let name = local.row.spec.options?.networkOf {
+                if let name = local.row.spec.options?.hostService {
                     guard let host = networkHost(for: local.row) else {
-                        local.status.reason = Reason(.waiting, "waiting for `\(name)`, whose network it shares")
+                        let part: String = local.row.spec.sharedPart
+                        local.status.reason = Reason(.waiting, "waiting for `\(name)`, whose \(part) it shares")
                         return
                     }
                     local.host = host
@@ -234,7 +235,7 @@ extension NodeReconciler.Local {
 
     /// Where its own node reaches it.
     fileprivate var reachedAt: IPv4Address {
-        host?.address ?? (row.spec.isInCluster ? row.address : IPv4Address(value: 127 << 24 | 1))
+        networkOwner?.address ?? (row.spec.isInCluster ? row.address : IPv4Address(value: 127 << 24 | 1))
     }
 }
 

@@ -42,7 +42,9 @@ extension NodeReconciler {
 extension NodeReconciler.Local {
     var firstAttempt: Int { row.spec.standalone?.run ?? 0 }
 
-    var hasRestartsLeft: Bool { status.restarts < row.spec.standalone?.restartsMax ?? Int.max }
+    var hasRestartsLeft: Bool {
+        status.restarts < row.spec.standalone?.restartsMax ?? row.spec.options?.restartsMax ?? Int.max
+    }
 
     /// The action that follows the end of the task.
     var cleaning: Action {

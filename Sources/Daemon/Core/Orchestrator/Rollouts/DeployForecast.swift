@@ -31,12 +31,12 @@ public struct DeployForecast: Hashable, Sendable {
     public init(
         _ picture: AppPicture, _ scheduler: Scheduler, addresses: (NodeRow) throws -> Scheduler.Addresses
     ) rethrows {
-        let isShared = picture.services.contains(where: { !$0.removed && $0.spec.options?.networkOf != nil })
+        let isShared = picture.services.contains(where: { !$0.removed && $0.spec.options?.hostService != nil })
         var maker = Maker(picture: picture, scheduler: scheduler, isShared: isShared)
         let services = picture.services.filter { !$0.removed }.sorted { $0.name < $1.name }
         // Where a service has the network of another one, that one's tasks come first.
         for isGuest in [false, true] {
-            for service in services where (service.spec.options?.networkOf != nil) == isGuest {
+            for service in services where (service.spec.options?.hostService != nil) == isGuest {
                 let made = try maker.forecast(service, addresses)
                 self.services.append(made)
             }
@@ -159,8 +159,8 @@ private struct Maker {
             var next = creation
             next.count = missing
             guard let step = picture.keepingTogether([next]).first else {
-                let host = creation.service.spec.options?.networkOf ?? ""
-                let reason = Reason(.waiting, "waiting for `\(host)`, whose network it shares")
+                let host = creation.service.spec.options?.hostService ?? ""
+                let reason = Reason(.waiting, "waiting for `\(host)`, whose \(creation.service.spec.sharedPart) it shares")
                 result.refusal = result.refusal ?? reason
                 break
             }
@@ -213,7 +213,7 @@ private struct Maker {
     private func addInterruption(
         ofGuest service: ServiceRow, among tasks: [TaskRow], to result: inout DeployForecast.Service
     ) {
-        guard let name = service.spec.options?.networkOf, let nodes = ended[name],
+        guard let name = service.spec.options?.hostService, let nodes = ended[name],
             result.interruption != .stoppedFirst
         else { return }
         let serving = tasks.filter { !$0.status.state.isTerminal }

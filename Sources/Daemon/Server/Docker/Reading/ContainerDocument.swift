@@ -168,7 +168,7 @@ struct ContainerDocument {
         host["LogConfig"] = Self.logs
         host["NetworkMode"] = networkMode
         host["PortBindings"] = .object(bindings)
-        host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": 0]
+        host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": .number(options.restartsMax ?? 0)]
         host["DnsSearch"] = .texts(options.dnsSearch ?? [])
         host["Dns"] = .texts(options.dns ?? [])
         host["ExtraHosts"] = .texts((options.extraHosts ?? []).map { "\($0.name):\($0.address)" })
@@ -183,6 +183,15 @@ struct ContainerDocument {
     private func privileges(_ options: ContainerOptions) -> Members {
         var host: Members = ["CapAdd": .texts(spec.capabilitiesAdd), "CapDrop": .texts(spec.capabilitiesDrop)]
         host["PidMode"] = options.hostProcesses == true ? "host" : ""
+        for (name, namespace) in [("IpcMode", HostNamespace.ipc), ("UTSMode", .uts), ("CgroupnsMode", .cgroup)]
+        where options.usesHost(namespace) {
+            host[name] = "host"
+        }
+        host["DeviceCgroupRules"] = options.deviceCgroupRules.map { .texts($0) }
+        host["OomScoreAdj"] = .number(options.oomScoreAdjustment ?? 0)
+        host["CpuShares"] = .number(options.cpuShares ?? 0)
+        host["CpusetCpus"] = .text(options.cpuset ?? "")
+        host["MemorySwap"] = .integer(options.memorySwapBytes ?? spec.resources.memoryBytes ?? 0)
         host["Privileged"] = .bool(options.privileged == true)
         host["ReadonlyRootfs"] = .bool(spec.readOnlyRoot)
         host["GroupAdd"] = .texts(options.groupAdd ?? [])
@@ -230,7 +239,9 @@ struct ContainerDocument {
             (entry["Type"], entry["Driver"]) = ("volume", "local")
             entry["Name"] = .text(volumeName(name))
             entry["Source"] = .text(volumePaths[name] ?? "")
-        case .bind(let path): (entry["Type"], entry["Source"], entry["Propagation"]) = ("bind", .text(path), "rprivate")
+        case .bind(let path):
+            (entry["Type"], entry["Source"]) = ("bind", .text(path))
+            entry["Propagation"] = .text((mount.propagation ?? .rprivate).rawValue)
         case .nfs(let export): (entry["Type"], entry["Source"]) = ("volume", .text(export.source))
         case .tmpfs, .emptyDirectory: break
         }

@@ -14,12 +14,15 @@ extension ContainerDocument {
         for mount in allMounts {
             var entry: [String: JSONValue] = ["Target": .text(mount.target), "ReadOnly": .bool(mount.readOnly)]
             switch mount.source {
-            case .bind(let path): (entry["Type"], entry["Source"]) = ("bind", .text(path))
+            case .bind(let path):
+                (entry["Type"], entry["Source"]) = ("bind", .text(path))
+                entry["BindOptions"] = mount.propagation.map { ["Propagation": .text($0.rawValue)] }
             case .volume(let name):
                 let isAnonymous: Bool = container.spec.standalone?.anonymousVolumes?.contains(name) == true
                 if isAnonymous, declared.keys.contains(where: mount.hasTarget) { continue }
                 (entry["Type"], entry["Source"]) = ("volume", isAnonymous ? nil : .text(volumeName(name)))
                 entry["VolumeOptions"] = mount.subPath.map { ["Subpath": .text($0)] }
+                if mount.noCopy == true { entry["VolumeOptions"] = ["Subpath": .text(mount.subPath ?? ""), "NoCopy": true] }
             case .tmpfs(let size):
                 if let given = sent.unchecked("Tmpfs")?.textMap.first(where: { mount.hasTarget($0.key) }) {
                     tmpfs[given.key] = .text(given.value)
@@ -49,7 +52,10 @@ extension ContainerDocument {
             let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
             guard (2...3).contains(parts.count), mount.hasTarget(parts[1]) else { continue }
             let isReadOnly: Bool = parts.count == 3 && parts[2].split(separator: ",").contains("ro")
-            if parts[0] == source, isReadOnly == mount.readOnly { return text }
+            let words: [Substring] = parts.count == 3 ? parts[2].split(separator: ",") : []
+            let propagations: [MountPropagation] = words.compactMap { MountPropagation(rawValue: String($0)) }
+            let isSame: Bool = propagations.last { $0.isShared || $0.isSlave } == mount.propagation
+            if parts[0] == source, isReadOnly == mount.readOnly, isSame { return text }
             return "\(source):\(mount.target):\(mount.readOnly ? "ro" : "rw")"
         }
         return nil

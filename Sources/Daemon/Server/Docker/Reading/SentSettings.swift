@@ -19,9 +19,9 @@ struct SentSettings: Sendable {
     ]
     /// `create` gives these no effect. An option that gets one must leave this list.
     private static let inertHostKeys: Set<String> = [
-        "CpuShares", "CpusetCpus", "CpusetMems", "CpuRealtimePeriod", "CpuRealtimeRuntime", "MemorySwap",
-        "MemorySwappiness", "MemoryReservation", "BlkioWeight", "OomKillDisable", "OomScoreAdj", "StorageOpt",
-        "Isolation", "VolumeDriver", "CgroupnsMode", "IpcMode", "UTSMode", "UsernsMode", "DeviceCgroupRules",
+        "CpusetMems", "CpuRealtimePeriod", "CpuRealtimeRuntime", 
+        "MemorySwappiness", "MemoryReservation", "BlkioWeight", "OomKillDisable", "StorageOpt",
+        "Isolation", "VolumeDriver", "UsernsMode",
     ]
 
     private let annotation: JSONValue?
@@ -35,6 +35,7 @@ struct SentSettings: Sendable {
     var hostConfig: [String: JSONValue] {
         (annotation?["HostConfig"]?.members ?? [:]).filter {
             Self.hostKeys.contains($0.key) || Self.inertHostKeys.contains($0.key)
+ || ["IpcMode", "CgroupnsMode"].contains($0.key) && ["private", "shareable"].contains($0.value.text ?? "")
         }
     }
 

@@ -100,6 +100,9 @@ extension Authorization {
         if options?.network == .host { return "use the host network" }
         if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
         if options?.hostProcesses == true { return "use the host PID namespace" }
+        if let shared = options?.hostNamespaces?.first { return "use the host's \(shared.rawValue) namespace" }
+        if let rule = options?.deviceCgroupRules?.first { return "allow the devices \(Validation.shown(rule))" }
+        if options?.evadesOOMKiller == true { return "protect a container from the OOM killer" }
         if options?.privileged == true { return "run a privileged container" }
         if options?.hasPrivilegedHook == true { return "run a privileged hook" }
         if let device = options?.devices?.first?.source {
@@ -117,7 +120,18 @@ extension Authorization {
         if service.resources.pidsMax > boundPidsMax {
             return "allow more than \(boundPidsMax) processes in a container (pids_max is \(service.resources.pidsMax))"
         }
-        let limits = service.options?.ulimits ?? [:]
+        let options: ContainerOptions = service.options ?? ContainerOptions()
+        // A CPU limit already gives a container 1024 shares for each core.
+        if options.cpuShares ?? 0 > min(max(1000, service.resources.cpuMillis ?? 0), 1 << 20) * 1024 / 1000 {
+            return "give a container more CPU weight than the default (cpu_shares)"
+        }
+        if ([options.ioWeight] + (options.ioLimits ?? []).map(\.weight)).contains(where: { $0 ?? 0 > 500 }) {
+            return "give a container an I/O weight above 500"
+        }
+        if let total = options.memorySwapBytes, let memory = service.resources.memoryBytes, total != memory {
+            return "let a container use swap in addition to its memory limit"
+        }
+        let limits = options.ulimits ?? [:]
         if let limit = limits["rtprio"], limit.hard != 0 { return "allow real-time priority (ulimit rtprio)" }
         // The kernel counts this limit from 20 downwards: above 20 it allows negative nice values.
         if let limit = limits["nice"], !(0...20).contains(limit.hard) { return "allow a higher priority (ulimit nice)" }

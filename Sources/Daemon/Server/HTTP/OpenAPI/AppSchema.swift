@@ -43,6 +43,8 @@ package enum AppSchema {
         case servicePort = "service_port"
         case dockerSocket = "docker_socket"
         case pod
+        case ioLimit = "io_limit"
+        case healthTiming = "health_timing"
         case podContainer = "pod_container"
     }
 
@@ -76,6 +78,12 @@ package enum AppSchema {
                 Field("read_only", .flag, "Mount read-only."),
                 Field("size_bytes", .number(4096...memoryMax), "Size of a tmpfs. Default: half of the node's memory."),
                 Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of a tmpfs, in octal. Default: 1777."),
+                Field("propagation", words(MountPropagation.self), "Mount propagation of a host path. Default: rprivate."),
+                Field("no_copy", .flag, "Do not fill a new volume with the image's files."),
+                Field(
+                    "flags", .list(.text(), most: 16),
+                    "Mount options. For a tmpfs: exec, suid, dev, noatime, uid=N, gid=N and similar. For a host path: "
+                        + "bind (not recursive) or rro (recursively read-only)."),
                 Field("in_memory", .flag, "Keep an empty_dir in memory instead of on the node's disk."),
                 Field("sub_path", .text(most: 1000), "Path inside the source to mount. It is created if missing."),
                 Field(
@@ -189,7 +197,7 @@ package enum AppSchema {
                     "timeout", .text(pattern: duration),
                     "Timeout of one check, from 10ms to 1d. Default: 5s."),
                 Field(
-                    "retries", .number(1...1000),
+                    "retries", .number(1...Int64(Validation.healthRetriesMax)),
                     "Number of consecutive failures after which the container is replaced."),
                 Field(
                     "initial_delay", .text(pattern: duration),
@@ -254,7 +262,23 @@ package enum AppSchema {
                 Field("owner", .text(pattern: "^[0-9]+:[0-9]+$"), "The owner and group of the file, as UID:GID."),
                 Field("container", .text(most: 63), "Pod container that gets the file. Default: the main container."),
             ]
-        case .options: options
+        case .options: options + kernelOptions
+        case .ioLimit:
+            [
+                Field("device", .text(pattern: path), "Block device on the node.", isRequired: true),
+                Field("weight", .number(10...1000), "Relative I/O weight on this device."),
+                Field("read_bytes", .number(1...memoryMax), "Bytes read per second."),
+                Field("write_bytes", .number(1...memoryMax), "Bytes written per second."),
+                Field("read_operations", .number(1...memoryMax), "Read operations per second."),
+                Field("write_operations", .number(1...memoryMax), "Write operations per second."),
+            ]
+        case .healthTiming:
+            [
+                Field("interval_milliseconds", .number(100...86_400_000), "Time between checks."),
+                Field("timeout_milliseconds", .number(10...86_400_000), "Timeout of a check."),
+                Field("retries", .number(1...Int64(Validation.healthRetriesMax)), "Failures allowed in a row."),
+                Field("start_period_milliseconds", .number(0...86_400_000), "Time allowed for the start."),
+            ]
         case .hook: AutomationSchema.hook
         case .automation: AutomationSchema.automation
         case .schedule: AutomationSchema.schedule
@@ -417,7 +441,27 @@ package enum AppSchema {
             "pod", .object(.pod), "Additional containers in each task, which share its network and empty directories."),
     ]
 
+    private static let kernelOptions: [Field] = [
+        Field("cpu_shares", .number(2...262_144), "Relative CPU weight. Default: 1024, or 1024 for each core of the limit."),
+        Field("cpuset", .text(most: 1000), "CPU cores that the container may use, such as 0-3,6."),
+        Field("memory_swap_bytes", .number(-1...Int64.max), "Limit of memory and swap together, or -1 for unlimited swap."),
+        Field("swappiness", .number(0...100), "Tendency to swap. Needs cgroup v1."),
+        Field("oom_score_adjustment", .number(-1000...1000), "Added to the OOM killer's score of the processes."),
+        Field("oom_kill_disabled", .flag, "Wait at the memory limit instead of being killed. Needs cgroup v1."),
+        Field("io_weight", .number(10...1000), "Relative I/O weight."),
+        Field("io_limits", .list(.object(.ioLimit), most: 200), "I/O limits for single block devices."),
+        Field("device_cgroup_rules", .list(.text(), most: 200), "Devices to allow, such as `c 189:* rmw`."),
+        Field("host_namespaces", .list(words(HostNamespace.self), most: 3), "Namespaces to share with the node."),
+        Field("ipc_shareable", .flag, "Let other services of the app join the IPC namespace and /dev/shm."),
+        Field("ipc_of", .text(), "Another service of the app whose IPC namespace this service shares."),
+        Field("processes_of", .text(), "Another service of the app whose PID namespace this service shares."),
+        Field("mac_address", .text(), "MAC address of the container's network interface."),
+    ]
+
     private static let options: [Field] = [
+        Field("unset_variables", .list(.text(most: 256), most: 1000), "Environment variables of the image to remove."),
+        Field("restarts_max", .number(1...Int64.max), "Maximum number of restarts by the policy on-failure."),
+        Field("health_timing", .object(.healthTiming), "Overrides the timing of the image's health check."),
         Field("sysctls", .map(.text()), "Namespaced kernel parameters."),
         Field("ulimits", .map(.object(.ulimit)), "Resource limits by name, such as nofile."),
         Field("shm_size", .number(4096...memoryMax), "Size of /dev/shm in bytes. Default: 64 MiB."),

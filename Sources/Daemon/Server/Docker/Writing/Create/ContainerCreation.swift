@@ -50,6 +50,9 @@ final class ContainerCreation: Sendable {
         }
         var spec: ServiceSpec = draft.spec
         (spec.options, spec.standalone, spec.mounts) = (draft.options, draft.own, draft.mounts.map(\.spec))
+        if try await backend.state.read({ try $0.meta().level < .level7 }) {
+            draft.notes += spec.removeLevel7Options().map { "\($0) has no effect until all nodes run version 0.4.0" }
+        }
         spec.imageDigest = image.id
         spec.ports = try await choose(draft.ports)
         spec.name = try await ContainerName.app(for: name, task: task, in: request.namespace, backend)

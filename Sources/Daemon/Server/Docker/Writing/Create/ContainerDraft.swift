@@ -126,9 +126,9 @@ struct ContainerDraft {
         host.skip("ContainerIDFile", "ConsoleSize")
     }
 
-    /// Docker waits without a limit for a negative number.
+    /// Docker waits without a limit for a negative number. A client waits for the answer, so the limit is one hour.
     static func stopTimeout(_ seconds: Int64) -> Int {
-        let most: Int = Validation.stopTimeoutMillisecondsMax
+        let most: Int = 3_600_000
         return (0...Int64(most / 1000)).contains(seconds) ? Int(seconds) * 1000 : most
     }
 

@@ -24,8 +24,19 @@ extension ContainerDraft {
             throw DockerError(400, "unknown or invalid runtime name: \(Validation.shown(runtime)); Hivemind uses runc")
         }
         host.accept("Isolation", among: ["default"])
-        host.accept("IpcMode", among: ["private", "shareable"])
-        host.accept("CgroupnsMode", among: ["private"])
+        var shared: [HostNamespace] = []
+        for (name, namespace) in [("IpcMode", HostNamespace.ipc), ("UTSMode", .uts), ("CgroupnsMode", .cgroup)] {
+            if host.value[name] == "host" { shared.append(namespace) }
+            host.accept(name, among: ["private", "shareable", "host"])
+        }
+        options.hostNamespaces = shared.isEmpty ? nil : shared
+        options.deviceCgroupRules = try host.texts("DeviceCgroupRules").flatMap { $0.isEmpty ? nil : $0 }
+        options.oomScoreAdjustment = try host.integer("OomScoreAdj").flatMap { $0 == 0 ? nil : Int($0) }
+        options.cpuShares = try host.positive("CpuShares").map { Int(min(max($0, 2), 262_144)) }
+        options.cpuset = try host.text("CpusetCpus")
+        if let memory = try host.positive("Memory"), let total = host.value["MemorySwap"]?.integer, total == -1 || total > memory {
+            options.memorySwapBytes = try host.integer("MemorySwap")
+        }
         host.accept("UsernsMode", among: ["host"])
         host.accept("VolumeDriver", among: ["local"])
         try readSecurityOptions()
@@ -127,7 +138,7 @@ extension ContainerDraft {
     /// Reads the members that `POST /containers/ID/update` also has. Absent ones change nothing.
     static func readLimits(_ host: RequestFields, into spec: inout ServiceSpec, _ own: inout StandaloneSpec) throws {
         if let bytes = try host.positive("Memory") { spec.resources.memoryBytes = bytes }
-        // A container with a memory limit never swaps.
+        // A container with a memory limit swaps only if it was created with a higher total.
         host.accept("MemorySwap", among: [.integer(spec.resources.memoryBytes ?? -1)])
         if spec.resources.memoryBytes == nil { host.warnIfPresent("MemorySwappiness") }
         host.accept("MemorySwappiness", among: [-1])

@@ -30,7 +30,7 @@ struct MountDraft {
     }
 
     static func all(in host: RequestFields, notes: inout [String]) throws -> [MountDraft] {
-        var mounts: [MountDraft] = try (host.texts("Binds") ?? []).map { try parse(bind: $0, &notes) }
+        var mounts: [MountDraft] = try (host.texts("Binds") ?? []).map { try parse(bind: $0) }
         mounts += try host.objects("Mounts").map(parse(mount:))
         for (target, options) in try host.textMap("Tmpfs").sorted(by: { $0.key < $1.key }) {
             mounts.append(try parse(tmpfs: options, at: target, &notes))
@@ -39,7 +39,7 @@ struct MountDraft {
     }
 
     /// `[SOURCE:]TARGET[:OPTIONS]`
-    private static func parse(bind text: String, _ notes: inout [String]) throws -> MountDraft {
+    private static func parse(bind text: String) throws -> MountDraft {
         let parts: [String] = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 3, !parts.contains("") else {
             throw DockerError(400, "invalid volume specification \(Validation.shown(text)): use SOURCE:TARGET[:ro]")
@@ -52,7 +52,9 @@ struct MountDraft {
             switch option {
             case "ro": mount.spec.readOnly = true
             case "rw", "z", "Z", "private", "rprivate", "cached", "delegated", "consistent": break
-            case "shared", "rshared", "slave", "rslave", "nocopy": notes.append(ignoring(option, at: parts[1]))
+            case "shared", "rshared", "slave", "rslave":
+                mount.spec.propagation = MountPropagation(rawValue: String(option))
+            case "nocopy": mount.spec.noCopy = true
             default:
                 throw DockerError(400, "invalid mode \(Validation.shown(String(option))) in a volume specification")
             }
@@ -66,9 +68,12 @@ struct MountDraft {
         switch try fields.text("Type") {
         case "bind":
             let options: RequestFields = try fields.object("BindOptions")
-            options.accept("Propagation", among: ["private", "rprivate"])
             mount = bind(
                 try fields.text("Source") ?? "", at: target, createsDirectory: try options.flag("CreateMountpoint"))
+            if let word = try options.text("Propagation"), !word.hasSuffix("private") {
+                mount.spec.propagation = MountPropagation(rawValue: word)
+                if mount.spec.propagation == nil { throw options.invalid("Propagation", "a mode such as rslave") }
+            }
         case "volume":
             let options: RequestFields = try fields.object("VolumeOptions")
             let driver: RequestFields = try options.object("DriverConfig")
@@ -77,6 +82,7 @@ struct MountDraft {
             }
             mount = volume(try fields.text("Source"), at: target, labels: try options.textMap("Labels"))
             mount.spec.subPath = try options.text("Subpath")
+            mount.spec.noCopy = try options.flag("NoCopy") ? true : nil
         case "tmpfs":
             let options: RequestFields = try fields.object("TmpfsOptions")
             mount = MountDraft(
@@ -103,6 +109,7 @@ struct MountDraft {
             case ("mode", let mode?): spec.mode = mode
             case ("ro", nil): spec.readOnly = true
             case ("rw", nil), ("noexec", nil), ("nosuid", nil), ("nodev", nil): break
+            case _ where MountFlags.isForTmpfs(String(option)): spec.flags = (spec.flags ?? []) + [String(option)]
             default: notes.append(ignoring(option, at: target))
             }
         }

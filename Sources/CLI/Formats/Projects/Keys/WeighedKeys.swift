@@ -36,13 +36,14 @@ enum WeighedKeys {
                 if try service.logSize() != nil {
                     return (.honoured, "each container keeps up to max-size × max-file of logs")
                 }
+                let driver: String = service["logging"]?["driver"]?.text ?? "local"
+                guard ["local", "json-file", ""].contains(driver) else {
+                    return (.changed, "logs are stored on the nodes; to forward them, see `hivemind log-target`")
+                }
                 return (.ignored, "logs are stored on the nodes; read them with `hivemind logs`")
             } catch {
                 return (.refused, error.message)
             }
-        case "pid":
-            guard service.pidNamespace == "host" else { return (.refused, "only `host` is supported") }
-            return (.honoured, "the container can see the processes of its node")
         case "platform":
             let own = "\(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)"
             let isOwn = service.platform == own || service.platform?.hasPrefix("\(own)/") == true
