@@ -223,8 +223,9 @@ actor NetworkEngine {
     }
 
     func makeAttachment(_ name: LinkName, _ address: IPv4Address, _ node: NodeNetwork) -> Attachment {
-        Attachment(name: name, address: address, path: folder.handle(name), mtu: mtu, twins: node.twins,
- hardware: folder.hardware(of: name) ?? .container(address))
+        Attachment(
+            name: name, address: address, path: folder.handle(name), mtu: mtu, twins: node.twins,
+            hardware: folder.hardware(of: name) ?? .container(address))
     }
 
     private func ensureRules(

@@ -32,6 +32,34 @@ struct OCISpecTests {
         ).document()
     }
 
+    @Test(arguments: [false, true])
+    func `cgroup options reach the document as far as the cgroup version has them`(isUnified: Bool) throws {
+        var host = Self.host
+        (host.cgroups.isUnified, host.cgroups.weighsIO) = (isUnified, isUnified)
+        var options = ContainerOptions()
+        (options.cpuShares, options.cpuset, options.memorySwapBytes, options.swappiness) = (300, "0", 2 << 30, 7)
+        (options.ioWeight, options.deviceCgroupRules, options.oomScoreAdjustment) = (50, ["c 189:* rw"], -900)
+        options.hostNamespaces = HostNamespace.allCases
+        let made = try document(host: host) { ($0.options, $0.resources.memoryBytes) = (options, 1 << 30) }
+        let resources = made.linux.resources
+        #expect(resources.cpu == .init(shares: 300, cpus: "0"))
+        #expect(resources.memory == .init(limit: 1 << 30, swap: 2 << 30, swappiness: isUnified ? nil : 7))
+        #expect(resources.blockIO?.weight == (isUnified ? 50 : nil))
+        #expect(resources.devices.last == .init(allow: true, type: "c", major: 189, access: "rw"))
+        #expect(made.linux.namespaces.map(\.type) == ["mount", "pid", "network"] && made.hostname == nil)
+        // This host lacks the capability to go below its own score.
+        #expect(made.process.oomScoreAdj == -500)
+    }
+
+    @Test
+    func `a path is on the last of the deepest mounts above it`() {
+        let table = MountTable(
+            text: "1 0 8:1 / / rw shared:1 - ext4 a rw\n2 1 0:2 / /no/a rw shared:2 - tmpfs a rw\n"
+                + "3 2 0:3 / /no/a rw master:2 - tmpfs shared:a rw\n")
+        #expect(table.mount(of: "/no/ab")?.isShared == true)
+        #expect(table.mount(of: "/no/a/b")?.point == "/no/a" && table.mount(of: "/no/a")?.isShared == false)
+    }
+
     @Test
     func `entrypoint and command combine as in Docker`() throws {
         #expect(try document().process.args == ["/entry", "image"])

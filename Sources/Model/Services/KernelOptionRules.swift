@@ -21,7 +21,8 @@ extension Validation {
             faults.add("\(field).\(name)", "\(value) is not between \(range.lowerBound) and \(range.upperBound)")
         }
         if let cpuset = options.cpuset, !isCPUList(cpuset) {
-            faults.add("\(field).cpuset", "\(shown(cpuset)) is not a list of CPU cores", hint: "use a list such as 0-3,6")
+            faults.add(
+                "\(field).cpuset", "\(shown(cpuset)) is not a list of CPU cores", hint: "use a list such as 0-3,6")
         }
         for rule in options.deviceCgroupRules ?? [] where DeviceRule(rule) == nil {
             faults.add(

@@ -84,7 +84,8 @@ struct NamespaceFolder: Sendable {
     func hardware(of name: LinkName) -> HardwareAddress? {
         var text: [CChar] = Array(repeating: 0, count: 17)
         guard readlink(hardwareLink(name), &text, 17) == 17 else { return nil }
-        let parts: [Substring] = String(decoding: text.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self).split(separator: ":")
+        let parts: [Substring] = String(decoding: text.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self).split(
+            separator: ":")
         let bytes: [UInt8] = parts.compactMap { UInt8($0, radix: 16) }
         return bytes.count == 6 ? HardwareAddress(bytes: bytes) : nil
     }

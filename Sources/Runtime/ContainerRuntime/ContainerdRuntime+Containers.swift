@@ -265,7 +265,9 @@ extension ContainerdRuntime {
             request.container.labels[ContainerLabel.stopSignal] = signal
         }
         request.container.labels[ContainerLabel.boot] = configuration.boot
-        if let host = container.networkOf ?? container.hostContainer?.parts?.task { request.container.labels[ContainerLabel.networkOf] = host.raw }
+        if let host = container.networkOf ?? container.hostContainer?.parts?.task {
+            request.container.labels[ContainerLabel.networkOf] = host.raw
+        }
         request.container.runtime.name = "io.containerd.runc.v2"
         // By hand: the library's own packing adds a prefix containerd 1.6 does not know.
         request.container.runtime.options.typeURL = Containerd_Runc_V1_Options.protoMessageName

@@ -99,15 +99,16 @@ import Testing
     }
 
     @Test func `a tmpfs volume is in memory unless containers share it`() throws {
-        let volume = "volumes: {v: {driver_opts: {type: tmpfs, device: tmpfs, o: 'size=1m,uid=5'}}}\n"
+        let volume = "volumes: {vol: {driver_opts: {type: tmpfs, device: tmpfs, o: 'size=1m,uid=5'}}}\n"
         func mount(replicas: Int) throws -> MountSpec? {
-            let plan = try Self.plan("name: p\nservices: {a: {image: a, scale: \(replicas), volumes: ['v:/v']}}\n\(volume)")
+            let plan = try Self.plan(
+                "name: p\nservices: {a: {image: a, scale: \(replicas), volumes: ['vol:/v']}}\n\(volume)")
             #expect(plan.findings.filter { $0.verdict != .honoured }.map(\.verdict) == [.changed])
             return plan.services.first?.mounts.first
         }
         let alone = try mount(replicas: 1)
         #expect(alone?.source == .tmpfs(sizeBytes: 1 << 20) && alone?.flags == ["dev", "exec", "suid", "uid=5"])
-        #expect(try mount(replicas: 2)?.source == .volume("p-v"))
+        #expect(try mount(replicas: 2)?.source == .volume("p-vol"))
     }
 
     @Test func `only a command that runs is named for its dropped words, and it does not refuse the file`() throws {

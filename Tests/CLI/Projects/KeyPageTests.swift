@@ -26,12 +26,46 @@ import Testing
 
         """
 
+    private static let tail = """
+
+        ## Values that differ
+
+        `hivemind up` prints a note for each of these.
+
+        - A `command` with `&&`, `;` or `|` does not run in a shell. As in Docker, the rest is dropped.
+        - A volume of type `tmpfs` starts empty. If several containers mount it, it is an ordinary volume on disk.
+        - `stop_grace_period` is at most 7 days, and each time of a health check at most 1 day.
+        - While a node older than 0.4.0 is in the cluster, newer options such as `cpu_shares` are left out.
+
+        A service can share its network, IPC and PID namespaces with one other service of the file, which must share none itself.
+        Mounts of type `image`, `cifs` volumes, volume drivers and `sctp` ports are refused.
+
+        ## Defaults that differ
+
+        These apply to every service, so there is no note.
+
+        | default | in Docker | to change it |
+        |---|---|---|
+        | A container has at most 4096 processes | no limit | `pids_limit` |
+        | The soft limit of open files is 65536 | that of dockerd | `ulimits` |
+        | A container with a memory limit has no swap | as much swap as memory | `memswap_limit` |
+        | The CPU weight follows the CPU limit | equal weights | `cpu_shares` |
+        | A tmpfs has the mode 1777 | the mode of the directory that it covers | `mode` |
+        | Secrets, and configs with a `mode`, belong to the container's user and are read-only | they belong to root | `uid`, `gid` |
+        | `/etc/resolv.conf` names the node's DNS server and the app's search domains | Docker's DNS server | `dns_search`, `dns_opt` |
+        | `HIVEMIND_REPLICA` has the number of the replica | not set | |
+
+        Host namespaces, `device_cgroup_rules`, a negative `oom_score_adj` and `oom_kill_disable` need the same
+        [permissions](../explanation/security.md#roles) as `privileged`.
+
+        """
+
     @Test func `the page of keys is as the program acts`() throws {
         let rows = Project.Service.everyKey.sorted().map { key in
             guard let entry = KeyTable.service[key] else { return "| `\(key)` | depends on the value | |\n" }
             return "| `\(key)` | \(entry.verdict.rawValue) | \(entry.message) |\n"
         }
-        try expectGolden(Self.head + rows.joined(), "../../../docs/reference/compose.md")
+        try expectGolden(Self.head + rows.joined() + Self.tail, "../../../docs/reference/compose.md")
     }
 
     @Test func `every exit code has its row`() throws {

@@ -43,7 +43,8 @@ import Testing
     @Test(arguments: [
         "platform: \(ImagePlatform.own.os)/\(ImagePlatform.own.architecture)", "runtime: runc",
         "runtime: nvidia, gpus: all", "pull_policy: always", "healthcheck: {disable: false}",
-        "dns: ''", "ipc: shareable", "cgroup: private", "user: '5:'", "deploy: {restart_policy: {condition: any, delay: 5s}}", "environment: {A: ''}",
+        "dns: ''", "ipc: shareable", "cgroup: private", "user: '5:'",
+        "deploy: {restart_policy: {condition: any, delay: 5s}}", "environment: {A: ''}",
     ])
     func `a key that asks for what is there anyway is not`(keys: String) throws {
         let changed = try Self.plan(keys).findings.filter { $0.verdict == .changed && $0.key != "gpus" }

@@ -446,6 +446,12 @@ import Testing
             { $0.options = ContainerOptions(devices: [DeviceSpec(source: "nvidia.com/gpu=all")]) },
             { $0.resources.reservedDevices = [DeviceReservation(kind: "nvidia.com/gpu", count: 1)] },
             { $0.options = ContainerOptions(hostProcesses: true) },
+            { $0.options = try? JSON.decode(ContainerOptions.self, from: Data(#"{"host_namespaces": ["ipc"]}"#.utf8)) },
+            { $0.options = try? JSON.decode(ContainerOptions.self, from: Data(#"{"oom_score_adjustment": -1}"#.utf8)) },
+            {
+                $0.options = try? JSON.decode(
+                    ContainerOptions.self, from: Data(#"{"device_cgroup_rules": ["a *:* r"]}"#.utf8))
+            },
             { $0.options = ContainerOptions(unconfined: [.seccomp]) },
         ]
         for wish in wishes {

@@ -51,10 +51,14 @@ import Testing
         (options.deviceCgroupRules, options.hostNamespaces, options.ipcShareable) = (["a *:* r"], [.uts], true)
         (options.ipcOf, options.processesOf, options.macAddress) = ("db", "db", "02:00:00:00:00:01")
         var (limit, timing) = (IOLimit(device: "/dev/sda"), HealthTiming())
-        (limit.weight, limit.readBytes, limit.writeBytes, limit.readOperations, limit.writeOperations) = (10, 1, 1, 1, 1)
+        (limit.weight, limit.readBytes, limit.writeBytes, limit.readOperations, limit.writeOperations) = (
+            10, 1, 1, 1, 1
+        )
         (timing.intervalMilliseconds, timing.timeoutMilliseconds) = (100, 10)
         (timing.retries, timing.startPeriodMilliseconds) = (1, 1)
-        (options.ioLimits, options.healthTiming, options.unsetVariables, options.restartsMax) = ([limit], timing, ["A"], 1)
+        (options.ioLimits, options.healthTiming, options.unsetVariables, options.restartsMax) = (
+            [limit], timing, ["A"], 1
+        )
         spec.options = options
         spec.options?.ordinals = Ordinals(prefix: "web", start: 1)
         spec.options?.domainName = "peers"

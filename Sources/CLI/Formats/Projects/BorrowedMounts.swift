@@ -18,7 +18,10 @@ struct BorrowedMounts: Sendable {
         for text in (service["volumes_from"]?.list ?? []).compactMap(\.text) {
             let parts = text.split(separator: ":").map(String.init)
             let isContainer: Bool = parts.count > 1 && parts[0] == "container"
-            guard let lender = project.services.first(where: { isContainer ? $0.containerName == parts[1] : $0.name == parts.first })
+            guard
+                let lender = project.services.first(where: {
+                    isContainer ? $0.containerName == parts[1] : $0.name == parts.first
+                })
             else {
                 result.verdicts.append(
                     (.refused, "`\(text)` is not a service in this file; mount the same named volumes in both instead"))

@@ -28,7 +28,8 @@ package struct ComposeExport: Sendable {
                 losses.append("`\(spec.name)`: the additional container \(other.spec.name)")
             }
             if spec.pod?.fileGroup != nil { losses.append("`\(spec.name)`: the group that owns its volumes") }
-            for mount in spec.mainContainer.mounts where mount.subPathExpression != nil || mount.subPath != nil && !mount.isVolume {
+            for mount in spec.mainContainer.mounts
+            where mount.subPathExpression != nil || mount.subPath != nil && !mount.isVolume {
                 losses.append("`\(spec.name)`: the subpath of \(mount.target)")
             }
         }
@@ -57,8 +58,10 @@ package struct ComposeExport: Sendable {
             for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: API access with the role \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
-            var entry = Self.service(spec, names).merging(OptionExport.entries(of: spec, services: names.services)) { $1 }
-                .compactMapValues(\.self)
+            var entry = Self.service(spec, names).merging(OptionExport.entries(of: spec, services: names.services)) {
+                $1
+            }
+            .compactMapValues(\.self)
             entry["post_start"] = AutomationExport.hooks(spec.options?.postStartHooks, command: spec.options?.postStart)
             entry["pre_stop"] = AutomationExport.hooks(spec.options?.preStopHooks, command: spec.options?.preStop)
             let mine = routes.filter { route in
@@ -287,7 +290,9 @@ package struct ComposeExport: Sendable {
                     "source": .text(names.key(kind, file.name)), "target": .text(file.target ?? file.name),
                 ]
                 if let mode = file.mode { entry["mode"] = .text("0\(mode)") }
-                if let ids = file.ownerIDs { (entry["uid"], entry["gid"]) = (.text("\(ids.user)"), .text("\(ids.group)")) }
+                if let ids = file.ownerIDs {
+                    (entry["uid"], entry["gid"]) = (.text("\(ids.user)"), .text("\(ids.group)"))
+                }
                 return .object(entry)
             })
     }

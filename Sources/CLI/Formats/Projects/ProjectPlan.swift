@@ -224,7 +224,8 @@ package struct ProjectPlan: Sendable {
             else { continue }
             if guest.options?.networkOf == nil, let other = services[host].options?.hostService {
                 let key: String = guest.options?.ipcOf == nil ? "pid" : "ipc"
-                let message: String = "`\(name)` itself shares a namespace of `\(other)`; name `\(other)` in both services"
+                let message: String =
+                    "`\(name)` itself shares a namespace of `\(other)`; name `\(other)` in both services"
                 findings.append(KeyFinding(.refused, service.name, key, message, at: service.place(of: key)))
             }
             guard guest.options?.ipcOf != nil else { continue }
@@ -321,7 +322,8 @@ package struct ProjectPlan: Sendable {
         let unused: Set<String> = Self.resourceKeys(of: project.services)
             .subtracting(Self.resourceKeys(of: project.services.filter { chosen.contains($0.name) }))
         part.findings.removeAll { finding in
-            finding.service == nil && unused.contains { [$0, "\($0).driver", "\($0).driver_opts"].contains(finding.key) }
+            finding.service == nil
+                && unused.contains { [$0, "\($0).driver", "\($0).driver_opts"].contains(finding.key) }
         }
         return part
     }

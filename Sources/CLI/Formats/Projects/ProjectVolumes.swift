@@ -142,9 +142,11 @@ struct ProjectVolumes: Sendable {
         guard uses <= 1, !hasSubPath else { return false }
         do throws(CLIError) {
             // A volume does not have the restrictions of a service's `tmpfs`.
-            let tmpfs: TmpfsMapping = try TmpfsMapping(target: "/", options: "exec,suid,dev,\(volume.driverOptions["o"] ?? "")")
+            let tmpfs: TmpfsMapping = try TmpfsMapping(
+                target: "/", options: "exec,suid,dev,\(volume.driverOptions["o"] ?? "")")
             memory[volume.name] = tmpfs.mount
-            finding.message = (["the container gets an empty tmpfs; the image's files are not copied into it"] + tmpfs.changes)
+            finding.message =
+                (["the container gets an empty tmpfs; the image's files are not copied into it"] + tmpfs.changes)
                 .joined(separator: "; ")
         } catch { (finding.verdict, finding.message) = (.refused, error.message) }
         return true

@@ -524,7 +524,8 @@ struct ServiceMapping: Sendable {
             sysctls: filled(service.sysctls),
             ulimits: filled(
                 service.limits.mapValues { ResourceLimit(soft: Int64($0.soft), hard: Int64($0.hard)) }),
-            shmSize: service.sharedMemoryBytes.flatMap { $0 == 0 ? nil : Int64(max($0, 4096)) }, extraHosts: filled(hosts),
+            shmSize: service.sharedMemoryBytes.flatMap { $0 == 0 ? nil : Int64(max($0, 4096)) },
+            extraHosts: filled(hosts),
             groupAdd: words(service.groups), devices: filled(devices), privileged: service.isPrivileged ? true : nil,
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
             networkOf: networkOf,
@@ -535,7 +536,8 @@ struct ServiceMapping: Sendable {
     /// Sets the domain name and the MAC address, and names the image's variables that the service unsets.
     private mutating func identify(_ options: inout ContainerOptions) {
         let unset: [String] = service.environment.filter { $0.value == nil }.map(\.name).sorted()
-        options.unsetVariables = Self.filled(unset.filter { name in accepts("environment") { $0.environment = [name: ""] } })
+        options.unsetVariables = Self.filled(
+            unset.filter { name in accepts("environment") { $0.environment = [name: ""] } })
         if let domain = service["domainname"]?.text.flatMap(Self.filled) {
             if service["uts"]?.text == "host" || domain.utf8.count > 64 {
                 say(.changed, "domainname", "has no effect with `uts: host`, or with more than 64 characters")

@@ -44,7 +44,9 @@ enum DeviceFiles {
         for path in (service.options?.ioLimits ?? []).map(\.device) {
             var found: [Device] = []
             var info: stat = stat()
-            if stat(path, &info) == 0, info.st_mode & S_IFMT == S_IFBLK { collect(path, as: path, noAccess, into: &found) }
+            if stat(path, &info) == 0, info.st_mode & S_IFMT == S_IFBLK {
+                collect(path, as: path, noAccess, into: &found)
+            }
             guard let node = found.first?.node else {
                 throw RuntimeError(
                     .mountSourceMissing, "cannot limit I/O on `\(path)`: this node has no such block device",

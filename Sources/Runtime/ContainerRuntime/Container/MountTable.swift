@@ -15,7 +15,8 @@ struct MountTable: Sendable {
             path = String(cString: real)
             free(real)
         }
-        let escaped: String = path.split(separator: " ", omittingEmptySubsequences: false).joined(separator: "\\040") + "/"
+        let escaped: String =
+            path.split(separator: " ", omittingEmptySubsequences: false).joined(separator: "\\040") + "/"
         var found: (point: String, isShared: Bool)?
         for line in text.split(separator: "\n") {
             let fields: [Substring] = line.split(separator: " ").prefix { $0 != "-" }

@@ -199,13 +199,13 @@ struct OCISpec {
             guard let index = mounts.firstIndex(where: { $0.destination == target }) else { continue }
             mounts[index] = .init(
                 destination: target, type: "bind", source: source,
-                options: ["rbind", "rprivate", "nosuid", "noexec", "nodev"])
+                options: ["rbind", "rprivate"] + (source == target ? [] : ["nosuid", "noexec", "nodev"]))
         }
         for name in TaskFiles.names {
             mounts.append(
                 .init(
                     destination: "/etc/\(name)", type: "bind", source: "\(etc)/\(name)",
-                    options: ["rbind", "rprivate", "rw"]))
+                    options: ["rbind", "rprivate", container.service.readOnlyRoot ? "ro" : "rw"]))
         }
         // Parents before children; the container's own take the place of ours.
         let own = container.mounts.sorted { left, right in

@@ -61,7 +61,9 @@ extension OCISpec {
         var memory: OCIDocument.Resources.Memory = resources.memory ?? .init()
         if memory.swap != nil, let total = options.memorySwapBytes { memory.swap = total }
         memory.reservation = container.service.resources.reservedMemoryBytes
-        if !cgroups.isUnified { (memory.swappiness, memory.disableOOMKiller) = (options.swappiness, options.oomKillDisabled) }
+        if !cgroups.isUnified {
+            (memory.swappiness, memory.disableOOMKiller) = (options.swappiness, options.oomKillDisabled)
+        }
         if memory != .init(), !cgroups.missing.contains("memory") { resources.memory = memory }
 
         var io: OCIDocument.Resources.BlockIO = .init(weight: cgroups.weighsIO ? options.ioWeight : nil)
@@ -88,10 +90,11 @@ extension OCISpec {
             .compactMap(DeviceRule.init).map {
                 .init(allow: true, type: $0.type, major: $0.major, minor: $0.minor, access: $0.access)
             }
-        return rules + devices.filter { $0.permissions != DeviceFiles.noAccess }.map { device in
-            .init(
-                allow: true, type: device.node.type, major: device.node.major, minor: device.node.minor,
-                access: device.permissions)
-        }
+        return rules
+            + devices.filter { $0.permissions != DeviceFiles.noAccess }.map { device in
+                .init(
+                    allow: true, type: device.node.type, major: device.node.major, minor: device.node.minor,
+                    access: device.permissions)
+            }
     }
 }

@@ -30,8 +30,11 @@ extension ContainerdRuntime {
             }.get()
         }
         guard let name = options.ipcOf ?? options.processesOf else { return shared }
-        guard let other = container.hostContainer, let task = other.parts?.task, let pid = try await runningPID(of: other)
-        else { throw RuntimeError(.waiting, "`\(name)`, whose \(container.service.sharedPart) it shares, is not running") }
+        guard let other = container.hostContainer, let task = other.parts?.task,
+            let pid = try await runningPID(of: other)
+        else {
+            throw RuntimeError(.waiting, "`\(name)`, whose \(container.service.sharedPart) it shares, is not running")
+        }
         if options.processesOf != nil { shared.pid = "/proc/\(pid)/ns/pid" }
         if options.ipcOf != nil {
             shared.ipc = "/proc/\(pid)/ns/ipc"

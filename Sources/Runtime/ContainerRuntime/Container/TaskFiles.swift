@@ -148,7 +148,9 @@ struct TaskFiles: Sendable {
         let full = container.service.options?.domainName.map { "\(container.hostname).\($0) " } ?? ""
         // In the node's network, the task's own address is not in use.
         let isOnNode: Bool = container.service.options?.network == .host
-        if let address = isOnNode ? container.nodeAddress : container.address { text += "\(address)\t\(full)\(container.hostname)\n" }
+        if let address = isOnNode ? container.nodeAddress : container.address {
+            text += "\(address)\t\(full)\(container.hostname)\n"
+        }
         for host in container.service.options?.extraHosts ?? [] {
             let gateway = container.nodeAddress?.description
             guard let address = host.address == ExtraHost.gateway ? gateway : host.address else { continue }

@@ -107,7 +107,7 @@ extension Project.Mount {
             kind: kind, source: map.text("source"), target: target, isReadOnly: map.flag("read_only"),
             makesSource: kind == .bind && bind?["create_host_path"]?.bool != false,
             propagation: bind?["propagation"]?.text, recursion: bind?["recursive"]?.text,
- staysEmpty: volume?["nocopy"]?.bool ?? false,
+            staysEmpty: volume?["nocopy"]?.bool ?? false,
             subpath: volume?["subpath"]?.text ?? map["image"]?["subpath"]?.text,
             sizeBytes: map["tmpfs"]?.map?.bytes("size"), place: place)
     }
@@ -121,7 +121,7 @@ extension Project.FileUse {
         self.init(
             source: source, target: target.hasPrefix("/") ? target : directory + target, user: map.text("uid"),
             group: map.text("gid"), mode: map.text("mode").flatMap { Int($0, radix: 8) } ?? 0o444,
- hasMode: map["mode"] != nil)
+            hasMode: map["mode"] != nil)
     }
 }
 

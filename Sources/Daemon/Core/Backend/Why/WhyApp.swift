@@ -66,7 +66,8 @@ enum WhyApp {
                 let host: String = service.spec.options?.hostService ?? ""
                 let command = times[host] == nil ? "app scale \(key.name)/\(host) 1" : "start \(key.name)/\(host)"
                 reason = Reason(
-                    .stopped, "shares the \(service.spec.sharedPart) of service `\(host)`, which has no running replica",
+                    .stopped,
+                    "shares the \(service.spec.sharedPart) of service `\(host)`, which has no running replica",
                     hint: "hivemind \(command)\(context(of: key))")
             }
             items.append(WhyView.Item(about: "service \(service.name)", reason: reason))

@@ -184,6 +184,7 @@ extension NodeReconciler {
         var address: IPv4Address
         /// Its container when the guest started.
         var container: ContainerID?
+        var hostname: String?
     }
 
     /// Of the newest task of its host that runs here, one without such a guest before others; nil while there is none.
@@ -207,7 +208,10 @@ extension NodeReconciler {
             let isFree = !taken.contains(local.row.id), isOtherFree = !taken.contains(other.id)
             if isFree == isOtherFree ? local.row.sequence > other.sequence : isFree { best = local.row }
         }
-        return best.map { NetworkHost(task: $0.id, address: $0.address, container: locals[$0.id]?.container) }
+        return best.map {
+            NetworkHost(
+                task: $0.id, address: $0.address, container: locals[$0.id]?.container, hostname: $0.spec.hostname)
+        }
     }
 
     /// Why a container is to begin again: its network belongs to a task that ends, and another has taken that one's place.

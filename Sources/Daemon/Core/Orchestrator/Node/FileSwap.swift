@@ -64,6 +64,8 @@ extension NodeReconciler.Local {
             task: row.id, attempt: attempt, app: row.app, service: row.ownSpec.mainContainer,
             address: networkOwner?.address ?? row.address, networkOf: networkOwner?.task, discard: leftovers)
         if row.spec.options?.ipcOf ?? row.spec.options?.processesOf != nil { request.hostContainer = host?.container }
+        // As in Docker, the host name comes with the network.
+        request.service.hostname = request.service.hostname ?? networkOwner?.hostname
         return request
     }
 

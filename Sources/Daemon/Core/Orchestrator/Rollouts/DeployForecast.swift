@@ -160,7 +160,8 @@ private struct Maker {
             next.count = missing
             guard let step = picture.keepingTogether([next]).first else {
                 let host = creation.service.spec.options?.hostService ?? ""
-                let reason = Reason(.waiting, "waiting for `\(host)`, whose \(creation.service.spec.sharedPart) it shares")
+                let reason = Reason(
+                    .waiting, "waiting for `\(host)`, whose \(creation.service.spec.sharedPart) it shares")
                 result.refusal = result.refusal ?? reason
                 break
             }

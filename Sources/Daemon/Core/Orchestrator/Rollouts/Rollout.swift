@@ -365,7 +365,8 @@ public struct Rollout: Sendable {
             return Reason(.nodeDrained, "moved to another node because its node was drained")
         }
         if let host = replicas.service.spec.options?.hostService, !picture.apart(replicas.service).isEmpty {
-            return Reason(.replaced, "moved to the node of `\(host)`, whose \(replicas.service.spec.sharedPart) it shares")
+            return Reason(
+                .replaced, "moved to the node of `\(host)`, whose \(replicas.service.spec.sharedPart) it shares")
         }
         return replicas.old.contains { picture.moving.contains($0.id) }
             ? Reason(.replaced, "moved to another node to spread the service more evenly")

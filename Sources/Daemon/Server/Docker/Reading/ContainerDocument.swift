@@ -168,7 +168,9 @@ struct ContainerDocument {
         host["LogConfig"] = Self.logs
         host["NetworkMode"] = networkMode
         host["PortBindings"] = .object(bindings)
-        host["RestartPolicy"] = ["Name": .text(spec.restart.rawValue), "MaximumRetryCount": .number(options.restartsMax ?? 0)]
+        host["RestartPolicy"] = [
+            "Name": .text(spec.restart.rawValue), "MaximumRetryCount": .number(options.restartsMax ?? 0),
+        ]
         host["DnsSearch"] = .texts(options.dnsSearch ?? [])
         host["Dns"] = .texts(options.dns ?? [])
         host["ExtraHosts"] = .texts((options.extraHosts ?? []).map { "\($0.name):\($0.address)" })

@@ -22,7 +22,9 @@ extension ContainerDocument {
                 if isAnonymous, declared.keys.contains(where: mount.hasTarget) { continue }
                 (entry["Type"], entry["Source"]) = ("volume", isAnonymous ? nil : .text(volumeName(name)))
                 entry["VolumeOptions"] = mount.subPath.map { ["Subpath": .text($0)] }
-                if mount.noCopy == true { entry["VolumeOptions"] = ["Subpath": .text(mount.subPath ?? ""), "NoCopy": true] }
+                if mount.noCopy == true {
+                    entry["VolumeOptions"] = ["Subpath": .text(mount.subPath ?? ""), "NoCopy": true]
+                }
             case .tmpfs(let size):
                 if let given = sent.unchecked("Tmpfs")?.textMap.first(where: { mount.hasTarget($0.key) }) {
                     tmpfs[given.key] = .text(given.value)

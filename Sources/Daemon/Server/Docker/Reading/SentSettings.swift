@@ -19,7 +19,7 @@ struct SentSettings: Sendable {
     ]
     /// `create` gives these no effect. An option that gets one must leave this list.
     private static let inertHostKeys: Set<String> = [
-        "CpusetMems", "CpuRealtimePeriod", "CpuRealtimeRuntime", 
+        "CpusetMems", "CpuRealtimePeriod", "CpuRealtimeRuntime",
         "MemorySwappiness", "MemoryReservation", "BlkioWeight", "OomKillDisable", "StorageOpt",
         "Isolation", "VolumeDriver", "UsernsMode",
     ]
@@ -35,7 +35,8 @@ struct SentSettings: Sendable {
     var hostConfig: [String: JSONValue] {
         (annotation?["HostConfig"]?.members ?? [:]).filter {
             Self.hostKeys.contains($0.key) || Self.inertHostKeys.contains($0.key)
- || ["IpcMode", "CgroupnsMode"].contains($0.key) && ["private", "shareable"].contains($0.value.text ?? "")
+                || ["IpcMode", "CgroupnsMode"].contains($0.key)
+                    && ["private", "shareable"].contains($0.value.text ?? "")
         }
     }
 

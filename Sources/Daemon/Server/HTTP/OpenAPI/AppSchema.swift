@@ -78,7 +78,8 @@ package enum AppSchema {
                 Field("read_only", .flag, "Mount read-only."),
                 Field("size_bytes", .number(4096...memoryMax), "Size of a tmpfs. Default: half of the node's memory."),
                 Field("mode", .text(pattern: "^[0-7]{3,4}$"), "Permission bits of a tmpfs, in octal. Default: 1777."),
-                Field("propagation", words(MountPropagation.self), "Mount propagation of a host path. Default: rprivate."),
+                Field(
+                    "propagation", words(MountPropagation.self), "Mount propagation of a host path. Default: rprivate."),
                 Field("no_copy", .flag, "Do not fill a new volume with the image's files."),
                 Field(
                     "flags", .list(.text(), most: 16),
@@ -442,9 +443,13 @@ package enum AppSchema {
     ]
 
     private static let kernelOptions: [Field] = [
-        Field("cpu_shares", .number(2...262_144), "Relative CPU weight. Default: 1024, or 1024 for each core of the limit."),
+        Field(
+            "cpu_shares", .number(2...262_144),
+            "Relative CPU weight. Default: 1024, or 1024 for each core of the limit."),
         Field("cpuset", .text(most: 1000), "CPU cores that the container may use, such as 0-3,6."),
-        Field("memory_swap_bytes", .number(-1...Int64.max), "Limit of memory and swap together, or -1 for unlimited swap."),
+        Field(
+            "memory_swap_bytes", .number(-1...Int64.max), "Limit of memory and swap together, or -1 for unlimited swap."
+        ),
         Field("swappiness", .number(0...100), "Tendency to swap. Needs cgroup v1."),
         Field("oom_score_adjustment", .number(-1000...1000), "Added to the OOM killer's score of the processes."),
         Field("oom_kill_disabled", .flag, "Wait at the memory limit instead of being killed. Needs cgroup v1."),

@@ -34,7 +34,9 @@ extension ContainerDraft {
         options.oomScoreAdjustment = try host.integer("OomScoreAdj").flatMap { $0 == 0 ? nil : Int($0) }
         options.cpuShares = try host.positive("CpuShares").map { Int(min(max($0, 2), 262_144)) }
         options.cpuset = try host.text("CpusetCpus")
-        if let memory = try host.positive("Memory"), let total = host.value["MemorySwap"]?.integer, total == -1 || total > memory {
+        if let memory = try host.positive("Memory"), let total = host.value["MemorySwap"]?.integer,
+            total == -1 || total > memory
+        {
             options.memorySwapBytes = try host.integer("MemorySwap")
         }
         host.accept("UsernsMode", among: ["host"])
