@@ -37,7 +37,9 @@ extension Validation {
         if spec.mode == .replicated { spec.mode = nil }
         if spec.noNewPrivileges == false { spec.noNewPrivileges = nil }
         checkArguments(spec.entrypoint, field("entrypoint"), &faults)
-        checkArguments(spec.command, field("command"), &faults)
+        // After an entrypoint, even the first word is an ordinary argument, which may be empty.
+        let hasProgram: Bool = spec.entrypoint?.isEmpty == false
+        checkArguments(spec.command.map { hasProgram ? ["-"] + $0 : $0 }, field("command"), &faults)
         checkPairs(spec.environment, field("environment"), &faults)
         checkStartRoom(of: spec, field("environment"), &faults)
         checkPairs(spec.labels, field("labels"), valueBytesMax: 4096, &faults)

@@ -51,6 +51,15 @@ import Testing
         #expect(changed.isEmpty, "\(changed)")
     }
 
+    @Test(arguments: [
+        "entrypoint: ['']", "entrypoint: a, command: ['']", "cap_add: ['']", "tmpfs: ''", "mem_limit: -1",
+        "volumes: ['/proc/./x/../y:/a//b']", "devices: ['/dev/a/../b:/dev/b']", "dns_opt: ['ndots:1 attempts:2']",
+        "network_mode: lan", "use_api_socket: true", "volumes: [{type: tmpfs, target: /t, tmpfs: {size: 0}}]",
+    ])
+    func `a spelling that Docker runs is not refused`(keys: String) throws {
+        #expect(try Self.plan(keys).refused == [])
+    }
+
     @Test func `zero stands for what is usual, as in Docker`() throws {
         let zero = try Self.plan("shm_size: 0, healthcheck: {test: ok, retries: 0, interval: 0s, timeout: 0s}")
         let usual = try Self.plan("healthcheck: {test: ok, retries: 3, interval: 30s, timeout: 30s}")

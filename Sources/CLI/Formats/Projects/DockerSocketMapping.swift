@@ -14,12 +14,13 @@ struct DockerSocketMapping: Sendable {
     init(_ service: Project.Service, mounts: [Project.Mount], isSupported: Bool) {
         containerName = service.containerName
         exposed = service.exposed.filter { !$0.hasSuffix("/udp") }.compactMap { UInt16($0.prefix(while: \.isNumber)) }
+        let asksByKey: Bool = service["use_api_socket"]?.bool == true
         var access: DockerSocket.Access = .read
         if let value = service.extensions[RouteMapping.key]?[Self.key] {
             let asked: DockerSocket.Access? = DockerSocket.Access(rawValue: value.text ?? "")
             access = asked ?? .read
             let fault: String? =
-                if asked == nil { "use read or write" } else if mounts.isEmpty {
+                if asked == nil { "use read or write" } else if mounts.isEmpty, !asksByKey {
                     "the service does not mount \(DockerSocket.standardPath); add it to `volumes`"
                 } else { nil }
             findings.append(
@@ -37,6 +38,7 @@ struct DockerSocketMapping: Sendable {
             }
             findings.append(KeyFinding(.changed, service.name, "volumes[\(mount.target)]", message, at: mount.place))
         }
+        if asksByKey, isSupported, socket == nil { socket = DockerSocket(access: access) }
     }
 
     private static func meaning(of access: DockerSocket.Access) -> String {

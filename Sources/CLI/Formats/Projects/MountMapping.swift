@@ -64,6 +64,7 @@ struct MountMapping: Sendable {
         let count = mounts.count
         var mount: Project.Mount = mount
         mount.target = PathText.clean(mount.target)
+        if mount.kind == .bind { mount.source = mount.source.map(PathText.clean) }
         var verdicts: [Verdict] = []
         if let verdict = take(mount, of: service, mode: mode) { verdicts.append(verdict) }
         guard mounts.count > count else { return verdicts }

@@ -49,7 +49,7 @@ struct ServiceMapping: Sendable {
         var spec = ServiceSpec(name: name, image: image())
         spec.replicas = service.replicas
         // An empty list takes the image's command, and no entry point at all.
-        spec.entrypoint = service.entrypoint
+        spec.entrypoint = service.entrypoint == [""] ? [] : service.entrypoint
         spec.command = service.command.flatMap { $0.isEmpty ? nil : $0 }
         spec.environment = environment()
         // `${UID}:${GID}` where one or both are not exported.
@@ -57,8 +57,8 @@ struct ServiceMapping: Sendable {
         spec.workingDirectory = service.workingDirectory.flatMap(Self.filled).map(PathText.clean)
         spec.labels = service.labels.filter { pair in accepts("labels") { $0.labels = [pair.key: pair.value] } }
         spec.readOnlyRoot = service.isReadOnly
-        spec.capabilitiesAdd = service.capabilitiesAdded
-        spec.capabilitiesDrop = service.capabilitiesDropped
+        spec.capabilitiesAdd = service.capabilitiesAdded.filter { !$0.isEmpty }
+        spec.capabilitiesDrop = service.capabilitiesDropped.filter { !$0.isEmpty }
         spec.stopSignal = service.stopSignal.flatMap(Self.filled)
         if let grace = service.stopGracePeriod {
             let most: Int64 = Int64(Validation.stopTimeoutMillisecondsMax)
@@ -271,6 +271,8 @@ struct ServiceMapping: Sendable {
         case nil, "bridge", "default", "host", "none": break
         // As in Docker, no name leads to it.
         case _ where networkOf != nil: spec.aliases = nil
+        // Docker takes any other word as the name of an existing network.
+        case let other? where !other.contains(":"): spec.networks = other.isEmpty ? nil : [other]
         default: say(.refused, "network_mode", "a service can share only the network of another service in this file")
         }
     }
@@ -366,7 +368,7 @@ struct ServiceMapping: Sendable {
         }
         var resources = Resources(
             cpuMillis: millis(service.cpus ?? limits?.cpus ?? share),
-            memoryBytes: (service.memoryBytes ?? limits?.memoryBytes).map(Int64.init),
+            memoryBytes: service.memoryBytes.flatMap { $0 < 0 ? nil : Int64($0) },
             reservedCpuMillis: millis(reserved?.cpus),
             reservedMemoryBytes: (service.memoryReservedBytes ?? reserved?.memoryBytes).map(Int64.init))
         // The kernel has no more processes than that.
@@ -456,7 +458,7 @@ struct ServiceMapping: Sendable {
             noteImport(of: entry.mount)
         }
         spec.mounts = mounts.mounts
-        for text in service.temporary {
+        for text in service.temporary where !text.isEmpty {
             do throws(CLIError) {
                 let tmpfs: TmpfsMapping = try TmpfsMapping(text)
                 spec.mounts.append(tmpfs.mount)
@@ -518,7 +520,9 @@ struct ServiceMapping: Sendable {
                 say(.refused, "devices", "`\(device.source)` is not a device file")
                 return nil
             }
-            return DeviceSpec(source: device.source, target: device.target, permissions: device.permissions)
+            return DeviceSpec(
+                source: PathText.clean(device.source), target: PathText.clean(device.target),
+                permissions: device.permissions)
         }
         return ContainerOptions(
             sysctls: filled(service.sysctls),
@@ -530,7 +534,8 @@ struct ServiceMapping: Sendable {
             initProcess: service["init"]?.bool == true ? true : nil, network: network,
             networkOf: networkOf,
             logSize: try? service.logSize(), dns: words(service.dns), dnsSearch: words(service.dnsSearch),
-            dnsOptions: words(service.dnsOptions), unconfined: Confinement.lifted(by: service.securityOptions))
+            dnsOptions: filled(service.dnsOptions.flatMap { $0.split(separator: " ") }.map(String.init)),
+            unconfined: Confinement.lifted(by: service.securityOptions))
     }
 
     /// Sets the domain name and the MAC address, and names the image's variables that the service unsets.

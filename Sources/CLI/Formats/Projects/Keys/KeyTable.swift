@@ -98,7 +98,9 @@ enum KeyTable {
         "sysctls": (.honoured, ""),
         "tty": (.honoured, "connect to the terminal with `hivemind attach`"),
         "ulimits": (.honoured, ""),
-        "use_api_socket": (.refused, "mount /var/run/docker.sock instead, which gives a limited socket"),
+        "use_api_socket": (
+            .changed, "the service gets a limited Docker socket, as with a mount, and no registry logins"
+        ),
         "user": (.honoured, ""),
         "userns_mode": (.ignored, "containers share the node's user namespace, as in Docker"),
         "uts": (.honoured, ""),

@@ -35,6 +35,8 @@ struct TmpfsMapping: Sendable {
         try self.init(target: String(parts[0]), options: parts.count > 1 ? String(parts[1]) : "")
     }
 
-    /// The kernel rounds a size up to a page.
-    static func source(bytes: Int64?) -> MountSpec.Source { .tmpfs(sizeBytes: bytes.map { max($0, 4096) }) }
+    /// The kernel rounds a size up to a page, and takes 0 for no limit.
+    static func source(bytes: Int64?) -> MountSpec.Source {
+        .tmpfs(sizeBytes: bytes.flatMap { $0 == 0 ? nil : max($0, 4096) })
+    }
 }
