@@ -28,6 +28,14 @@ from .settings import DATA, ROLE, RUN, TOOLS, is_disk_full, is_override, now, ov
 from .store import REPLY_AGE_MAX, Store, member_name
 
 log = logging.getLogger(__name__)
+# The parameters that must not be lower on a standby than on its primary, with their names in pg_controldata.
+LIMITS = {
+    "max_connections": "max_connections setting",
+    "max_locks_per_transaction": "max_locks_per_xact setting",
+    "max_prepared_transactions": "max_prepared_xacts setting",
+    "max_wal_senders": "max_wal_senders setting",
+    "max_worker_processes": "max_worker_processes setting",
+}
 
 
 def local_configuration(link: Link, custom_file: str | None) -> Json:
@@ -241,6 +249,7 @@ class Loop(patroni.ha.Ha):
         message = super().run_cycle()
         try:
             self.link.report["state"] = self.observe()
+            self.lower_limits()
             if self.link.report["state"] in ("primary", "streaming", "not streaming"):
                 self.undo_overrides()
             self.repair()
@@ -270,6 +279,27 @@ class Loop(patroni.ha.Ha):
         if not is_standby:
             return "primary" if self.link.holds_lease and server.role == "master" else "starting"
         return "streaming" if source and source == self.primary().get("address") else "not streaming"
+
+    def lower_limits(self) -> None:
+        """Restarts a server that runs with higher limits than the service sets, such as `max_connections`.
+
+        A standby needs at least the limits of its primary, so Patroni starts it with those, and never restarts it.
+        """
+        server, state = self.state_handler, self.link.report["state"]
+        if state not in ("primary", "streaming") or not server.pending_restart or self._async_executor.busy:
+            return
+        wanted = server.config._server_parameters
+        running = dict(server.query("SELECT name, setting::int FROM pg_settings WHERE name = ANY(%s)", [*LIMITS]))
+        names = [name for name in LIMITS if running[name] > int(wanted[name])]
+        if state == "streaming":
+            # It has to replay the primary's lower values first.
+            needed = server.controldata()
+            names = [name for name in names if int(needed.get(LIMITS[name], running[name])) < running[name]]
+        if names:
+            log.info("restarting to lower %s", ", ".join(names))
+            # The replica is not ready before this, so a deploy waits for it.
+            self.link.report["state"] = "starting"
+            self.restart({"timeout": 60}, run_async=True)
 
     def primary(self) -> Json:
         return self.link.peer(self.link.state.get("holder"))

@@ -46,6 +46,9 @@ class DatabaseTest(NodeTest):
     def cli(self, *words, **options):
         return self.nodes.witness.cli(*words, timeout=320, **options)
 
+    def discard(self, *words):
+        self.nodes.witness.discard(*words)
+
     def wait_for_failover(self, old):
         eventually(lambda: self.nodes.info().get("primary_node", old.name) != old.name, "another primary")
 
@@ -223,6 +226,17 @@ class Operations(DatabaseTest):
             eventually(lambda: len(self.nodes.wait()["members"]) == 1, "one replica")
             self.cli("app", "scale", "db", "3")
             self.nodes.wait()
+
+    def test_a_rollback_lowers_max_connections(self):
+        self.nodes.create("--replicas", "1", name="single", port=PORT + 2)
+        self.addCleanup(self.discard, "database", "rm", "single", "--volumes", "--yes")
+        with Writer(self.nodes):
+            for name in ("single", "db"):
+                for limit in (110, 210):
+                    self.cli("app", "update", name, "--", "postgres", "-c", f"max_connections={limit}")
+                self.cli("rollback", name)
+                self.assertEqual(self.nodes.sql("SHOW max_connections", name=name), "110")
+                self.nodes.wait(name=name)
 
     def test_two_replicas_continue_alone_and_a_removed_node_is_replaced(self):
         self.nodes.create("--replicas", "2", name="pair", port=PORT + 1)
