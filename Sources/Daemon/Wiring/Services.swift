@@ -192,6 +192,7 @@ struct Services {
         VolumeCall.register(with: calls, local: volumes, sessions: sessions)
         ModelCall.register(with: calls, volumes: effects.volumes, desk: weights, sessions: sessions)
         WebCall.register(with: calls, networking: effects.networking, obstacles: webObstacles)
+        backend.registerReleaseCalls()
         MetricsCall.register(with: calls, store: history)
         ProfileRoutes.register(backend)
         backend.controllers.register(with: calls)
@@ -201,6 +202,7 @@ struct Services {
             stopNode: { [restart] in restart.request() })
         upgrades.register()
         let declarations = DeclarationController(backend: backend)
+        DeclarationController.registerReleaseCheck(with: backend)
         let standbys: StandbyService = StandbyService(host: standbyHost, backend: backend)
         standbys.register(sessions)
         let fleet = LinkController(backend: backend, routes: routes, metrics: metrics)
@@ -428,7 +430,10 @@ struct Services {
             CoreOwner.Sinks(
                 perform: { agent.perform($0) },
                 publish: { publisher.publish($0, $1) },
-                inForce: { follower?.isInForce($0) }, release: { release.want($0) },
+                inForce: {
+                    publisher.confirm($0)
+                    follower?.isInForce($0)
+                }, release: { release.want($0) },
                 nodes: {
                     duties?.nodesChanged()
                     follower?.nodesChanged()

@@ -108,17 +108,19 @@ struct RouteListTests {
         let root = try WebAddress("a.example")
         let shop = try WebAddress("a.example/shop")
         let old = try WebAddress("a.example/old")
-        let leaking: [ProjectRoute] = [
-            ProjectRoute(address: root, spec: guarded), ProjectRoute(address: shop, spec: open),
+        let leaking: [DeclaredRoute] = [
+            DeclaredRoute(address: root.description, spec: guarded),
+            DeclaredRoute(address: shop.description, spec: open),
         ]
         #expect(RouteWarnings.all(of: leaking, among: []).count == 1)
-        let leading: [ProjectRoute] = [
-            ProjectRoute(address: root, spec: moved), ProjectRoute(address: shop, spec: open),
+        let leading: [DeclaredRoute] = [
+            DeclaredRoute(address: root.description, spec: moved), DeclaredRoute(address: shop.description, spec: open),
         ]
         #expect(RouteWarnings.all(of: leading, among: []).isEmpty)
         #expect(RouteWarnings.all(root, moved, among: []).count == 1)
-        let renamed: [ProjectRoute] = [
-            ProjectRoute(address: root, spec: guarded), ProjectRoute(address: old, spec: moved),
+        let renamed: [DeclaredRoute] = [
+            DeclaredRoute(address: root.description, spec: guarded),
+            DeclaredRoute(address: old.description, spec: moved),
         ]
         #expect(RouteWarnings.all(of: renamed, among: []).isEmpty)
     }

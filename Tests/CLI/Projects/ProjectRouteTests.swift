@@ -115,25 +115,11 @@ import Testing
         #expect(plan.refused.first?.line == 5)
     }
 
-    @Test func `a route for which nobody knows a port stops a deploy before it begins`() async throws {
-        let route = ProjectRoute(address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a", service: "a"))
-        func check(_ service: ServiceSpec, _ daemon: FakeDaemon) async throws {
-            daemon.on("GET /v1/routes", .ok(ItemList<WebRouteView>(items: [], index: 1)))
-            let plan = try Self.plan("name: a\nservices: {a: {image: a, x-hivemind: {routes: [\(route.address)]}}}\n")
-            try await DeployedRoutes(plan).checkPorts(Client(transport: daemon, namespace: nil), of: [service]) {
-                PutAppRequest(services: [service])
-            }
-        }
-        let service = ServiceSpec(name: "a", image: "a")
-        let refusing = FakeDaemon().on("POST /v1/apps/a/plan", .problem(Problem(.badRequest, "nothing says the port")))
-        let error = await #expect(throws: CLIError.self) { try await check(service, refusing) }
-        #expect(error?.message.contains("nothing was deployed") == true && error?.hint?.contains("port: 8080") == true)
-        // What else is in the way is the deploy's to say; and who publishes a port is not asked about.
-        try await check(service, FakeDaemon().on("POST /v1/apps/a/plan", .problem(Problem(.notFound, "no secret"))))
-        var open = service
-        open.ports = [PortSpec(hostPort: nil, containerPort: 80)]
-        try await check(open, refusing)
-        #expect(refusing.log.count { $0.hasPrefix("POST") } == 1)
+    @Test func `the routes of a file are in the specs of their services`() throws {
+        let plan = try Self.plan(
+            "name: a\nservices: {a: {image: a}, b: {image: b, x-hivemind: {routes: [b.example]}}}\n")
+        let route = DeclaredRoute(address: "b.example", spec: WebRouteSpec(app: "a", service: "b"))
+        #expect(plan.services.map(\.routes) == [nil, [route]])
     }
 
     @Test func `a mounted file that another one has replaced makes its service another one`() throws {

@@ -71,6 +71,7 @@ import Testing
         spec.options?.postStartHooks = [hook]
         spec.options?.preStopHooks = [hook]
         spec.automation = try? JSON.decode(ServiceAutomation.self, from: Data(automation.utf8))
+        spec.routes = try? JSON.decode([DeclaredRoute].self, from: Data(routes.utf8))
         spec.discovery = ServiceDiscovery(
             headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
         spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
@@ -102,6 +103,15 @@ import Testing
          "standbys": [{"mount": "/d", "every_seconds": 60, "failover": "auto", "node": "a"}],
          "autoscale": {"min": 0, "max": 2, "cpu_percent": 1, "memory_percent": 1, "requests_per_second": 1,
             "command": ["a"], "per_replica": 1, "command_service": "a", "idle_milliseconds": 60000}}
+        """
+
+    private static let routes = """
+        [{"address": "a.example", "spec": {"app": "web", "service": "web", "port": 80, "weight": 1, "https": "only",
+            "shares": [{"app": "next", "service": "a", "port": 80, "weight": 1}], "certificate": "a", "users": "b",
+            "strip_path": true, "redirect": "https://b.example", "maintenance": true, "timeout_milliseconds": 1000,
+            "body_bytes_max": 1, "requests_per_second": 1, "allow": ["192.0.2.0/24"], "sticky": true, "http2": true,
+            "balance": "service", "headers": {"A": "b"}, "proxy_protocol": true, "log_queries": true,
+            "tracing": true, "trace_sample_rate": 0.5}}]
         """
 
     private static let probes: [HealthCheck.Probe] = [
@@ -140,6 +150,7 @@ import Testing
                 guard let number = value as? Int else { return ["\(path): no number"] }
                 if let least = schema["minimum"] as? Int, number < least { found.append("\(path): \(number)") }
                 if let most = schema["maximum"] as? Int, number > most { found.append("\(path): \(number)") }
+            case "number": if !(value is Double) { found.append("\(path): no number") }
             case "boolean": if !(value is Bool) { found.append("\(path): no boolean") }
             case "array":
                 guard let list = value as? [Any], let items = schema["items"] as? [String: Any] else {

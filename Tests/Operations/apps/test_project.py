@@ -34,7 +34,7 @@ class Declarations(NodeTest):
             "backup": {"schedule": RARELY, "to": target, "keep": 3},
             "standby": {"every": "2m", "failover": "auto"},
         }
-        shop.up()
+        self.assertIn("has no copy, because there is no other node", shop.up().stderr)
         tasks, job = shop.tasks(), shop.crons()["shop-tidy"]["spec"]["service"]
         self.assertEqual((job["command"], job["environment"]), (["tidy", "--all"], {"A": "1"}))
         self.assertEqual((shop.backups()[target]["keep"], shop.standby()["every_seconds"]), (3, 120))
@@ -59,6 +59,32 @@ class Declarations(NodeTest):
         self.assertEqual((list(shop.backups()), shop.tasks()), ([target], tasks))
         shop.cli("down")
         self.assertEqual((shop.crons(), shop.backups(), shop.standby()), ({}, {}, None))
+
+    def test_routes_follow_the_release(self):
+        site = Project(self.one, "site", restart="always")
+
+        def routes():
+            items = self.one.api("GET", "/v1/routes?consistency=linearizable")["items"]
+            return {item["domain"]: item["port"] for item in items}
+
+        site.extra["routes"] = [{"domain": name, "port": 80} for name in ("a.test", "b.test")]
+        self.assertIn("https://a.test routes to site/web:80", site.up().stderr)
+        self.one.cli("route", "add", "manual.test", "--app", "site", "--port", "1")
+        tasks, first = site.tasks(), routes()
+        site.extra["routes"] = [{"domain": "a.test", "port": 81}]
+        site.up()
+        self.assertEqual((routes(), site.tasks()), ({"a.test": 81, "manual.test": 1}, tasks))
+        self.one.cli("rollback", "site")
+        self.assertEqual((routes(), site.tasks()), (first, tasks))
+        site.web["command"] = "crash"
+        site.up(code=8)
+        self.assertEqual(routes(), first)
+
+        self.assertIn("part of the release", self.one.cli("route", "rm", "b.test", "--yes").stderr)
+        self.one.cli("app", "update", "site", "--env", "A=1")
+        self.assertEqual(routes(), {"a.test": 80, "manual.test": 1})
+        site.cli("down")
+        self.assertEqual(routes(), {})
 
     def test_down_finds_an_app_without_its_compose_file(self):
         wiki = self.project("wiki")

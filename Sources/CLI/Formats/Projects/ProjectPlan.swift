@@ -215,6 +215,9 @@ package struct ProjectPlan: Sendable {
                     at: service.place(of: RouteMapping.key)))
         }
         routes += web.routes
+        guard !web.routes.isEmpty, let index = services.indices.last else { return }
+        services[index].routes = web.routes.map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
+            .sorted { $0.address < $1.address }
     }
 
     /// Only a service whose IPC namespace is in use becomes shareable, so that `ipc: shareable` alone changes nothing.

@@ -30,7 +30,11 @@ package struct ProjectRelease: Sendable {
             plan.keep(oldForm: old, of: ground.present)
         }
         var services: [ServiceSpec] = plan.services
-        for index in services.indices { services[index].labels[OriginLabel.compose] = project.name }
+        for index in services.indices {
+            services[index].labels[OriginLabel.compose] = project.name
+            // Without a list, the service would keep the routes that have left the file.
+            services[index].routes = services[index].routes ?? []
+        }
         // As with Docker, the services of another profile keep running.
         let others: Set<String> = Set(project.leftOut.map { ObjectName.make($0) })
         let own: Set<String> = Set(services.map(\.name))

@@ -40,15 +40,7 @@ package enum SentProject {
         ground.volumes = volumes
         let plan = ProjectPlan(project, on: ground)
         var findings = project.remarkFindings.map(shown)
-        for finding in plan.findings {
-            var view = shown(Finding(finding))
-            if finding.verdict == .honoured, finding.key.hasPrefix("\(RouteMapping.key).routes") {
-                // Whoever gets the answer deploys services alone.
-                view.verdict = .changed
-                view.message = "the route is not created; add it after the deploy, or use `hivemind up`"
-            }
-            findings.append(view)
-        }
+        findings += plan.findings.map { shown(Finding($0)) }
         for volume in project.volumes where volume.isExternal {
             let own = volume.nameHere
             guard !volumes.contains(where: { ReplicaVolumes.stands(own, for: $0) }) else { continue }

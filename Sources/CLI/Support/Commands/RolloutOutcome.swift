@@ -16,11 +16,10 @@ package struct RolloutOutcome: Sendable {
     var isWayBack: Bool
     /// Paths of services at which what was asked for mounts something itself.
     package var namedMounts: [String: Set<String>]
-    package var steps: (any DeploySteps)?
+    /// The deploy writes a secret or a config, so it changes something even without a new release.
+    package var changesFiles: Bool = false
     /// A failed declaration is only a warning, also for a deploy.
     package var toleratesDeclarations: Bool = false
-    /// The previous release may have declared objects that this change removes.
-    package var hadDeclarations: Bool = false
 
     package init(
         client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,
@@ -50,35 +49,31 @@ package struct RolloutOutcome: Sendable {
             ?? answer.value.rollout.flatMap { $0.state == .running && $0.rest == nil ? $0.id : nil }
         if wait.isNotWaiting {
             try await showOperation(operation, answer)
-            _ = try await steps?.complete()
             return await showKept(answer.value)
         }
         let watch = RolloutWatch(
             client: client, app: app, terminal: terminal, timeout: try wait.deadline(), started: started)
         let isUnchanged = answer.status == 200 && operation == nil
-        let rollout: RolloutView?? = try await terminal.untilInterrupted {
-            if let operation {
-                return try await watch.operation(operation) { await announce(release: $0, remaining: $1) }
-            }
+        // Without a new release, declarations may still be retried or resumed. The last operation reports them.
+        let declares: Bool = answer.value.services.contains { $0.spec.automation != nil || $0.spec.routes != nil }
+        let last: String? = answer.value.rollout.flatMap { declares && $0.state == .succeeded ? $0.id : nil }
+        let followed: OperationView?? = try await terminal.untilInterrupted {
+            if let operation { return try await watch.follow(operation) { await announce($0, remaining: $1) } }
             if !isUnchanged { _ = try await watch.settled() }
-            return nil
+            guard let last, DryRun.current == nil else { return nil }
+            return try await watch.follow(last)
         }
-        guard let ended = rollout else {
-            let again = steps?.pending.map { ", or run this command again to \($0)" } ?? ""
+        guard let ended = followed else {
             throw CLIError(
                 .interrupted, "stopped waiting; the \(verb) of `\(app)` continues",
-                hint: "run `hivemind app info \(app)\(output.context)` to see its progress\(again)")
+                hint: "run `hivemind app info \(app)\(output.context)` to see its progress")
         }
-        if let ended {
-            if ended.state == .rolledBack || ended.state == .failed { await steps?.revert() }
-            try await check(ended)
-        }
+        if let ended { try await check(ended.rollout) }
         let view: Answer<AppView> = try await watch.current()
         try output.show(json: view.body, names: [app]) { AppText.summary(view.value).rendered($0) }
-        let hasOtherChanges = try await steps?.complete() ?? false
         if isUnchanged, doubts.isEmpty {
             output.note(
-                hasOtherChanges
+                changesFiles
                     ? "the services of `\(app)` are up to date, so no new release was created"
                     : "app `\(app)` is up to date: nothing to change")
         }
@@ -100,18 +95,32 @@ package struct RolloutOutcome: Sendable {
             return output.next("app start \(app)")
         }
         if tellRest(view.value) { return }
-        if hadDeclarations || view.value.services.contains(where: { $0.spec.automation != nil }) {
+        let isStrict: Bool = verb == "deploy" && !toleratesDeclarations
+        if let ended, ended.notes != nil {
+            try report(ended, isStrict: isStrict)
+        } else if view.value.services.contains(where: { $0.spec.automation != nil }) {
+            // The operations of version 0.3.0 end before the declarations are written.
             let key: ObjectKey = ObjectKey(namespace: view.value.namespace, name: app)
-            try await DeclarationWatch.wait(
-                for: key, isStrict: verb == "deploy" && !toleratesDeclarations, client, output)
+            try await DeclarationWatch.wait(for: key, isStrict: isStrict, client, output)
         }
         output.next("logs \(app) -f", "ps \(app)")
     }
 
+    /// Prints the routes and declarations of a finished operation.
+    /// - Parameter isStrict: a failed declaration is an error. Any other failure always is.
+    package func report(_ operation: OperationView, isStrict: Bool) throws {
+        for line in operation.notes ?? [] where verb == "deploy" { output.note(line.printable) }
+        let failures: [Reason] = operation.failures ?? []
+        let fatal: Reason? = failures.first { isStrict || $0.code != .waiting }
+        show((operation.warnings ?? []) + failures.filter { $0 != fatal })
+        guard let fatal else { return }
+        throw CLIError(.deployFailed, "app `\(app)` is deployed, but \(fatal.message)", hint: fatal.hint)
+    }
+
     /// Prints where the app serves, so that the user need not wait while the release is watched.
-    private func announce(release: Int, remaining: Duration) async {
+    private func announce(_ operation: OperationView, remaining: Duration) async {
         let end = terminal.elapsed() + remaining
-        var addresses = await steps?.startEarly() ?? []
+        var addresses: [String] = operation.urls ?? []
         guard !output.format.isForPrograms else { return }
         // The summary has the addresses too, so a failed read is not reported here.
         if let view = try? await client.call(AppAPI.get, app).value {
@@ -124,10 +133,9 @@ package struct RolloutOutcome: Sendable {
         output.note("app `\(app)` is ready\(addresses.isEmpty ? "" : " at:")")
         for address in addresses { output.note("  \(address.printable)") }
         let seconds = max(1, Int(((end - terminal.elapsed()) / .seconds(1)).rounded(.up)))
-        let advice =
-            steps?.pending.map { "keep this command running to \($0)" }
-            ?? "Ctrl-C is safe: the rollout continues in the cluster"
-        output.note("watching release \(release) for \(plural(seconds, "more second")); \(advice)")
+        output.note(
+            "watching release \(operation.rollout.release) for \(plural(seconds, "more second")); "
+                + "Ctrl-C is safe: the rollout continues in the cluster")
     }
 
     /// Of a release that goes no further by itself: why, and what goes on.

@@ -31,11 +31,14 @@ package struct RolloutWatch: Sendable {
     }
 
     /// Until the operation is not `running` any more, or rests.
-    /// - Parameter whenServing: called once, when every replica serves the release and it is only being watched.
     /// - Throws: `CLIError` with `.timeout` when the time is over.
-    package func operation(
-        _ id: String, whenServing: ((_ release: Int, _ remaining: Duration) async -> Void)? = nil
-    ) async throws -> RolloutView {
+    package func operation(_ id: String) async throws -> RolloutView { try await follow(id).rollout }
+
+    /// Like `operation`, with the outcome of the release's routes and declarations.
+    /// - Parameter whenServing: called once, when every replica serves the release and it is only being watched.
+    package func follow(
+        _ id: String, whenServing: ((OperationView, _ remaining: Duration) async -> Void)? = nil
+    ) async throws -> OperationView {
         var isAnnounced = false
         var progress = Progress(terminal: terminal)
         var tasks = TaskLines()
@@ -50,9 +53,9 @@ package struct RolloutWatch: Sendable {
             if let whenServing, !isAnnounced, let remaining = view.value.watchRemainingMs, remaining > 0 {
                 isAnnounced = true
                 progress.clear()
-                await whenServing(rollout.release, .milliseconds(remaining))
+                await whenServing(view.value, .milliseconds(remaining))
             }
-            return rollout.state == .running && rollout.rest == nil ? nil : rollout
+            return rollout.state == .running && rollout.rest == nil ? nil : view.value
         }
     }
 

@@ -54,6 +54,7 @@ package final class NodeBackend: Sendable {
         labels: ["result=\"completed\"", "result=\"failed\""])
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
+    let releaseChecks = ReleaseChecks()
     let operators = Mutex<[any ServiceOperator]>([])
     let deployHooks = Mutex<[any DeployHook]>([])
     package let standbys = StandbyReports()

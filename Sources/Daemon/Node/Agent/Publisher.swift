@@ -23,6 +23,7 @@ package final class Publisher: Service {
     /// The index of the newest tables that were applied, or that failed to apply.
     private let attempted: Mutex<UInt64> = Mutex(0)
     private let refused = Mutex<[PublishedPort]>([])
+    private let inForce = Atomic<UInt64>(0)
 
     /// - Parameter hasSharedIPv6: whether the containers of all nodes are reached by IPv6; `refresh` when that changes.
     package init(
@@ -41,6 +42,12 @@ package final class Publisher: Service {
 
     /// Ports that could not be published because a program of the host listens there.
     package var refusedPorts: [PublishedPort] { refused.withLock { $0 } }
+
+    /// The names and rules of this node follow the state up to this index.
+    package var indexInForce: UInt64 { inForce.load(ordering: .relaxed) }
+
+    /// Also for an index that needs no new tables.
+    package func confirm(_ index: UInt64) { inForce.max(index, ordering: .relaxed) }
 
     package func publish(_ names: NameTable, _ balancing: BalancingTable) {
         latest.withLock { $0 = (names, balancing) }
@@ -96,6 +103,7 @@ package final class Publisher: Service {
                 for port in refused where !before.contains(port) {
                     log.error("cannot publish port: another program uses it", metadata: ["port": "\(port)"])
                 }
+                confirm(index)
                 done(index)
             } catch {
                 log.warning("cannot apply network rules; will retry", metadata: ["error": "\(error)"])

@@ -119,8 +119,7 @@ package struct AppDeploy: AsyncParsableCommand {
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
-        var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
-        outcome.steps = RouteSteps(routes, client, output)
+        let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
         if canary != nil, domain.isEmpty { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
     }

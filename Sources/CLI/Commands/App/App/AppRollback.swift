@@ -12,10 +12,10 @@ package struct AppRollback: AsyncParsableCommand {
         discussion: """
             By default, rolls back to the most recent successful release that differs from
             the current one. The rollback is a new release with the exact images of the old
-            one, even if their tags have moved. It restores the files, configs and secrets
-            that `up` or `import` deployed with that release. Replica counts, volumes and
-            routes are not changed. Other secrets and configs are restored only if nothing
-            else differs. Waits for the rollout and uses the same exit codes as
+            one, even if their tags have moved. It restores the routes, files, configs
+            and secrets that were deployed with that release. Replica counts, volumes and
+            routes from `route add` are not changed. Other secrets and configs are restored
+            only if nothing else differs. Waits for the rollout and uses the exit codes of
             `hivemind app deploy`.
 
             Examples:
@@ -59,8 +59,7 @@ package struct AppRollback: AsyncParsableCommand {
         for service in answer.value.services {
             try terminal.warn(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)
         }
-        var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
-        outcome.hadDeclarations = true
+        let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
         try await outcome.finish(answer, wait: wait, started: started)
     }
 

@@ -146,10 +146,7 @@ package struct UpCommand: AsyncParsableCommand {
         }
         var outcome = RolloutOutcome(client: client, output: output, app: made.app, verb: "deploy")
         outcome.toleratesDeclarations = loaded != nil
-        outcome.steps = RouteSteps(
-            DeployedRoutes(made), client, output, changesFiles: checked?.changedFiles?.isEmpty == false,
-            restartsServices: !same.isEmpty)
-        outcome.hadDeclarations = deploy.current?.services.contains { $0.automation != nil } ?? false
+        outcome.changesFiles = checked?.changedFiles?.isEmpty == false
         outcome.namedMounts = Dictionary(
             services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
         do { try await outcome.finish(answer, wait: wait, started: started) } catch let error as CLIError {

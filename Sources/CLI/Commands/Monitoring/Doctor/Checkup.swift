@@ -52,10 +52,11 @@ package struct Checkup: Sendable {
         async let certificates = part("certificates", certificates)
         async let alerts = part("alerts", alerts)
         async let apps = part("apps", apps)
+        async let routes = part("routes", routes)
         async let fleet = part("fleet", fleet)
         async let controllers = part("controllers", controllers)
         async let unlimited = unlimitedWork()
-        let looked = await [nodes, network, disks, certificates, apps, fleet, controllers].flatMap(\.self)
+        let looked = await [nodes, network, disks, certificates, apps, routes, fleet, controllers].flatMap(\.self)
         // Where a line sends people to the same command already, an alert adds nothing.
         let open = await alerts.filter { alert in
             guard let remedy = alert.remedy else { return true }
@@ -180,6 +181,19 @@ package struct Checkup: Sendable {
                     ? "the node's certificate has expired"
                     : "the node's certificate expires in \(plural(days, "day"))",
                 remedy: "hivemind security certs renew \(certificate.node)")
+        }
+    }
+
+    private func routes() async throws -> [Finding] {
+        let routes: [WebRouteView]
+        do {
+            routes = try await client.call(RouteAPI.list).value.items
+        } catch let error as CLIError where error.exit == .notFound {
+            // Nodes of 0.1.0 have no routes.
+            return []
+        }
+        return routes.filter { $0.state == .failing }.compactMap { route in
+            route.reason.map { Finding(about: "route `\(route.address)`", problem: $0.message, remedy: $0.hint) }
         }
     }
 

@@ -120,7 +120,11 @@ package struct RouteAdd: AsyncParsableCommand {
                 reset ? "--reset clears the app of route `\(address)`" : "route `\(address)` does not exist yet"
             throw CLIError.usage("--app is required: \(why)", hint: "specify the app with --app NAME")
         }
-        if let known, known.app != name { throw DeployedRoutes.conflict(address, known.app) }
+        if let known, known.app != name {
+            throw CLIError(
+                .conflict, "`\(address)` already routes to app `\(known.app)`: nothing was changed",
+                hint: "delete the existing route first: hivemind route rm \(address)")
+        }
         let wanted: WebRouteSpec = try spec(changing: known ?? WebRouteSpec(app: name))
         let answer = try await client.call(RouteAPI.put, address, body: wanted)
         try output.show(json: answer.body, names: [address.description]) { _ in
@@ -203,10 +207,5 @@ package struct RouteAdd: AsyncParsableCommand {
 
 /// Words for routes that several verbs share.
 package enum RouteText {
-    package static func goal(_ route: WebRouteView) -> String {
-        if let redirect = route.spec.redirect { return redirect }
-        let goals = route.spec.goals
-        return goals.count == 1
-            ? "\(goals[0])" : goals.map { "\($0) (\($0.weight))" }.joined(separator: ", ")
-    }
+    package static func goal(_ route: WebRouteView) -> String { route.spec.targetText }
 }

@@ -1,71 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Model
-internal import Projects
 
-/// What is allowed of a route, and seldom meant. Pure.
-enum RouteWarnings {
-    /// Of routes that are put together: each is judged beside all the others, and nothing is said twice.
-    /// - Parameter others: the routes that there are; these may be among them.
-    static func all(of routes: [ProjectRoute], among others: [WebRouteView]) -> [String] {
-        var domains: [String: [WebAddress: WebRouteSpec]] = [:]
-        for other in others { domains[other.domain, default: [:]][other.address] = other.spec }
-        for route in routes { domains[route.address.domain, default: [:]][route.address] = route.spec }
-        var warnings: [String] = []
-        for route in routes {
-            let found: [String] = about(route.address, route.spec, specs: domains[route.address.domain] ?? [:])
-            for warning in found where !warnings.contains(warning) { warnings.append(warning) }
-        }
-        return warnings
-    }
-
-    /// - Parameter others: the routes that there are.
+extension RouteWarnings {
+    /// - Parameter others: the routes that exist.
     static func all(_ address: WebAddress, _ spec: WebRouteSpec, among others: [WebRouteView]) -> [String] {
-        all(of: [ProjectRoute(address: address, spec: spec)], among: others)
-    }
-
-    /// - Parameter specs: of all routes of its domain, itself too.
-    private static func about(_ address: WebAddress, _ spec: WebRouteSpec, specs: [WebAddress: WebRouteSpec])
-        -> [String]
-    {
-        let addresses: [WebAddress] = specs.keys.sorted()
-        var warnings: [String] = []
-        // One that redirects lets nobody come to an app.
-        for route in addresses where specs[route]?.redirect == nil {
-            // The one that would take its requests without it.
-            let above: WebAddress? = taker(of: route.path, among: addresses.filter { $0 != route })
-            guard let plain = above, route == address || plain == address else { continue }
-            var missing: [String] = []
-            if specs[plain]?.allow != nil, specs[route]?.allow == nil { missing.append("--allow") }
-            if specs[plain]?.users != nil, specs[route]?.users == nil { missing.append("--users") }
-            if missing.isEmpty { continue }
-            let flags: String = missing.joined(separator: " and ")
-            let who: String = route.match == nil ? "any client" : "any client that sends the header"
-            warnings.append("`\(route)` lacks the \(flags) of `\(plain)`, so \(who) can access it")
-        }
-        if let redirect = spec.redirect, leadsBack(redirect, to: address, spec, among: addresses) {
-            warnings.append("`\(address)` redirects to itself, which may cause a redirect loop")
-        }
-        return warnings
-    }
-
-    /// The route that takes requests for a path, whatever their headers.
-    private static func taker(of path: String, among routes: [WebAddress]) -> WebAddress? {
-        let fitting: [WebAddress] = routes.filter { (route: WebAddress) -> Bool in
-            route.match == nil && (route.path == "/" || "\(path)/".hasPrefix("\(route.path)/"))
-        }
-        return fitting.max()
-    }
-
-    private static func leadsBack(
-        _ redirect: String, to address: WebAddress, _ spec: WebRouteSpec, among routes: [WebAddress]
-    ) -> Bool {
-        guard let goal = try? WebAddress(redirect), goal.domain == address.domain else { return false }
-        if goal.path == "/" { return address.path == "/" || spec.stripPath != true }
-        // A route with a longer path takes them there.
-        if let next = taker(of: goal.path, among: routes), next.path.utf8.count > address.path.utf8.count {
-            return false
-        }
-        return address.path == "/" || "\(goal.path)/".hasPrefix("\(address.path)/")
+        all(
+            of: [DeclaredRoute(address: address.description, spec: spec)],
+            among: others.map { DeclaredRoute(address: $0.address.description, spec: $0.spec) })
     }
 }

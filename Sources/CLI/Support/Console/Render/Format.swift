@@ -89,6 +89,8 @@ package enum Format {
         // Else a running rollout has a reason only while it rolls back.
         case .running where rollout.isTakenBack: "release \(rollout.release) aborted, rolling back, \(count) done"
         case .running where rollout.reason != nil: "release \(rollout.release) failed, rolling back, \(count) done"
+        case .running where rollout.updated == rollout.total && rollout.waitsFor != nil:
+            "release \(rollout.release), \(count) updated, \(rollout.waitsFor?.message.printable ?? "")"
         case .running where rollout.updated == rollout.total:
             "release \(rollout.release), \(count) updated, checking that it stays healthy"
         case .rolledBack where rollout.isTakenBack:

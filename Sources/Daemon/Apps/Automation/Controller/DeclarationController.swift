@@ -114,6 +114,17 @@ package final class DeclarationController: Controller {
         }
     }
 
+    /// Keeps the operation of a deploy running until the app's declarations are written or have failed.
+    package static func registerReleaseCheck(with backend: NodeBackend) {
+        backend.registerReleaseCheck { [state = backend.state] app in
+            try await state.read { view in
+                guard try AutomationPlan.mayDeclare(app, view) else { return ReleaseStatus() }
+                return try DeclarationStatus(view, namespace: app.namespace, now: Clock.now())
+                    .releaseStatus(of: app.name, nodeCount: try view.nodes().count)
+            }
+        }
+    }
+
     /// Deletes the failure records of an app, so that its steps do not wait for their retry.
     static func retryFailures(of app: ObjectKey, _ backend: NodeBackend) async throws {
         let failures = try await backend.state.read {

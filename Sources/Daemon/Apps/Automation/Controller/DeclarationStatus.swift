@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import AutomationPlan
+internal import Backend
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -37,6 +38,29 @@ struct DeclarationStatus: Sendable {
             items.append(item)
         }
         resolved = failures.keys.sorted { $0.recordName < $1.recordName }
+    }
+
+    func releaseStatus(of app: String, nodeCount: Int) -> ReleaseStatus {
+        var status: ReleaseStatus = ReleaseStatus()
+        // An object that is being removed no longer names its app.
+        for view in items.map(\.view) where view.app == app || view.state == .removing {
+            switch view.state {
+            case .pending, .removing: status.waitsFor = "\(view.id)"
+            case .failed:
+                status.failures.append(
+                    Reason(
+                        .waiting, "a declaration failed: \(view.reason?.message ?? view.id.description)",
+                        hint: (view.reason?.hint.map { "\($0); " } ?? "") + "the cluster retries every minute"))
+            case .active where view.kind == .standby && nodeCount < 2:
+                status.warnings.append(
+                    Reason(
+                        .waiting, "\(view.id) has no copy, because there is no other node",
+                        hint: "the copy starts when a second node joins; until then, only a backup protects the data"))
+            case .active: status.notes.append("\(view.id) is active")
+            case .waiting: status.notes.append("\(view.id) starts when a task uses the volume")
+            }
+        }
+        return status
     }
 
     /// A step with other settings has another key, so a corrected declaration is tried immediately.

@@ -7,10 +7,12 @@ internal import Secrets
 internal import Store
 
 extension PutAppRequest {
-    /// The secrets that only backups use. They are not part of the release: a rollback must not restore old access keys.
+    /// The secrets that only backups or routes use. They are not part of the release: a rollback must not restore old
+    /// access keys or an expired certificate.
     package var backupSecrets: Set<FileKey> {
         let names: [String] = services.flatMap { $0.automation?.backups ?? [] }.compactMap(\.rule.bucket?.credentials)
-        return Set(names.map { FileKey(.secret, $0) }).subtracting(services.flatMap(\.fileKeys))
+        let routed: [String] = services.flatMap { $0.routes ?? [] }.flatMap(\.spec.secretNames)
+        return Set((names + routed).map { FileKey(.secret, $0) }).subtracting(services.flatMap(\.fileKeys))
     }
 }
 
@@ -106,12 +108,14 @@ extension NodeBackend {
     func rollbackWarnings(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws
         -> [Reason]
     {
-        // A deploy writes its routes after its release, and before the next one.
+        // Only routes outside the release are reported. They were written after one release and before the next.
         let next = releases.filter { $0.number > target.number }.compactMap { $0.rollout?.deployIndex }.min()
         let (present, own, routes) = try await state.read { view in
             (
                 try view.services(of: key).filter { !$0.removed }.map(\.spec), try view.ownFiles(of: key),
-                try view.webRoutes(namespace: key.namespace).filter { $0.app == key && $0.version > next ?? .max }
+                try view.webRoutes(to: key).filter {
+                    try $0.version > next ?? .max && view.routeOwners($0.address).isEmpty
+                }
             )
         }
         return RollbackGaps.reasons(wanted: target.services, got: present, own: own, routes: routes.map(\.address))

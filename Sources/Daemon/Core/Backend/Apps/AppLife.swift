@@ -85,6 +85,7 @@ extension NodeBackend {
         let losses: [DeployLoss] = DeployLoss.between(present, target.services).filter { $0.kind != .replicas }
         // The answer to a dry run has no app.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
+        try await checkRoutes(restoring: AppSpec(key: key, services: target.services))
         let (index, effect) = try await write(
             .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
         var result = try await written(key, index, effect)

@@ -273,28 +273,6 @@ extension NodeBackend {
         return index
     }
 
-    package func operation(_ id: String) async throws -> OperationView {
-        let minHealthy = Int64(minHealthy / .milliseconds(1))
-        let found = try await state.read { state -> OperationView? in
-            guard let rollout = try state.rollout(id: id), var picture = try AppPicture(state, rollout.app) else {
-                return nil
-            }
-            var view = OperationView(
-                id: id, kind: "deploy", app: rollout.app.name, namespace: rollout.app.namespace,
-                rollout: Views.rollout(rollout, picture))
-            if rollout.id == picture.rollout?.id {
-                picture.minHealthyMilliseconds = minHealthy
-                view.watchRemainingMs = Rollout.remainingWatch(picture, now: Clock.now())
-            }
-            return view
-        }
-        guard let found else {
-            throw Problem(
-                .notFound, "no operation `\(id)`", hint: "only the last 10 deploys of an app are kept as operations")
-        }
-        return found
-    }
-
     /// The containers of a job go by its id: whoever says its name is told that.
     static func unknownApp(_ key: ObjectKey, in state: StateView) throws -> Problem {
         guard let job = try state.jobs(namespace: key.namespace, name: key.name, limit: 1).first else {

@@ -25,7 +25,7 @@ enum RollbackGaps {
             let names = routes.prefix(5).map { "`\($0)`" }.joined(separator: ", ")
             reasons.append(
                 Reason(
-                    .rolledBack, "routes are not rolled back; these changed after that release: \(names)",
+                    .rolledBack, "routes outside the release are not rolled back; these changed after it: \(names)",
                     hint: "hivemind route ls"))
         }
         return reasons

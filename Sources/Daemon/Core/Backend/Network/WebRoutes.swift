@@ -2,6 +2,7 @@
 package import APIModel
 internal import DaemonSupport
 internal import FoundationEssentials
+internal import HTTPAPI
 internal import HTTPClient
 package import Model
 internal import Orchestrator
@@ -12,20 +13,36 @@ internal import WebRouting
 /// Web routes and their certificates.
 extension NodeBackend {
     package func webRoutes(namespace: String?) async throws -> ItemList<WebRouteView> {
+        try await webRoutes { try $0.webRoutes(namespace: namespace) }
+    }
+
+    /// Also those that the app shares with others.
+    func webRoutes(leadingTo app: ObjectKey) async throws -> [WebRouteView] {
+        try await webRoutes { view in
+            try view.webRoutes(namespace: app.namespace).filter { $0.spec.goals.contains { $0.app == app.name } }
+        }.items
+    }
+
+    /// - Parameter checksPorts: asks the nodes whether the tasks listen on the routes' ports.
+    func webRoutes(checksPorts: Bool = true, _ rows: @escaping @Sendable (StateView) throws -> [WebRouteRow])
+        async throws -> ItemList<WebRouteView>
+    {
         let obstacles = webObstacles.all
+        let closed: [ServicePort: String] = checksPorts ? try await closedPorts(of: rows) : [:]
         return try await list { view in
             var look = try RouteLook(view, obstacles)
-            return try view.webRoutes(namespace: namespace).map { try look.view($0) }
+            look.closedPorts = closed
+            return try rows(view).map { try look.view($0) }
         }
     }
 
-    package func webRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteView {
-        let obstacles = webObstacles.all
-        let route = try await state.read { view -> WebRouteView? in
-            guard let row = try view.webRoute(address), row.namespace == namespace else { return nil }
-            var look = try RouteLook(view, obstacles)
-            return try look.view(row)
-        }
+    package func webRoute(_ address: WebAddress, namespace: String, checksPorts: Bool = true) async throws
+        -> WebRouteView
+    {
+        let route: WebRouteView? = try await webRoutes(checksPorts: checksPorts) { view in
+            guard let row = try view.webRoute(address), row.namespace == namespace else { return [] }
+            return [row]
+        }.items.first
         guard let route else {
             throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
         }
@@ -47,16 +64,31 @@ extension NodeBackend {
         }
         try await refuseUnfit(spec, for: address.domain, in: namespace)
         let change = PutWebRoute(address: address, namespace: namespace, spec: spec)
+        let owner: ObjectKey? = try await declaringApp(of: address, in: namespace)
         let (index, effect) = try await write(.putWebRoute(change))
+        if effect != .unchanged { Self.warnOfDeclaration(address, by: owner) }
         let end = ContinuousClock.now + .seconds(5)
         while webObstacles.index < index, ContinuousClock.now < end { try await Task.sleep(for: .milliseconds(20)) }
-        return Written(
-            value: try await webRoute(address, namespace: namespace), created: effect == .created, index: index)
+        // A route may be added before its app listens.
+        let route: WebRouteView = try await webRoute(address, namespace: namespace, checksPorts: false)
+        return Written(value: route, created: effect == .created, index: index)
+    }
+
+    private func declaringApp(of address: WebAddress, in namespace: String) async throws -> ObjectKey? {
+        try await state.read { try $0.routeOwners(address).first { $0.namespace == namespace } }
+    }
+
+    /// The change is allowed, because released scripts turn on maintenance mode or shift weights this way.
+    private static func warnOfDeclaration(_ address: WebAddress, by app: ObjectKey?) {
+        guard let app else { return }
+        RequestContext.current?.warn(
+            "route `\(address)` is part of the release of app `\(app.name)`: if a Compose file or a chart declares "
+                + "it, change it there too, or the next deploy of that file undoes this change")
     }
 
     /// Secrets that the proxy could do nothing with.
     /// - Parameter files: those that a deploy writes before the route.
-    private func refuseUnfit(
+    func refuseUnfit(
         _ spec: WebRouteSpec, for domain: String, in namespace: String, files: [AppFile] = []
     ) async throws {
         let certificates = WebCertificates(seal: seal)
@@ -88,7 +120,7 @@ extension NodeBackend {
     }
 
     /// The one that is named. Nil where the service publishes one, which the route then follows; else what its image says.
-    private func port(of spec: WebRouteSpec, in namespace: String) async throws -> UInt16? {
+    func port(of spec: WebRouteSpec, in namespace: String) async throws -> UInt16? {
         let key = ObjectKey(namespace: namespace, name: spec.app)
         let services = try await state.read { try $0.services(of: key) }
         try refuseSecluded(spec, services)
@@ -97,7 +129,7 @@ extension NodeBackend {
         return try await port(of: spec, key, services)
     }
 
-    private func refuseSecluded(_ spec: WebRouteSpec, _ services: [ServiceRow]) throws(Problem) {
+    func refuseSecluded(_ spec: WebRouteSpec, _ services: [ServiceRow]) throws(Problem) {
         guard let service = WebPlan.service(named: spec.service, of: spec.app, services),
             let reason = WebPlan.seclusion(of: service)
         else { return }
@@ -105,7 +137,7 @@ extension NodeBackend {
     }
 
     /// - Parameter built: before a deploy, images that are made first: what they say is not known yet. Nil for an app that is there.
-    private func port(
+    func port(
         of spec: WebRouteSpec, _ key: ObjectKey, _ services: [ServiceRow], built: Set<String>? = nil
     ) async throws -> UInt16? {
         guard let service = WebPlan.service(named: spec.service, of: spec.app, services) else {
@@ -125,29 +157,6 @@ extension NodeBackend {
             hint: "specify the port, for example --port 8080")
     }
 
-    /// Routes that follow a deploy, as its plan is told of them.
-    /// - Throws: `badRequest` where nobody could say which port one leads to, `conflict` where no request could come.
-    /// - Returns: the changes that would write them.
-    func checkRoutes(_ request: PutAppRequest, of app: AppSpec) async throws -> [Change] {
-        let given = request.given ?? [:]
-        let services = app.services.map { spec in
-            ServiceRow(app: app.key, name: spec.name, replicas: spec.replicas, generation: 0, spec: spec)
-        }
-        let prefix = "image/"
-        let built = Set(given.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) })
-        var changes: [Change] = []
-        for (address, spec) in request.routes {
-            try spec.validate()
-            if spec.redirect == nil {
-                try refuseSecluded(spec, services)
-                if spec.port == nil { _ = try await port(of: spec, app.key, services, built: built) }
-            }
-            try await refuseUnfit(spec, for: address.domain, in: app.key.namespace, files: request.files ?? [])
-            changes.append(.putWebRoute(PutWebRoute(address: address, namespace: app.key.namespace, spec: spec)))
-        }
-        return changes
-    }
-
     package func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }
 
     /// - Parameter fronts: nil: nobody is believed any more.
@@ -156,7 +165,11 @@ extension NodeBackend {
     }
 
     package func removeWebRoute(_ address: WebAddress, namespace: String) async throws -> UInt64 {
-        try await write(.removeWebRoute(WebRouteChange(address: address, namespace: namespace))).index
+        let owner: ObjectKey? = try await declaringApp(of: address, in: namespace)
+        let index: UInt64 = try await write(.removeWebRoute(WebRouteChange(address: address, namespace: namespace)))
+            .index
+        Self.warnOfDeclaration(address, by: owner)
+        return index
     }
 
     package func webAuthority() async throws -> WebAuthorityView {
@@ -334,6 +347,7 @@ private struct RouteLook {
     private let acme: ACMESettings?
     private let exportsTraces: Bool
     private var apps: [ObjectKey: Served] = [:]
+    var closedPorts: [ServicePort: String] = [:]
 
     init(_ view: StateView, _ obstacles: [WebObstacle]) throws {
         self.view = view
@@ -369,13 +383,12 @@ private struct RouteLook {
         let shown = certificate(of: row)
         if reason == nil { reason = certificateRefusal(of: row) }
         let isGiven = spec.https != .off && spec.certificate != nil
-        // Not by whether its certificate is there yet: that is made a moment after the route.
-        let scheme: String = spec.https == .off ? "http" : "https"
         var answer = WebRouteView(
             address: row.address, namespace: row.namespace, spec: spec,
-            url: "\(scheme)://\(row.address)", state: state, reason: reason,
+            url: spec.url(of: row.address), state: state, reason: reason,
             certificateSource: isGiven ? "given" : shown?.source.rawValue, certificateEndsAt: shown?.endsAt,
             createdAt: row.createdAt, version: row.version)
+        if try view.routeOwners(row.address).contains(row.app) { answer.declared = true }
         if let acme, spec.https != .off, !isGiven, shown?.source != .acme {
             answer.certificateReason = CertificatePlan.refusal(of: domain, by: acme)
         }
@@ -419,6 +432,13 @@ private struct RouteLook {
             look.reason = Reason(
                 .waiting, "no replica of service `\(service.name)` is ready yet",
                 hint: "run `hivemind why app \(app.name)` to see the cause")
+        } else if isAsked, let fault = closedPorts[ServicePort(app: app, service: service.name, port: look.port ?? 80)]
+        {
+            look.state = .failing
+            look.reason = Reason(
+                .networkFailed, "requests cannot reach port \(look.port ?? 80) of service `\(service.name)`: \(fault)",
+                hint:
+                    "set the route's `port` in the Compose file, or run: hivemind route add \(row.address) --port PORT")
         }
         return look
     }

@@ -124,7 +124,7 @@ extension NodeBackend {
         for (node, ports) in await portsTakenElsewhere(among: WhyApp.published(app)) {
             items += WhyApp.taken(ports, of: app, on: node)
         }
-        items += WhyApp.domains(try await webRoutes(namespace: key.namespace).items, of: key)
+        items += WhyApp.domains(try await webRoutes(leadingTo: key), of: key)
         causes += WhyView.Cause.grouped(items.filter { !grouped.contains($0) })
         causes += try await downNodes(with: key)
         items = looping + items

@@ -24,6 +24,8 @@ package enum AppSchema {
         case text(pattern: String? = nil, most: Int? = nil)
         case number(ClosedRange<Int64>)
         case flag
+        /// From 0 to 1.
+        case fraction
         case words([String])
         case list(Shape, most: Int? = nil)
         /// Texts as keys.
@@ -39,6 +41,9 @@ package enum AppSchema {
         case releaseCommand = "release_command"
         case hook, automation, schedule, backup, bucket, standby, autoscale
         case backupRule = "backup_rule"
+        case route
+        case routeSpec = "route_spec"
+        case routeShare = "route_share"
         case probe, grpc, header, discovery, ordinals
         case servicePort = "service_port"
         case dockerSocket = "docker_socket"
@@ -282,6 +287,9 @@ package enum AppSchema {
             ]
         case .hook: AutomationSchema.hook
         case .automation: AutomationSchema.automation
+        case .route: RouteSchema.route
+        case .routeSpec: RouteSchema.spec
+        case .routeShare: RouteSchema.share
         case .schedule: AutomationSchema.schedule
         case .backup: AutomationSchema.backup
         case .backupRule: AutomationSchema.backupRule
@@ -433,6 +441,7 @@ package enum AppSchema {
             "before_release", .object(.releaseCommand),
             "Command that runs once before a release replaces the service's tasks."),
         Field("automation", .object(.automation), "Declared schedules, backups, standbys and autoscaling."),
+        Field("routes", .list(.object(.route), most: 500), "Web routes to the service. Default: its present routes."),
         Field("read_only_root", .flag, "Mount the root file system read-only. Mounts stay writable."),
         Field("capabilities_add", .list(.text()), "Linux capabilities to add, such as NET_ADMIN."),
         Field("capabilities_drop", .list(.text()), "Linux capabilities to drop, or ALL."),
@@ -563,6 +572,7 @@ extension AppSchema {
         case .number(let range):
             entry = ["type": "integer", "minimum": .integer(range.lowerBound)]
             if range.upperBound < .max { entry["maximum"] = .integer(range.upperBound) }
+        case .fraction: entry = ["type": "number", "minimum": .integer(0), "maximum": .integer(1)]
         case .flag: entry = ["type": "boolean"]
         case .words(let words): entry = ["type": "string", "enum": .array(words.map { .text($0) })]
         case .list(let item, let most):

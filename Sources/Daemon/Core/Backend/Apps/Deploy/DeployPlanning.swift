@@ -16,9 +16,8 @@ extension Deployer {
         // An image without a digest is not built yet, or the plan reports why it was not found.
         try await backend.enforceScans(
             of: services.flatMap(\.containers).filter { $0.imageDigest != nil }, in: app.namespace)
-        let routes: [Change] = try await backend.checkRoutes(deploy.request, of: deploy.command.spec)
         let news: [String: String] = try await backend.news(among: given, in: app.namespace)
-        let outlook: Outlook = try await backend.outlook(of: deploy.command, news, then: routes)
+        let outlook: Outlook = try await backend.outlook(of: deploy.command, news, then: deploy.routes.changes)
         let facts: PlanFacts = try facts(of: deploy, outlook)
         if let id = options.plan { try facts.check(id, of: app) }
 

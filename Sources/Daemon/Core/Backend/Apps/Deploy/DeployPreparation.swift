@@ -20,6 +20,7 @@ struct PreparedDeploy: Sendable {
     /// For a plan: the images that were looked up, by name.
     var images: [String: ImagePlanView]
     var newVolumes: Set<String>
+    var routes: PreparedRoutes
     var warnings: [Reason]
 
     var given: [String: String] { request.given ?? [:] }
@@ -83,7 +84,9 @@ extension Deployer {
         let (chosen, images): (NodeBackend.ChosenApp, [String: ImagePlanView]) =
             options.choosesImages
             ? try await chooseImages(of: asked, request, isPlan: isPlan) : (NodeBackend.ChosenApp(spec: asked), [:])
-        command.spec = chosen.spec
+        let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
+        let routes: PreparedRoutes = try await backend.prepareRoutes(of: chosen.spec, request, unbuilt: Set(unbuilt))
+        command.spec = routes.spec
         let newVolumes: Set<String> = try await backend.checkVolumeOwners(chosen, request.volumes)
         if !isPlan || request.strict == true {
             let earlier: [String: String] =
@@ -94,7 +97,7 @@ extension Deployer {
         let taken: [Reason] = try await backend.takenPorts(chosen.spec.services)
         return PreparedDeploy(
             request: request, version: version, present: present, asked: asked, chosen: chosen, command: command,
-            images: images, newVolumes: newVolumes, warnings: chosen.doubts + shared + taken)
+            images: images, newVolumes: newVolumes, routes: routes, warnings: chosen.doubts + shared + taken)
     }
 
     /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
@@ -114,11 +117,6 @@ extension Deployer {
                     .invalidSpec, "files: \(file.kind.rawValue) `\(file.name)` is listed twice, or no service uses it")
             }
             try permit(.write, file.kind == .secret ? .secret : .config)
-        }
-        for (_, route) in request.routes {
-            try permit(.write, .route)
-            // The plan reads these secrets to check them.
-            if route.users != nil || route.certificate != nil { try permit(.read, .secret) }
         }
     }
 

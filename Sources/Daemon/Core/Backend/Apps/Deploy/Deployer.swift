@@ -73,6 +73,10 @@ package struct Deployer: Sendable {
 
     private func write(_ deploy: PreparedDeploy, idempotencyKey: String?) async throws -> Written<AppView> {
         var command: PutApp = deploy.command
+        // Routes outside the release must not be rejected once it is written.
+        if !deploy.routes.changes.isEmpty {
+            _ = try await backend.outlook(of: command, [:], then: deploy.routes.changes)
+        }
         if DryRun.current == nil { try await backend.stageLargeFiles(of: &command) }
         let (index, effect) = try await backend.write(.putApp(command), idempotencyKey: idempotencyKey)
         // The key belongs to the release alone.
@@ -91,9 +95,9 @@ package struct Deployer: Sendable {
         var written = Written(value: try await backend.app(key), created: false, index: index, operation: nil)
         if !deploy.warnings.isEmpty { written.value.warnings = (written.value.warnings ?? []) + deploy.warnings }
         if deploy.version != nil { written.value.losses = [] }
-        guard case .rollout(let id, let created) = effect else { return written }
-        (written.operation, written.created) = (id, created)
-        guard !created else { return written }
+        if case .rollout(let id, let created) = effect { (written.operation, written.created) = (id, created) }
+        try await backend.applyRoutes(deploy.routes, after: written.operation)
+        guard let id = written.operation, !written.created else { return written }
         // The state adjusts a release, and the app may have a newer one by now.
         let release: [ServiceSpec]? = try await backend.state.read { view in
             try view.releases(of: key).first { $0.rollout?.id == id }?.services

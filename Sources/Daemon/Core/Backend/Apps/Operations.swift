@@ -1,0 +1,235 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import DaemonSupport
+package import Model
+internal import NodeAgent
+internal import Orchestrator
+internal import Replication
+internal import Store
+internal import Synchronization
+internal import WebRouting
+
+/// How far one part of a release is in effect after its rollout.
+package struct ReleaseStatus: Hashable, Sendable {
+    /// Completes "waiting for"; nil once the part is in effect or has failed.
+    package var waitsFor: String?
+    /// Each message completes "the app is deployed, but".
+    package var failures: [Reason]
+    package var warnings: [Reason] = []
+    package var notes: [String] = []
+
+    package init(waitsFor: String? = nil, failures: [Reason] = []) {
+        self.waitsFor = waitsFor
+        self.failures = failures
+    }
+}
+
+/// What this node remembers to tell whether releases are in effect.
+final class ReleaseChecks: Sendable {
+    let features = Mutex<[@Sendable (ObjectKey) async throws -> ReleaseStatus]>([])
+    /// By operation. Only below feature level 7.
+    let lateRoutes = Mutex<[String: ReleaseStatus]>([:])
+    let openPorts = Mutex<Set<TaskPort>>([])
+}
+
+/// Asks a node whether a release is in effect there. Nodes before 0.4.0 reject these calls.
+enum ReleaseCall: NodeCall {
+    /// Whether its names, balancing rules and web proxy follow the state up to this index.
+    case servesState(UInt64)
+    case listening([TaskPort])
+
+    struct Answer: Codable, Sendable {
+        var isServing: Bool?
+        var open: [TaskPort]?
+        var closed: [TaskPort: String]?
+    }
+}
+
+/// Decides whether a node can still serve the previous release. Pure.
+struct NodeProgress: Hashable, Sendable {
+    enum Reply: Sendable { case current, behind, silent }
+
+    static let waitMilliseconds: Int64 = 90_000
+    /// A node that also misses its heartbeats may be gone, and must not delay every deploy for long.
+    static let suspectWaitMilliseconds: Int64 = 30_000
+
+    var name: String
+    var liveness: NodeRow.Liveness
+    var reply: Reply
+    /// It runs a replaced task that takes requests. Connections that clients keep alive reach that task until it ends.
+    var hasOldTasks: Bool
+
+    /// - Parameter elapsed: milliseconds since the rollout ended.
+    static func status(of nodes: [NodeProgress], elapsed: Int64) -> ReleaseStatus {
+        var status: ReleaseStatus = ReleaseStatus()
+        for node in nodes {
+            let isSuspect: Bool = node.reply == .silent && node.liveness != .ready
+            let mayWait: Bool =
+                node.liveness != .down && elapsed < (isSuspect ? suspectWaitMilliseconds : waitMilliseconds)
+            let hint: String = "run `hivemind why node \(node.name)`"
+            let name: String = "node `\(node.name)`"
+            switch node.reply {
+            case .current where !node.hasOldTasks: continue
+            case .silent where node.liveness == .down && !node.hasOldTasks: continue
+            case .current where mayWait: status.waitsFor = "the previous release's tasks on \(name) to stop"
+            case .behind where mayWait, .silent where mayWait: status.waitsFor = "\(name) to serve the release"
+            case .current:
+                status.warnings.append(
+                    Reason(.waiting, "tasks of the previous release on \(name) are still closing their connections"))
+            case .silent:
+                status.warnings.append(
+                    Reason(.waiting, "\(name) is not responding and may still serve the previous release", hint: hint))
+            case .behind:
+                status.failures.append(
+                    Reason(.deadlineExceeded, "\(name) still serves the previous release", hint: hint))
+            }
+        }
+        return status
+    }
+}
+
+// The operation of a deploy. It runs until the whole release is in effect, which is later than the end of its rollout.
+extension NodeBackend {
+    /// Nodes are not asked about an older rollout.
+    private static let nodeCheckMilliseconds: Int64 = 600_000
+
+    /// Lets a feature report on the objects that it writes after an app's rollout.
+    package func registerReleaseCheck(_ check: @escaping @Sendable (ObjectKey) async throws -> ReleaseStatus) {
+        releaseChecks.features.withLock { $0.append(check) }
+    }
+
+    package func registerReleaseCalls() {
+        calls.register(ReleaseCall.self) { [self] call, _ in
+            switch call {
+            case .listening(let ports): return try await findListeners(ports)
+            case .servesState(let index):
+                // Most nodes need a few milliseconds, and the client's next poll would take longer.
+                let end: ContinuousClock.Instant = .now + .milliseconds(500)
+                while min(publisher.indexInForce, webObstacles.index) < index {
+                    guard ContinuousClock.now < end else { return ReleaseCall.Answer(isServing: false) }
+                    try await Task.sleep(for: .milliseconds(10))
+                }
+                return ReleaseCall.Answer(isServing: true)
+            }
+        }
+    }
+
+    package func operation(_ id: String) async throws -> OperationView {
+        let minHealthy = Int64(minHealthy / .milliseconds(1))
+        let found = try await state.read { state -> (view: OperationView, current: RolloutRow?)? in
+            guard let rollout = try state.rollout(id: id), var picture = try AppPicture(state, rollout.app) else {
+                return nil
+            }
+            var view = OperationView(
+                id: id, kind: "deploy", app: rollout.app.name, namespace: rollout.app.namespace,
+                rollout: Views.rollout(rollout, picture))
+            guard rollout.id == picture.rollout?.id, !picture.app.deleting else { return (view, nil) }
+            picture.minHealthyMilliseconds = minHealthy
+            view.watchRemainingMs = Rollout.remainingWatch(picture, now: Clock.now())
+            let urls: [String] = try Self.routes(of: rollout, state).map { $0.spec.url(of: $0.address) }
+            if !urls.isEmpty { view.urls = urls }
+            return (view, rollout)
+        }
+        guard var view = found?.view else {
+            throw Problem(
+                .notFound, "no operation `\(id)`", hint: "only the last 10 deploys of an app are kept as operations")
+        }
+        guard let rollout = found?.current, rollout.state == .succeeded || rollout.state == .rolledBack else {
+            return view
+        }
+        var parts: [ReleaseStatus] = [releaseChecks.lateRoutes.withLock { $0[id] } ?? ReleaseStatus()]
+        for check in releaseChecks.features.withLock({ $0 }) { parts.append(try await check(rollout.app)) }
+        parts.append(try await nodeStatus(after: rollout))
+        if let open = parts.compactMap(\.waitsFor).first {
+            (view.rollout.state, view.rollout.endedAt) = (.running, nil)
+            view.rollout.waitsFor = Reason(.waiting, "waiting for \(open)")
+            return view
+        }
+        parts.insert(try await routeStatus(after: rollout), at: 0)
+        let (failures, warnings): ([Reason], [Reason]) = (parts.flatMap(\.failures), parts.flatMap(\.warnings))
+        view.failures = failures.isEmpty ? nil : failures
+        view.warnings = warnings.isEmpty ? nil : warnings
+        view.notes = parts.flatMap(\.notes)
+        return view
+    }
+
+    /// The app's declared routes, and those that were written since the rollout began.
+    private static func routes(of rollout: RolloutRow, _ view: StateView) throws -> [WebRouteRow] {
+        let declared: [WebAddress: WebRouteSpec] = try view.declaredRoutes(of: rollout.app)
+        return try view.webRoutes(to: rollout.app).filter {
+            declared[$0.address] != nil || $0.version > rollout.deployIndex ?? .max
+        }
+    }
+
+    private func nodeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {
+        let elapsed: Int64 = Clock.now() - (rollout.endedAt ?? rollout.startedAt)
+        guard elapsed < Self.nodeCheckMilliseconds else { return ReleaseStatus() }
+        let app: ObjectKey = rollout.app
+        let (nodes, index, homes): ([NodeRow], UInt64, Set<NodeID>) = try await state.read { view in
+            let present: [ServiceRow] = try view.services(of: app).filter { !$0.removed }
+            let isRouted: Bool = try !view.webRoutes(to: app).isEmpty
+            let old: [TaskRow] = try view.tasks(app: app).filter { task in
+                let isCurrent: Bool = present.contains { $0.name == task.service && $0.generation == task.generation }
+                return task.goal == .stop && !task.status.state.isTerminal && !isCurrent
+                    && (isRouted || !task.spec.ports.isEmpty)
+            }
+            return (try view.nodes(), try view.lastChange(of: app), Set(old.map(\.node)))
+        }
+        var replies: [NodeID: NodeProgress.Reply] = [:]
+        for (node, answer) in await calls.answers(
+            to: ReleaseCall.servesState(index), of: nodes.filter { $0.liveness != .down || $0.id == identity.id },
+            deadline: .seconds(2))
+        {
+            switch answer {
+            case .success(let answer): replies[node.id] = answer.isServing == true ? .current : .behind
+            // An older node does not know the call. The end of its old tasks shows that it has followed.
+            case .failure(let problem as Problem) where problem.code == .badRequest || problem.code == .internal:
+                replies[node.id] = .current
+            case .failure: break
+            }
+        }
+        let progress: [NodeProgress] = nodes.map {
+            NodeProgress(
+                name: $0.name, liveness: $0.liveness, reply: replies[$0.id] ?? .silent,
+                hasOldTasks: homes.contains($0.id))
+        }
+        return NodeProgress.status(of: progress, elapsed: elapsed)
+    }
+
+    private func routeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {
+        let app: ObjectKey = rollout.app
+        let own: @Sendable (StateView) throws -> [WebRouteRow] = { try Self.routes(of: rollout, $0) }
+        var status: ReleaseStatus = try await state.read { view in
+            var status: ReleaseStatus = ReleaseStatus()
+            for address in try view.ownedRoutes(of: app, onlyPending: true) {
+                let problem: Problem? = try view.refusal(ofRouting: address, to: app)
+                status.failures.append(
+                    Reason(
+                        .networkFailed,
+                        "route `\(address)` could not be written: \(problem?.detail ?? "a limit on routes is reached")",
+                        hint: problem?.hint ?? "delete a route, then deploy again"))
+            }
+            let routes: [WebRouteRow] = try own(view)
+            guard !routes.isEmpty else { return status }
+            func declared(_ row: WebRouteRow) -> DeclaredRoute {
+                DeclaredRoute(address: row.address.description, spec: row.spec)
+            }
+            let all: [WebRouteRow] = try view.webRoutes(namespace: app.namespace)
+            status.warnings = RouteWarnings.all(of: routes.map(declared), among: all.map(declared))
+                .map { Reason(.waiting, $0) }
+            status.notes = all.filter { $0.app == app && !routes.contains($0) }.prefix(10).map {
+                "note: `\($0.address)` also routes to app `\(app.name)`; to delete that route: hivemind route rm "
+                    + "\($0.address)"
+            }
+            return status
+        }
+        let views: [WebRouteView] = try await webRoutes(own).items
+        status.notes = views.map { "\($0.url) routes to \($0.spec.targetText)" } + status.notes
+        for route in views where route.state == .failing {
+            guard let reason = route.reason else { continue }
+            status.warnings.append(
+                Reason(reason.code, "route `\(route.address)`: \(reason.message)", hint: reason.hint))
+        }
+        return status
+    }
+}

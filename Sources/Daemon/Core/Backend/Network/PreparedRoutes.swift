@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import DaemonSupport
+internal import HTTPAPI
+internal import Logging
+internal import Model
+internal import Orchestrator
+internal import Replication
+internal import Store
+internal import Synchronization
+
+/// A deploy whose routes have passed the checks of `route add` that the state machine cannot make.
+struct PreparedRoutes: Sendable {
+    /// Each route has its port. Below feature level 7 the spec has no routes.
+    var spec: AppSpec
+    /// Below feature level 7: the routes that this node writes outside the release.
+    fileprivate var outside: [PutWebRoute] = []
+    /// The routes that a CLI of version 0.3.0 names in its plan and then writes itself.
+    fileprivate var announced: [PutWebRoute] = []
+
+    /// The writes that follow the deploy, for its preview.
+    var changes: [Change] { (outside + announced).map(Change.putWebRoute) }
+}
+
+extension NodeBackend {
+    /// Checks the routes of a plan or a deploy with the permissions of the running request.
+    /// - Parameter unbuilt: images that do not exist yet, so that their ports are unknown.
+    func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> PreparedRoutes
+    {
+        let key: ObjectKey = given.key
+        var result: PreparedRoutes = PreparedRoutes(spec: try await adding(request.domains ?? [], to: given))
+        let target: RouteTarget = RouteTarget(app: result.spec, files: request.files ?? [], unbuilt: unbuilt)
+        for (address, spec) in request.routes {
+            try spec.validate()
+            let checked: WebRouteSpec = try await check(spec, at: address, target)
+            result.announced.append(PutWebRoute(address: address, namespace: key.namespace, spec: checked))
+        }
+        for (index, service) in result.spec.services.enumerated() {
+            for (place, route) in (service.routes ?? []).enumerated() {
+                var spec: WebRouteSpec = route.spec
+                spec.service = service.name
+                result.spec.services[index].routes?[place].spec = try await check(spec, at: route.webAddress, target)
+            }
+        }
+        guard result.spec.services.contains(where: { $0.routes != nil }) else { return result }
+        if try await state.read({ try $0.meta().level }) >= .level7 { return result }
+        let routes: [DeclaredRoute] = result.spec.routes
+        // A new cluster reaches the level within its first second.
+        if !routes.isEmpty, (try? await core.require(.level7)) != nil { return result }
+        result.outside = routes.map { PutWebRoute(address: $0.webAddress, namespace: key.namespace, spec: $0.spec) }
+        for index in result.spec.services.indices { result.spec.services[index].routes = nil }
+        return result
+    }
+
+    /// Checks the routes that a rollback restores.
+    func checkRoutes(restoring spec: AppSpec) async throws {
+        let target: RouteTarget = RouteTarget(app: spec, files: [], unbuilt: [], isRestored: true)
+        for route in spec.routes { _ = try await check(route.spec, at: route.webAddress, target) }
+    }
+
+    private struct RouteTarget: Sendable {
+        var app: AppSpec
+        var files: [AppFile]
+        var unbuilt: Set<String>
+        /// The ports were chosen when the release was deployed.
+        var isRestored: Bool = false
+    }
+
+    /// Adds the routes of `--domain` to the main service.
+    private func adding(_ domains: [String], to given: AppSpec) async throws -> AppSpec {
+        guard !domains.isEmpty else { return given }
+        let key: ObjectKey = given.key
+        let addresses: [WebAddress] = Set(try domains.map { try WebAddress($0) }).sorted()
+        let (present, manual): ([ServiceSpec], [WebAddress]) = try await state.read { view in
+            let owned: [WebAddress] = try view.ownedRoutes(of: key)
+            return (
+                try view.services(of: key).filter { !$0.removed }.map(\.spec),
+                try addresses.filter { try view.webRoute($0)?.app == key && !owned.contains($0) }
+            )
+        }
+        guard let main = WebPlan.service(named: nil, of: key.name, Self.rows(of: given)),
+            let index = given.services.firstIndex(where: { $0.name == main.name })
+        else {
+            throw Problem(
+                .badRequest, "app `\(key)` has more than one service, so the target of the domain is unclear",
+                hint: "declare the route in the `routes` of one service")
+        }
+        let kept: AppSpec = given.keepingRoutes(of: present)
+        let known: Set<WebAddress> = Set(manual + kept.routes.map(\.webAddress))
+        let added: [DeclaredRoute] = addresses.filter { !known.contains($0) }.map {
+            DeclaredRoute(address: $0.description, spec: WebRouteSpec(app: key.name))
+        }
+        var spec: AppSpec = given
+        if !added.isEmpty { spec.services[index].routes = (kept.services[index].routes ?? []) + added }
+        return spec
+    }
+
+    private static func rows(of app: AppSpec) -> [ServiceRow] {
+        app.services.map { ServiceRow(app: app.key, name: $0.name, replicas: $0.replicas, generation: 0, spec: $0) }
+    }
+
+    /// - Returns: the route with its ports.
+    private func check(_ given: WebRouteSpec, at address: WebAddress, _ target: RouteTarget) async throws
+        -> WebRouteSpec
+    {
+        let key: ObjectKey = target.app.key
+        let (known, refusal): (WebRouteSpec?, Problem?) = try await state.read {
+            (try $0.webRoute(address)?.spec, try $0.refusal(ofRouting: address, to: key))
+        }
+        if let refusal { throw refusal }
+        var spec: WebRouteSpec = given
+        if spec.redirect == nil, !target.isRestored {
+            for (place, goal) in given.goals.enumerated() {
+                let last: UInt16? = known?.goals.first { $0.app == goal.app && $0.service == goal.service }?.port
+                let port: UInt16? = try await port(of: goal, at: address, target, last: last)
+                if place == 0 { spec.port = port } else { spec.shares?[place - 1].port = port }
+            }
+        }
+        // A caller without access to secrets can still update an app whose routes stay as they are.
+        let hasNewSecret: Bool = target.files.contains { $0.kind == .secret && spec.secretNames.contains($0.name) }
+        guard spec != known || hasNewSecret else { return spec }
+        if let caller = try RequestContext.required()?.caller {
+            try Authorization.judge(caller, .write, .route, namespace: key.namespace)
+            if !spec.secretNames.isEmpty {
+                try Authorization.judge(caller, .read, .secret, namespace: key.namespace)
+            }
+        }
+        try await refuseUnfit(spec, for: address.domain, in: key.namespace, files: target.files)
+        return spec
+    }
+
+    /// - Parameter last: the port that the route has now, for an image that cannot be read.
+    private func port(of goal: WebShare, at address: WebAddress, _ target: RouteTarget, last: UInt16?) async throws
+        -> UInt16?
+    {
+        let alone: WebRouteSpec = WebRouteSpec(app: goal.app, service: goal.service, port: goal.port)
+        let key: ObjectKey = target.app.key
+        guard goal.app == key.name else { return try await port(of: alone, in: key.namespace) }
+        let services: [ServiceRow] = Self.rows(of: target.app)
+        try refuseSecluded(alone, services)
+        if let port = goal.port { return port }
+        if let service = WebPlan.service(named: goal.service, of: goal.app, services),
+            WebPlan.port(nil, service) != nil
+        {
+            return nil
+        }
+        do { return try await port(of: alone, key, services, built: target.unbuilt) ?? last } catch let problem
+            as Problem
+        {
+            throw Problem(
+                problem.code, "nothing was deployed: \(problem.detail)",
+                hint: "set the port in the Compose file: {domain: \(address), port: 8080}; or deploy without "
+                    + "--domain, then run: hivemind route add \(address) --app \(key.name) --port 8080")
+        }
+    }
+
+    // MARK: - Below feature level 7
+
+    /// The longest wait for the end of a rollout, which a user can pause.
+    private static let lateRouteLimit: Duration = .seconds(3_600)
+
+    /// Writes the routes that the release cannot hold. A new domain is written immediately, and deleted if the deploy is
+    /// rolled back. The other routes wait for the rollout, also if the client has gone.
+    func applyRoutes(_ prepared: PreparedRoutes, after operation: String?) async throws {
+        guard !prepared.outside.isEmpty else { return }
+        let known: [WebRouteRow] = try await state.read { try $0.webRoutes(namespace: prepared.spec.key.namespace) }
+        let domains: Set<String> = Set(known.map(\.address.domain))
+        let early: [PutWebRoute] = prepared.outside.filter {
+            operation == nil || domains.isDisjoint(with: [$0.address.domain, $0.address.wildcard])
+        }
+        for route in early { try await writePrerequisite(.putWebRoute(route)) }
+        guard let operation else { return }
+        let late: [PutWebRoute] = prepared.outside.filter { !early.contains($0) }
+        releaseChecks.lateRoutes.withLock { $0[operation] = ReleaseStatus(waitsFor: "the routes to be written") }
+        Task {
+            var status: ReleaseStatus?
+            do { try await writeRoutes(late, after: operation, undoing: early) } catch {
+                let text: String = (error as? Problem)?.detail ?? failureText(error)
+                log.warning("cannot write the routes of a deploy", metadata: ["error": "\(text)"])
+                status = ReleaseStatus(failures: [
+                    Reason(.networkFailed, "its routes could not be written: \(text)", hint: "deploy again")
+                ])
+            }
+            releaseChecks.lateRoutes.withLock { [status] in $0[operation] = status }
+        }
+    }
+
+    private func writeRoutes(_ routes: [PutWebRoute], after operation: String, undoing early: [PutWebRoute])
+        async throws
+    {
+        let end: ContinuousClock.Instant = .now + Self.lateRouteLimit
+        while true {
+            let outcome: RolloutView.State? = try await state.read { try $0.rollout(id: operation)?.state }
+            if outcome == .succeeded { for route in routes { try await writePrerequisite(.putWebRoute(route)) } }
+            if outcome == .rolledBack {
+                for route in early {
+                    try await writePrerequisite(
+                        .removeWebRoute(WebRouteChange(address: route.address, namespace: route.namespace)))
+                }
+            }
+            guard outcome == .running else { return }
+            guard ContinuousClock.now < end else { throw Problem(.timeout, "the rollout did not end within an hour") }
+            try await Task.sleep(for: .milliseconds(200))
+        }
+    }
+}

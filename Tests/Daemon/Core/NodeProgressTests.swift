@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Store
+import Testing
+
+@testable import Backend
+
+/// When the operation of a deploy may end.
+@Suite struct NodeProgressTests {
+    private func status(
+        _ reply: NodeProgress.Reply, _ liveness: NodeRow.Liveness = .ready, hasOldTasks: Bool = false, after: Int64 = 0
+    ) -> ReleaseStatus {
+        let leader = NodeProgress(name: "a", liveness: .ready, reply: .current, hasOldTasks: false)
+        let other = NodeProgress(name: "b", liveness: liveness, reply: reply, hasOldTasks: hasOldTasks)
+        return NodeProgress.status(of: [other, leader], elapsed: after)
+    }
+
+    @Test func `a node that answers with old rules holds the deploy, and then fails it`() {
+        #expect(status(.current) == ReleaseStatus())
+        #expect(status(.behind, .suspect, after: 60_000).waitsFor?.contains("`b`") == true)
+        let late = status(.behind, after: NodeProgress.waitMilliseconds)
+        #expect(late.waitsFor == nil && late.failures.count == 1)
+    }
+
+    @Test func `an old task holds the deploy, because kept-alive connections still reach it`() {
+        #expect(status(.current, hasOldTasks: true).waitsFor != nil)
+        let late = status(.current, hasOldTasks: true, after: NodeProgress.waitMilliseconds)
+        #expect(late.waitsFor == nil && late.failures.isEmpty && late.warnings.count == 1)
+    }
+
+    @Test func `a silent node is waited for until it is down, and is named if it may still serve`() {
+        #expect(status(.silent, .suspect).waitsFor != nil)
+        #expect(status(.silent, .suspect, after: NodeProgress.suspectWaitMilliseconds).warnings.count == 1)
+        #expect(status(.silent, .down) == ReleaseStatus())
+        let down = status(.silent, .down, hasOldTasks: true)
+        #expect(down.waitsFor == nil && down.warnings.count == 1)
+    }
+}

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The routes of a release, with HAProxy on real nodes and in a cluster that is being upgraded."""
+
+import http.client
+import threading
+
+from nodes import PROGRAMS, NodeTest, eventually, released
+from projects import Project
+
+
+def fetch(node, port=80, connection=None):
+    """The status and the body of one request for shop.test."""
+    client = connection or http.client.HTTPConnection(node.address, port, timeout=30)
+    try:
+        client.request("GET", "/", headers={"Host": "shop.test"})
+        reply = client.getresponse()
+        return f"{reply.status} {reply.read().decode()}"
+    except (OSError, http.client.HTTPException) as error:
+        client.close()
+        return repr(error)
+    finally:
+        if not connection:
+            client.close()
+
+
+class ServedRoutes(NodeTest):
+    def test_every_node_serves_the_release_when_up_returns(self):
+        cluster = self.real_cluster(3, "--min-healthy", "0s")
+        images = {tag: cluster.import_image(tag=tag) for tag in ("1.0", "1.1")}
+        shop = Project(cluster[0], "shop", image=images["1.0"], deploy={"replicas": 2}, ports=["8080:8080"])
+        route = {"domain": "shop.test", "port": 8080, "https": "off"}
+        shop.extra["routes"] = [route]
+        kept = [http.client.HTTPConnection(node.address, 80, timeout=30) for node in cluster]
+        for connection in kept:
+            self.addCleanup(connection.close)
+
+        def assert_serves(tag):
+            replies = [fetch(node, port) for node in cluster for port in (80, 8080, 80, 8080)]
+            replies += [fetch(None, connection=connection) for connection in kept]
+            self.assertEqual([text for text in replies if not text.startswith(f"200 hello {tag}")], [])
+
+        for tag in ("1.0", "1.1", "1.0"):
+            shop.web["image"] = images[tag]
+            shop.up(timeout=300)
+            assert_serves(tag)
+
+        # The route moves to a service that replaces the old one.
+        replies, done = [], threading.Event()
+
+        def load():
+            while not done.wait(0.02):
+                replies.extend(fetch(node) for node in cluster)
+
+        client = threading.Thread(target=load)
+        client.start()
+        try:
+            shop.file["services"] = {"front": {"image": images["1.1"], "x-hivemind": shop.extra}}
+            shop.up(timeout=300)
+        finally:
+            done.set()
+            client.join()
+        self.assertEqual([text for text in replies if not text.startswith("200 hello")], [])
+        self.assertEqual({fetch(node)[:13] for node in cluster}, {"200 hello 1.1"})
+
+        route["port"] = 8099
+        self.assertIn("nothing is listening on port 8099", shop.up(timeout=300).stderr)
+        follower = cluster.followers()[0]
+        eventually(lambda: follower.json("route", "ls")["items"][0]["state"] == "failing", "the route to fail")
+        for words in (["why", "app", "shop"], ["doctor"]):
+            self.assertIn("8099", follower.cli(*words, code=None).stdout)
+        cluster[0].cli("rollback", "shop")
+        self.assertEqual({fetch(node)[:13] for node in cluster}, {"200 hello 1.1"})
+
+
+class OlderVersions(NodeTest):
+    def test_routes_work_before_and_after_the_last_node_is_upgraded(self):
+        old = released("0.3.0")
+        cluster = self.cluster(2, "--min-healthy", "0s", programs=old)
+        first = cluster[0]
+
+        def upgrade(node):
+            node.programs = PROGRAMS
+            node.restart()
+            cluster.wait_healthy()
+
+        def routes():
+            items = first.api("GET", "/v1/routes?consistency=linearizable")["items"]
+            return [(item["domain"], item["port"], item.get("declared")) for item in items]
+
+        upgrade(first)
+        shop = Project(first, "shop")
+        for port in (80, 81):
+            shop.extra["routes"] = [{"domain": "shop.test", "port": port}]
+            shop.web["image"] = f"web:{port}"
+            shop.up()
+            self.assertEqual(routes(), [("shop.test", port, None)])
+
+        upgrade(cluster[1])
+        eventually(lambda: shop.up() and routes() == [("shop.test", 81, True)], "the route to be adopted")
+
+        # The old CLI sends no routes with the deploy, and writes them afterwards.
+        shop.path.write_text(shop.path.read_text().replace("81", "82"))
+        first.run(old / "hivemind", "up", "-f", shop.path)
+        self.assertEqual(routes(), [("shop.test", 82, True)])
