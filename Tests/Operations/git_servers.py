@@ -65,6 +65,13 @@ class Repository:
         self.git("push", "--force", self.remote, f"HEAD:refs/heads/{branch}")
         return self.git("rev-parse", "HEAD")
 
+    def link(self, path, url, commit):
+        """Adds a submodule to the next commit."""
+        (self.work / path).mkdir(parents=True, exist_ok=True)
+        self.git("config", "-f", ".gitmodules", f"submodule.{path}.path", path)
+        self.git("config", "-f", ".gitmodules", f"submodule.{path}.url", url)
+        self.git("update-index", "--add", "--cacheinfo", f"160000,{commit},{path}")
+
     def serve_http(self, login=None, tls=False, static=False):
         """Serves `git http-backend`, or only the files, and returns the URL. The certificate is in `directory/ca.pem`."""
         root = self.directory

@@ -20,6 +20,8 @@ public struct TarReader {
         /// Without `keepsOwner`, keeps file capabilities and the set-id bits of root's own files. False where the stream comes from a
         /// container and the files go to the host.
         public var keepsPrivileges: Bool
+        /// Rejects absolute names, devices and pipes.
+        public var isStrict: Bool = false
 
         public init(
             isContent: Bool = false, keepsOwner: Bool = false, isScratch: Bool = false, keepsPrivileges: Bool = false
@@ -234,7 +236,8 @@ public struct TarReader {
     /// Below `directory`, without `.`; refuses what leads upwards.
     private mutating func target(_ path: FilePath) throws(ArchiveError) -> FilePath {
         var parts = path.parts
-        guard !parts.contains(FilePath("..")), !path.bytes.contains(0) else {
+        let isAbsolute: Bool = options.isStrict && path.bytes.first == UInt8(ascii: "/")
+        guard !parts.contains(FilePath("..")), !path.bytes.contains(0), !isAbsolute else {
             throw ArchiveError("the tar stream contains a path outside the target directory: `\(path.text)`")
         }
         guard parts.count <= Self.depthMax else {
@@ -272,6 +275,9 @@ public struct TarReader {
 
     private mutating func make(_ header: TarHeader) throws(ArchiveError) {
         let path = try target(header.path)
+        if options.isStrict, [.characterDevice, .blockDevice, .pipe].contains(header.kind) {
+            throw ArchiveError("the tar stream contains a device or a pipe: `\(path.text)`")
+        }
         if isDry {
             if !wanted.isEmpty, wanted.contains(path.text) { found.insert(path.text) }
             if header.kind == .hardLink {

@@ -16,6 +16,7 @@ internal import NodeDiscovery
 internal import NodeUpgrade
 internal import OIDCLogin
 internal import Profiler
+internal import ProjectDeploys
 internal import Routes
 internal import SecretSources
 internal import Standby
@@ -71,6 +72,7 @@ extension RouteTable {
             MonitorRoutes.routes(backend),
             KubernetesRoutes.routes(backend),
             ComposeRoutes.routes(backend),
+            ProjectRoutes.routes(backend, builder: builder),
             HelmRoutes.routes(backend),
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),

@@ -7,6 +7,8 @@ internal import DaemonSupport
 internal import DaemonVerbs
 internal import Glibc
 internal import Model
+internal import ProjectDeploys
+internal import Projects
 internal import Standby
 
 /// The root command of `hivemindd`. Every verb has the same path as in `hivemind`, which passes its arguments on unchanged.
@@ -73,6 +75,7 @@ struct Hivemindd: AsyncParsableCommand {
 
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
+    ProjectTranslator.serveIfChild(ReceivedProject.translate)
     CallerInput(.daemon).serveIfChild()
     Watchdog.serveIfChild()
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))

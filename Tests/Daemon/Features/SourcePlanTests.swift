@@ -9,6 +9,34 @@ import Testing
 @Suite struct SourcePlanTests {
     private static let shop = ObjectKey(name: "shop")
 
+    @Test(arguments: [
+        ("https://git.test/team/shop.git", "../lib.git", "https://git.test/team/lib.git"),
+        ("https://git.test/team/shop/", "./lib", "https://git.test/team/shop/lib"),
+        ("git@git.test:team/shop.git", "../../other/lib.git", "git@git.test:other/lib.git"),
+        ("git@git.test:/srv/shop.git", "../lib.git", "git@git.test:/srv/lib.git"),
+        ("ssh://git@git.test:2222/shop.git", "../lib.git", "ssh://git@git.test:2222/lib.git"),
+        ("/srv/shop.git", "../lib.git", "/srv/lib.git"),
+        ("file:///srv/shop.git", "../lib.git", "file:///srv/lib.git"),
+        ("https://git.test:8443/shop", "git@git.test:team/lib.git", "https://git.test:8443/team/lib.git"),
+        ("https://git.test/shop", "git@other.test:lib.git", "git@other.test:lib.git"),
+        ("https://git.test/shop", "../../other.test/lib", ""), ("https://git.test/shop", "/srv/lib.git", ""),
+        ("https://git.test/shop", "file:///srv/lib.git", ""), ("https://git.test/shop", "--upload-pack=x", ""),
+        ("https://git.test/shop", "ext::sh -c id", ""),
+    ])
+    func `the URL of a submodule is resolved or rejected`(parent: String, written: String, expected: String) throws {
+        let url: GitURL = try GitURL(parent)
+        #expect(((try? url.submodule(at: written, root: url))?.text ?? "") == expected)
+    }
+
+    @Test func `submodules get their settings by path`() {
+        let links: String = ["my lib", "docs", "lost"].map { "160000 commit \(Self.commit(1))\t\($0)\0" }.joined()
+        let settings: String =
+            "submodule.a.b.url\n../a\0submodule.a.b.path\nmy lib\0submodule.d.path\ndocs\0submodule.d.update\nnone\0"
+        let found: [Submodule] = Submodule.all(gitlinks: links, settings: settings)
+        #expect(found.map(\.url) == ["../a", nil, nil])
+        #expect(found.map(\.isDisabled) == [false, true, false])
+    }
+
     private static func commit(_ number: Int) -> String {
         String((String(repeating: "0", count: 40) + "\(number)").suffix(40))
     }

@@ -50,6 +50,7 @@ import Testing
                 ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:3"), 412),
                 ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"YQ=="}"#, 200),
                 ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"/w=="}"#, 400),
+                ("PUT", "/v1/apps/web/project", "", 400),
                 ("PUT", "/v1/apps/web", Self.spec("nginx:3", #""files":[{"kind":"config","name":"unused"}],"#), 422),
                 ("POST", "/v1/apps/web/plan", #"{"services":[]}"#, 422))
             try await rollOut(("POST", "/v1/apps/web/rollback", "", 202))

@@ -33,6 +33,28 @@ extension BlackBox.Page {
             try await shows(
                 "exposure", "PostgreSQL is publicly reachable. To restrict it, publish 127.0.0.1:15432:5432")
             try await isForAll()
+
+            // A folder replaces the service, and the page names that loss before the deploy.
+            try await go("compose")
+            try await shows("compose-form", "Upload a folder")
+            let folder = """
+                (() => {
+                  const text = 'name: dropped\\nservices: {web: {image: "\(image)", env_file: süß/web.env, '
+                    + 'x-hivemind: {routes: [{domain: dropped.test, port: 8080}]}}}';
+                  const files = Object.entries({ 'compose.yaml': text, 'süß/web.env': 'A=1' }).map(([path, content]) =>
+                    Object.defineProperty(new File([content], path), 'webkitRelativePath', { value: `shop/${path}` }));
+                  const input = document.querySelector('[data-test=compose-folder]');
+                  Object.defineProperty(input, 'files', { value: files });
+                  return input.dispatchEvent(new Event('change', { bubbles: true }));
+                })()
+                """
+            _ = try await browser.run(folder)
+            try await shows("compose-losses", "db")
+            try await shows("compose-sentence", "dropped will have 1 service: web.")
+            try await browser.click("compose-deploy")
+            try await eventually("the route exists") {
+                try await daemon.cli("route", "ls").checked().stdout.contains("dropped.test")
+            }
             try await daemon.delete("dropped")
         }
 

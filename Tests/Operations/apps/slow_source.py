@@ -48,6 +48,26 @@ class Simulated(SourceTest):
         self.set(url=self.repo.serve_http(static=True))
         self.assertNotIn("credentials", self.view()["settings"])
 
+    def test_credentials_go_only_to_submodules_on_the_same_server(self):
+        other = self.keep(Repository())
+        commit = other.push({"web.env": "A=private\n"})
+        shutil.copytree(other.bare, self.repo.directory / "library.git")
+        self.repo.link("lib", "../library.git", commit)
+        self.repo.push(compose(env_file="lib/web.env"))
+        self.one.cli("secret", "set", "both", stdin="ana:token")
+        self.set("--credentials", "both", url=self.repo.serve_http("ana:token"))
+        self.assertEqual(self.spec()["environment"], {"A": "private"})
+        self.repo.link("lib", other.serve_http("ana:token"), commit)
+        self.repo.push({})
+        self.assertIn("submodule `lib`", self.failed("requires credentials")["message"])
+
+    def test_a_submodule_has_the_address_guards_of_the_source(self):
+        other, self.repo = self.repo, self.keep(Repository(self.network().gateway))
+        self.repo.link("lib", other.url, other.push({}))
+        self.repo.push(compose())
+        self.set("--no-wait", env=self.token("--role", "operator", "--namespace", "default")[1])
+        self.assertTrue(self.failed("only with the IPv4 address of another machine")["permanent"])
+
     def test_ssh_pins_the_host_key(self):
         machine = self.keep(Machine())
         self.repo.push(compose())

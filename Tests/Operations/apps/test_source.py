@@ -5,7 +5,7 @@ import base64
 import hmac
 import json
 
-from git_servers import SourceTest, compose
+from git_servers import Repository, SourceTest, compose
 from nodes import Node, run
 
 
@@ -46,6 +46,19 @@ class Sources(SourceTest):
         self.deployed(commit)
         self.assertEqual(self.one.http("POST", f"/v1/apps/{self.app}/source/webhook", "{}")[0], 401)
         self.assertIn("the source has no --webhook-secret", self.why())
+
+    def test_submodules_are_checked_out_at_their_commits(self):
+        library, inner = self.keep(Repository()), self.keep(Repository())
+        library.link("inner", inner.url, inner.push({"web.env": "A=pinned\n"}))
+        inner.push({"web.env": "A=newer\n"})
+        self.repo.link("lib", "../library.git", library.push({}))
+        library.bare.rename(self.repo.directory / "library.git")
+        self.repo.push(compose(env_file="lib/inner/web.env"))
+        self.set(interval="1h")
+        self.assertEqual(self.spec()["environment"], {"A": "pinned"})
+        self.repo.link("local", str(inner.bare), inner.git("rev-parse", "HEAD"))
+        self.repo.push({})
+        self.assertIn("on the node's file system", self.source("sync", code=None).stderr)
 
     def test_drift_is_reported_and_sync_undoes_it(self):
         self.repo.push({"deploy/live.yaml": compose()["compose.yaml"]}, branch="live")

@@ -14,7 +14,7 @@ EXCEPTIONS = {
     "Apps/Builds/BuildDirectory.swift": "only an administrator chooses a builder of the node, or imports through Docker",
     "Apps/Builds/Builder.swift": "`tar` packs a context that its front end has already limited",
     "Apps/Builds/BuilderImage.swift": "it assembles an image from the node's own packages",
-    "Apps/GitSources/Controller/Workspace.swift": "`rm` deletes what a run has left",
+    "Apps/Projects/ScratchDirectories.swift": "`rm` deletes what a run has left",
     "Data/Databases/Operator/ToolsImage.swift": "it assembles an image from the node's own packages",
     "Data/Standby/Controller/Fencing/Watchdog.swift": "the watchdog must outlive the daemon",
     "Data/Volumes/Restic/ResticProcess.swift": "a backup streams for hours, and must release its lock when it is stopped",

@@ -58,7 +58,7 @@ package struct SourceView: Hashable, Codable, Sendable {
     /// The differences between the app and `commit`.
     package var drift: [String] = []
     package var notes: [String] = []
-    /// The notes and warnings that the deploy of `commit` printed.
+    /// What the deploy of `commit` has removed, then its warnings and notes.
     package var warnings: [String] = []
     package var previews: [Preview] = []
     package var webhookPath: String?

@@ -212,7 +212,6 @@ package func runClientProgram() async -> Never {
     if !isManager, arguments.first == "daemon", (try? DaemonCommand.parse(Array(arguments.dropFirst()))) != nil {
         do { try DaemonProgram.exec(arguments) } catch { _exit(Terminal.current.report(error)) }
     }
-    if let status: Int32 = await CommitProgram.run(arguments) { _exit(status) }
     let program: String = isManager ? ManagerName.program : Output.program
     do {
         try await Output.$program.withValue(program) { try await PluginLaunch.execIfNamed(arguments) }

@@ -294,7 +294,7 @@ struct MountMapping: Sendable {
             return (
                 .refused,
                 "`\(source)` is in the project directory, but only the Compose file was uploaded; use a named "
-                    + "volume, or deploy with `hivemind up`"
+                    + "volume, upload the whole folder, or deploy with `hivemind up`"
             )
         }
         append(.bind(source), mount)
@@ -306,7 +306,7 @@ struct MountMapping: Sendable {
         !ground.isThisMachine && ground.absent == nil && !path.hasSuffix("/docker.sock") && !isCommon(path)
     }
 
-    private static func isCommon(_ path: String) -> Bool { common.contains { path == $0 || path.hasPrefix("\($0)/") } }
+    static func isCommon(_ path: String) -> Bool { common.contains { path == $0 || path.hasPrefix("\($0)/") } }
 
     /// - Returns: false when it has no room anywhere.
     private mutating func add(_ content: [UInt8], _ path: String, _ target: String) -> Bool {

@@ -23,7 +23,7 @@ package struct Builder: Sendable {
     private static let freeBytesMin: Int64 = 512 << 20
 
     let backend: NodeBackend
-    let configuration: DaemonConfiguration
+    package let configuration: DaemonConfiguration
     private let image: BuilderImage = BuilderImage()
     private let slots: CallerPool = CallerPool(of: "image builds", capacity: 4)
 

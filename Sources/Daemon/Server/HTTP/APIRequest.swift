@@ -133,6 +133,12 @@ extension APIRequest {
         return app
     }
 
+    /// All values of a parameter that can be repeated, in their order.
+    package func values(_ name: String) throws(Problem) -> [String] {
+        try rawQuery.split(separator: "&").map { pair throws(Problem) in try Self.decoded(String(pair))[name] }
+            .compactMap(\.self)
+    }
+
     /// Absent is false, present without value is true.
     package func flag(_ name: String) throws(Problem) -> Bool {
         switch query[name] {

@@ -17,6 +17,8 @@ package struct DryRun: Sendable {
     package enum Support: Hashable, Sendable {
         /// For a handler that only reads before its first write, and decides nothing after it.
         case supported
+        /// The handler looks at `APIRequest.dryRun`, and has its own reply.
+        case handled
         case rejected(hint: String)
 
         static let unsupported = rejected(
@@ -30,7 +32,7 @@ package struct DryRun: Sendable {
 
     private static let goneMax = 256
 
-    static func isPossible(_ route: Route) -> Bool { route.dryRun == .supported }
+    static func isPossible(_ route: Route) -> Bool { [.supported, .handled].contains(route.dryRun) }
 
     /// Nil for a request that does not ask for one, or only reads.
     /// - Throws: `badRequest` where the route is not prepared for it.
@@ -50,6 +52,7 @@ package struct DryRun: Sendable {
     }
 
     package func answer(_ route: Route, _ request: APIRequest) async throws -> APIReply {
+        if route.dryRun == .handled { return try await route.handler(request) }
         var changes: [DryRunView.Item] = []
         do {
             // One that comes to its end found nothing to write.

@@ -64,7 +64,7 @@ package final class RequestContext: Requester {
     package func markRecorded() { state.withLock { $0.isRecorded = true } }
 
     /// For the header `Hivemind-Warning` of a successful reply.
-    var warnings: [String] { warned.withLock { $0 } }
+    package var warnings: [String] { warned.withLock { $0 } }
 
     package func warn(_ text: String) {
         let short: String = String(text.prefix(400))

@@ -141,7 +141,8 @@ struct Responder: Sendable {
             let isWebhook: Bool = route.isPublic && route.parts.last == .text("webhook")
             let publicBytesMax: Int = isWebhook ? 1 << 20 : Int(Self.strangerBytesMax)
             let jsonBytesMax = route.isPublic ? publicBytesMax : limits.jsonBytesMax
-            try reader.refuse(above: route.body == .archive ? limits.archiveBytesMax : Int64(jsonBytesMax))
+            let archiveBytesMax: Int64 = min(limits.archiveBytesMax, route.archiveBytesMax)
+            try reader.refuse(above: route.body == .archive ? archiveBytesMax : Int64(jsonBytesMax))
             // All webhooks together get the share of one caller.
             if caller.kind != .anybody || isWebhook {
                 upload = try await pools.slot(for: reader, isArchive: route.body == .archive, caller)
@@ -153,7 +154,9 @@ struct Responder: Sendable {
             let timer = channel.eventLoop.scheduleTask(deadline: deadline) { channel.close(mode: .input, promise: nil) }
             defer { timer.cancel() }
             if route.body == .archive {
-                context.archive = try await spool.store(&reader)
+                context.archive = try await spool.store(declared: reader.declared, bytesMax: archiveBytesMax) {
+                    try await reader.next()
+                }
             } else {
                 context.body = try await reader.collect(upTo: jsonBytesMax)
             }

@@ -43,6 +43,8 @@ package struct Route: Sendable {
     /// False for a request that requires write access but changes nothing. The audit log leaves it out.
     var isAudited: Bool
     package var take: Take?
+    /// A lower limit for an archive than that of the server.
+    package var archiveBytesMax: Int64 = .max
     var handler: @Sendable (APIRequest) async throws -> APIReply
 
     package init(
@@ -77,7 +79,7 @@ package struct Route: Sendable {
         return switch endpoint.body {
         case .nothing: .none
         case .json, .other("application/json"): .json
-        case .other("application/x-tar"): .archive
+        case .other(let types) where types.hasPrefix("application/x-tar"): .archive
         case .other: .bytes
         }
     }

@@ -30,8 +30,9 @@ enum SourceText {
             ("credentials", settings.credentials), ("preview domain", settings.previewDomain), ("set by", source.owner),
         ]
         for case (let label, let text?) in fields { block.add(label, text) }
+        // The warnings start with what the deploy has removed.
+        for line in source.warnings + source.notes { block.add("note", line) }
         for line in source.drift { block.add("drift", line) }
-        for line in source.notes + source.warnings { block.add("note", line) }
         let rows: [[Cell]] = source.previews.map { (preview: SourceView.Preview) -> [Cell] in
             [
                 Cell(preview.branch), Cell.state(preview.state.rawValue), Cell(short(preview.commit)),

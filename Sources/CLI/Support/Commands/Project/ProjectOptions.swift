@@ -140,7 +140,7 @@ extension ProjectPlan.Ground {
         -> Self
     {
         try project.checkIsOwner(of: present?.services ?? [])
-        var ground = Self(isThisMachine: false, files: .current, present: present?.services ?? [])
+        var ground = Self(isThisMachine: false, files: .real, present: present?.services ?? [])
         ground.formerNames = present?.formerNames ?? []
         if isSocket {
             let nodes = try await client.call(NodeAPI.list, query: [("consistency", "local")])

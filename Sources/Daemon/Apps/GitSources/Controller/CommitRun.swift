@@ -4,47 +4,17 @@ internal import Backend
 internal import Builds
 internal import DaemonSupport
 internal import FeatureAPI
-internal import FoundationEssentials
 internal import HTTPAPI
 internal import Logging
 internal import Model
+internal import ProjectDeploys
 internal import Replication
 internal import SourcePlan
 internal import Store
 
-/// One attempt to deploy a branch: fetches it, and runs the CLI against a private socket with the owner's permissions.
+/// One attempt to deploy a branch: checks it out, and deploys that project with the owner's permissions.
 struct CommitRun: Sendable {
-    /// Rejects every request once another attempt has started. The end of the term closes the socket.
-    private struct Identity: TaskAuthenticator {
-        let run: CommitRun
-        let commit: String
-
-        func caller(_ text: String?, now: Timestamp, isOpen: Bool) async throws -> Caller {
-            guard try await run.store.source(run.source.key)?.allows(run.id, of: run.app) == true
-            else { throw Problem(.unauthenticated, "the deploy was interrupted by a new leader or new settings") }
-            let owner: Caller
-            do { owner = try await run.store.owner(of: run.source) } catch let problem as Problem
-                where problem.code == .forbidden
-            {
-                throw Problem(.unauthenticated, problem.detail, hint: problem.hint)
-            }
-            if !run.resumes, let pause: String = try await run.backend.state.read({ try $0.pause(of: run.deployment) })
-            {
-                throw Problem(
-                    .unauthenticated, "the deploy was interrupted because \(pause)",
-                    hint: "start the app, or run `hivemind app source sync`")
-            }
-            var caller = Caller(
-                kind: .token, name: CommitAuthor.name(commit: commit, owner: owner.name),
-                token: owner.token ?? run.source.id,
-                role: .operator, namespace: run.isPreview ? run.app.namespace : owner.namespace, without: owner.without)
-            caller.grant = owner.grant
-            return caller
-        }
-    }
-
     let store: SourceStore
-    let routes: RouteTable
     let workspace: Workspace
     let builder: Builder
     let source: Source
@@ -58,6 +28,11 @@ struct CommitRun: Sendable {
     private var app: ObjectKey { deployment.app }
     private var isPreview: Bool { deployment.domain != nil }
 
+    /// A new source, or one with another repository, must not get the layers that an earlier one has left.
+    static func cacheKey(of source: Source) -> String {
+        "git\(String(StableHash.of("\(source.id) \(source.settings.git ?? "")".utf8), radix: 36))"
+    }
+
     func perform() async throws {
         let begun: Source? = try await store.update(source) { current in
             if current.revision == source.revision { current[app]?.begin(id, revision: source.revision) }
@@ -67,7 +42,7 @@ struct CommitRun: Sendable {
         let result: Result<Deployment.Success, SourceFailure>
         do {
             result = .success(
-                try await workspace.withDirectory("deploy \(app)") { try await deploy(in: $0, fetched: &commit) })
+                try await workspace.withDirectory { try await deploy(in: $0, fetched: &commit) })
             backend.log.info("deployed a commit", metadata: ["app": "\(app)", "commit": "\(commit ?? "")"])
         } catch {
             // The attempt stays open, and the next leader repeats it.
@@ -91,20 +66,25 @@ struct CommitRun: Sendable {
 
     private func deploy(in directory: String, fetched: inout String?) async throws -> Deployment.Success {
         // Nothing is fetched for an owner whose grant has ended.
-        _ = try await store.owner(of: source)
-        var job = CommitJob(app: app, directory: directory)
-        (job.branch, job.path, job.previewDomain) = (deployment.branch ?? "", source.settings.path, deployment.domain)
+        let owner: Caller = try await store.owner(of: source)
+        let branch: String = deployment.branch ?? ""
+        var job: ProjectJob = ProjectJob(app: app, origin: .commit, directory: directory)
+        (job.paths, job.previewDomain) = (source.settings.path.map { [$0] } ?? [], deployment.domain)
         job.env = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
-        job.isFirst = deployment.success == nil
+        job.guardsVariables = deployment.success == nil
         let git: GitClient = try await GitClient(source, store, in: directory)
-        let (commit, subject): (String, String) = try await git.fetch(job.branch)
-        (fetched, job.commit) = (commit, commit)
-        let hasSubmodules: Bool = try await git.checkOut(commit, to: job.checkout)
-        var notes: [String] = hasSubmodules ? ["the commit has submodules, which are not checked out"] : []
+        let (commit, subject): (String, String) = try await git.fetch(branch)
+        (fetched, job.revision) = (commit, commit)
+        job.variables = ["HIVEMIND_GIT_COMMIT": commit, "HIVEMIND_GIT_BRANCH": branch]
+        job.variables["HIVEMIND_PREVIEW_DOMAIN"] = deployment.domain
+        var checkout: CommitCheckout = CommitCheckout(source: source, store: store, owner: owner, directory: directory)
+        try await checkout.write(commit, of: git, to: job.folder)
+        var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
+        success.notes = checkout.notes
         if !isPreview, deployment.attempted != nil, let old: String = deployment.success?.commit, old != commit {
             // The note must not keep the commit from being deployed.
-            if let note: String = try? await git.forcePushNote(from: old, to: commit, branch: job.branch) {
-                notes.append(note)
+            if let note: String = try? await git.forcePushNote(from: old, to: commit, branch: branch) {
+                success.notes.append(note)
             }
         }
         for copy in isPreview ? source.settings.previewCopies : [] {
@@ -113,114 +93,111 @@ struct CommitRun: Sendable {
                 try await backend.putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
             }
         }
-        job.deadline = Clock.monotonic() + source.settings.deployTimeoutMilliseconds
-        let lines: [String] = try await serveAndRun(job)
-
-        var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
-        success.notes = notes
-        success.warnings = lines.filter { $0.hasPrefix("note: ") || $0.hasPrefix("warning: ") }.suffix(10)
-            .map { String($0.drop { $0 != " " }.dropFirst()).replacing("\(job.checkout)/", with: "") }
+        let secrets: [Secret] = Self.values(in: job.env)
+        let deadline: Int64 = Clock.monotonic() + source.settings.deployTimeoutMilliseconds
+        do {
+            success.warnings = try await release(job, by: deadline).map { oneLine(Secret.hide(secrets, in: $0), 400) }
+        } catch {
+            try Task.checkCancellation()
+            throw try await failure(error, of: commit, isLate: Clock.monotonic() >= deadline, hiding: secrets)
+        }
+        success.at = Clock.now()
         success.release = try await backend.state.read {
             try $0.releases(of: app).first { $0.rollout?.state != .rolledBack }?.number
         }
         return success
     }
 
-    /// - Returns: the last lines that the CLI printed.
-    private func serveAndRun(_ job: CommitJob) async throws -> [String] {
-        // The CLI owns the job's directory, so the server keeps its files in another.
-        try await workspace.withDirectory("serve \(app)") { try await serveAndRun(job, serverDirectory: $0) }
-    }
-
-    private func serveAndRun(_ job: CommitJob, serverDirectory: String) async throws -> [String] {
-        try ensureDirectory("\(serverDirectory)/spool", mode: 0o700)
-        var log: Logger = backend.log
-        log.logLevel = max(log.logLevel, .warning)
-        let (listening, signal) = AsyncStream.makeStream(of: Void.self)
-        let server = APIServer(
-            socketPath: job.socket, dataDirectory: serverDirectory, routes: routesForThisTerm(), node: backend,
-            logger: log,
-            authentication: .container(Identity(run: self, commit: job.commit), RateLimitedLogger(log)),
-            onListening: { signal.finish() })
-        return try await withThrowingTaskGroup(of: [String].self) { group in
-            defer { group.cancelAll() }
-            group.addTask {
-                try await server.run()
-                throw SourceFailure("the daemon stopped during the deploy")
+    /// Deploys the checkout, and waits for the rollout.
+    /// - Returns: the losses, then the warnings and notes.
+    private func release(_ job: ProjectJob, by deadline: Int64) async throws -> [String] {
+        let owner: Caller = try await admittedOwner()
+        var caller = Caller(
+            kind: .token, name: CommitAuthor.name(commit: job.revision, owner: owner.name),
+            token: owner.token ?? source.id, role: .operator, namespace: isPreview ? app.namespace : owner.namespace,
+            without: owner.without)
+        caller.grant = owner.grant
+        var deploy: ProjectDeploy = ProjectDeploy(
+            job, as: owner, backend: backend, builder: builder, cacheKey: Self.cacheKey(of: source), deadline: deadline)
+        deploy.buildMemoryBytes = source.settings.buildMemoryBytes
+        deploy.beforeApply = {
+            let now: Caller = try await admittedOwner()
+            guard now.namespace == owner.namespace, now.without == owner.without else {
+                throw SourceFailure("the deploy was interrupted because the permissions of `\(now.name)` changed")
             }
-            group.addTask {
-                for await _ in listening {}
-                return try await buildAndDeploy(job)
-            }
-            return try await group.next() ?? []
         }
+        var act: Act = Act(by: caller, what: "put", kind: .app, namespace: app.namespace, name: app.name)
+        let context: RequestContext = RequestContext(caller: caller, act: act)
+        // A deploy can wait for a registry, while the next leader deploys a newer commit.
+        deploy.authority = .request(context, term: leader.term)
+        let outcome: ProjectDeploy.Outcome
+        do { outcome = try await deploy.apply() } catch let problem as Problem {
+            if (400..<500).contains(problem.code.status) {
+                let isPublic: Bool = problem.code == .forbidden || problem.code.status == 409
+                act.refusal = isPublic ? Act.capped(problem.detail) : problem.code.rawValue
+                backend.record(act)
+            }
+            throw caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
+        }
+        let view: AppView = outcome.written.value
+        let later: [String] = try await CommitRollout(backend: backend, app: app).follow(
+            outcome.written, until: deadline)
+        let warnings: [String] = context.warnings + (view.warnings ?? []).map(\.message) + later
+        var seen: Set<String> = []
+        return (view.losses ?? []).prefix(20).map(\.message)
+            + (warnings + outcome.notes).filter { seen.insert($0).inserted }.prefix(10)
     }
 
-    /// The CLI stops to request the images that it lacks, and again if those of the running services are lost.
-    private func buildAndDeploy(_ first: CommitJob) async throws -> [String] {
-        var job: CommitJob = first
+    /// - Throws: if another attempt has started, the owner has lost access, or a user has stopped or deleted the app.
+    private func admittedOwner() async throws -> Caller {
+        guard try await store.source(source.key)?.allows(id, of: app) == true else {
+            throw SourceFailure("the deploy was interrupted by a new leader or new settings")
+        }
         let owner: Caller = try await store.owner(of: source)
-        let builds: CommitBuilds = CommitBuilds(
-            builder: builder, backend: backend, source: source, owner: owner, secrets: Self.values(in: job.env))
-        for _ in 0..<3 {
-            try Workspace.write(try exactJSON(job), to: job.jobFile)
-            let lines: [String] = try await runCLI(job)
-            guard let requested: Data = Workspace.read(job.buildsFile, bytesMax: 8 << 20) else { return lines }
-            try FileManager.default.removeItem(atPath: job.buildsFile)
-            for build in try JSON.decodeExact([CommitJob.Build].self, from: requested) {
-                try await builds.ensure(build, of: job)
-                job.built.append(build.image)
-            }
+        if !resumes, let pause: String = try await backend.state.read({ try $0.pause(of: deployment) }) {
+            throw SourceFailure(
+                "the deploy was interrupted because \(pause)", hint: "start the app, or run `hivemind app source sync`")
         }
-        throw SourceFailure("the deploy still lacks images after they were built")
+        return owner
     }
 
-    /// A deploy can wait for a registry after `Identity` has admitted it, while the next leader deploys a newer commit.
-    private func routesForThisTerm() -> RouteTable {
-        let wrapped: [Route] = routes.routes.flatMap { route in
-            [route].wrapping(route.endpoint) { [term = leader.term] _, next in
-                // A request without a context cannot write.
-                guard let context = RequestContext.current else { return try await next() }
-                return try await context.perform(inTerm: term) { try await next() }
-            }
-        }
-        return RouteTable(routes: wrapped, errorFormats: routes.errorFormats)
-    }
-
-    private func runCLI(_ job: CommitJob) async throws -> [String] {
-        let daemon: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let program: String = "/" + (daemon.split(separator: "/").dropLast() + ["hivemind"]).joined(separator: "/")
-        let limits = RunLimits(
-            time: .milliseconds(max(1, job.deadline - Clock.monotonic())), memoryBytes: 512 << 20, diskBytes: 4 << 30,
-            outputBytes: 32 << 20, processes: 32)
-        var process = RunnerJob([program, CommitJob.verb, job.jobFile], in: job.directory, limits: limits)
-        process.logsOutput = true
-        process.environment["HIVEMIND_SOCKET"] = job.socket
-        process.environment["HIVEMIND_NAMESPACE"] = app.namespace
-        let secrets: [Secret] = Self.values(in: job.env)
-        let outcome: RunOutcome
-        do { outcome = try await Runner.git.run(process, for: source.key.namespace) } catch let killed as RunLimitError
-        {
-            if killed.limit == .freeSpace { throw SourceFailure.diskFull }
-            var failure: SourceFailure =
-                killed.limit == .time
-                ? .deadline(of: source)
-                : SourceFailure(
-                    killed.message(about: "the deploy of the commit"),
-                    hint: "make the Compose file and the files that it uses smaller")
-            // A rollout continues without the CLI, so the next attempt finds its result.
+    /// A fault of the commit is permanent. A rejection by the cluster may end, as when an image is pushed later.
+    private func failure(_ error: any Error, of commit: String, isLate: Bool, hiding secrets: [Secret]) async throws
+        -> SourceFailure
+    {
+        let own: ProjectDeploy.Failure? = error as? ProjectDeploy.Failure
+        var failure: SourceFailure = SourceFailure(error: own?.problem ?? error)
+        if isLate {
+            let limit: String = DurationText.text(milliseconds: source.settings.deployTimeoutMilliseconds)
+            // A rollout continues without this attempt, so the next one finds its result.
             let isRollingOut: Bool = try await backend.state.read { try $0.rollout(app: app)?.state == .running }
-            failure.log = lastLines(30, of: killed.log, hiding: secrets)
-            failure.permanent = !isRollingOut || deployment.failure?.commit == job.commit
-            throw failure
+            failure = SourceFailure(
+                "the build and the deploy did not finish within \(limit)",
+                hint: "fix the step that hangs, or raise --deploy-timeout",
+                permanent: !isRollingOut || deployment.failure?.commit == commit)
+        } else if let own, own.problem.cause == .buildFailed {
+            failure.hint =
+                "see its log in `hivemind app source info`; a step that was killed may need more --build-memory"
+        } else if let own {
+            failure.permanent = [.invalidSpec, .badRequest].contains(own.problem.code)
+        } else if let problem: Problem = error as? Problem {
+            if [.imageNotFound, .imageInvalid, .registryUnreachable, .registryDenied].contains(problem.code) {
+                failure.message = "the deploy of `\(app.name)` was rejected: \(problem.detail)"
+            }
+            // Released wording: below feature level 7, the state's refusal has no subject.
+            let lacksSecret: Bool =
+                problem.subject.map { $0.kind == "secret" } ?? problem.detail.hasPrefix("no secret ")
+            // The usual advice, `secret set`, would overwrite the secret of production.
+            if isPreview, lacksSecret {
+                failure.hint = "give previews a secret: hivemind app source set APP --preview-secret NAME=TEST_SECRET"
+            }
         }
-        if outcome.status == 0 { return lastLines(100, of: outcome.log, hiding: secrets) }
-        var failure: SourceFailure =
-            try Workspace.read(job.failureFile).map { try JSON.decodeExact(SourceFailure.self, from: $0) }
-            ?? SourceFailure("`\(program)` exited with code \(outcome.status)")
-        failure.message = Secret.hide(secrets, in: failure.message)
-        failure.log = lastLines(30, of: outcome.log, hiding: secrets)
-        throw failure
+        // A message with several lines is cut later, so the log keeps them.
+        let lines: [String] = failure.log ?? (failure.message.contains("\n") ? [failure.message] : [])
+        let log: [String] = lastLines(
+            30, of: own?.buildLog ?? Array(lines.joined(separator: "\n").utf8), hiding: secrets)
+        (failure.message, failure.log) = (Secret.hide(secrets, in: failure.message), log.isEmpty ? nil : log)
+        return failure
     }
 
     /// The values of a `.env` file that are long enough to be passwords. Viewers can read the log of a deploy.

@@ -5,32 +5,33 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
+internal import ProjectDeploys
 internal import SourcePlan
 
 /// Reads a repository with the `git` program, without the node's own configuration and keys.
 struct GitClient: Sendable {
-    private static let bytesMax: Int = 1 << 30
-    private static let filesMax: Int = 200_000
     private static let historyDepth: Int = 100
     /// The branches that match the patterns for previews.
     private static let branchesMax: Int = 5_000
     /// The directory holds the download and the files of the commit.
     private static let limits = RunLimits(
         time: .seconds(60), memoryBytes: 1 << 30, diskBytes: 3 << 30, outputBytes: 1 << 20, processes: 32)
-    /// Adds up the output of `git ls-tree`, which is too long for the daemon to read. It stops above `filesMax`.
+    /// Adds up the output of `git ls-tree`, which is too long for the daemon to read. It stops above the limit of files.
     private static let measuringProgram: String = """
         { git "$@" || echo failed; } | awk '
             $1 == "failed" { failed = 1; exit }
-            { bytes += $4; if ($1 == 160000) modules++; if (NR > \(filesMax)) exit }
+            { bytes += $4; if ($1 == 160000) modules++; if (NR > \(ProjectJob.filesMax)) exit }
             END { if (failed) exit 1; printf "%d %.0f %d", NR, bytes, modules }'
         """
+    /// Prints the entries of `git ls-tree -z` that are submodules.
+    private static let gitlinkProgram: String = #"git "$@" | grep -az '^160000 '"#
     private static let tooLarge = SourceFailure(
-        "the repository is too large: a commit may have 1 GiB and 200,000 files",
+        "the repository is too large: a commit may have 1 GiB and 200,000 files, with its submodules",
         hint: "remove large files, or deploy from a smaller repository", permanent: true)
     private static let credentialProgram: String =
         #"!f() { printf 'username=%s\npassword=%s\n' "$GIT_USER" "$GIT_PASSWORD"; }; f"#
 
-    private let url: GitURL
+    let url: GitURL
     private let nodeName: String
     private let namespace: String
     private let directory: String
@@ -40,14 +41,26 @@ struct GitClient: Sendable {
         "gc.auto=0", "maintenance.auto=false", "pack.threads=1", "core.bigFileThreshold=32m",
     ]
 
-    init(_ source: Source, _ store: SourceStore, in directory: String) async throws {
-        let settings: SourceSettings = source.settings
-        url = try settings.url()
+    /// - Parameter submodule: its address, and a name for its download in `directory`; nil for the source's repository.
+    init(_ source: Source, _ store: SourceStore, in directory: String, submodule: (url: GitURL, name: String)? = nil)
+        async throws
+    {
+        var settings: SourceSettings = source.settings
+        let own: GitURL = try settings.url()
+        url = submodule?.url ?? own
+        // Whoever can push chooses the servers of submodules.
+        if url.origin != own.origin { (settings.credentials, settings.ca) = (nil, nil) }
+        guard submodule == nil || url.scheme != .ssh || settings.credentials != nil else {
+            throw SourceFailure(
+                "the source has no ssh key for \(url.origin): its credentials go only to \(own.origin)",
+                hint: "use an https or a relative URL in .gitmodules", permanent: true)
+        }
         nodeName = store.backend.identity.name
         namespace = source.key.namespace
         self.directory = directory
         environment.merge([
-            "GIT_CONFIG_NOSYSTEM": "1", "GIT_TERMINAL_PROMPT": "0", "GIT_DIR": "\(directory)/clone",
+            "GIT_CONFIG_NOSYSTEM": "1", "GIT_TERMINAL_PROMPT": "0",
+            "GIT_DIR": "\(directory)/\(submodule?.name ?? "clone")",
             "GIT_ALLOW_PROTOCOL": "\(url.scheme.rawValue):https",
         ]) { $1 }
         if url.scheme == .file {
@@ -68,7 +81,8 @@ struct GitClient: Sendable {
         let secret: String = try await store.text(ofSecret: name, of: source).text
         if url.scheme == .ssh {
             try Workspace.write(secret + "\n", to: "\(directory)/key")
-            try Workspace.write(settings.knownHosts ?? "", to: "\(directory)/known_hosts")
+            // A submodule must meet the host key that the repository's download has accepted.
+            try Workspace.write(settings.knownHosts ?? knownHosts ?? "", to: "\(directory)/known_hosts")
             environment["GIT_SSH_COMMAND"] = [
                 "ssh -F /dev/null -i key", "IdentitiesOnly=yes", "BatchMode=yes", "UserKnownHostsFile=known_hosts",
                 "GlobalKnownHostsFile=/dev/null", "UpdateHostKeys=no", "LogLevel=ERROR", "ConnectTimeout=25",
@@ -162,16 +176,51 @@ struct GitClient: Sendable {
     }
 
     /// Measures the commit first, because a small download can unpack to any size.
+    /// - Parameter used: the files and bytes of the checkout so far.
     /// - Returns: whether the commit has submodules, which stay empty.
-    func checkOut(_ commit: String, to path: String) async throws -> Bool {
+    func checkOut(_ commit: String, to path: String, used: inout (files: Int, bytes: Int)) async throws -> Bool {
         let sums: [Int] = try await git(
             ["ls-tree", "-r", "-t", "-l", "--abbrev=4", commit], through: ["sh", "-c", Self.measuringProgram, "sh"]
         ).text.split(separator: " ").map { Int($0) ?? .max }
-        guard sums.count == 3, sums[0] <= Self.filesMax, sums[1] <= Self.bytesMax else { throw Self.tooLarge }
+        guard sums.count == 3, sums[0] <= ProjectJob.filesMax - used.files, sums[1] <= ProjectJob.bytesMax - used.bytes
+        else { throw Self.tooLarge }
+        used = (used.files + sums[0], used.bytes + sums[1])
         try FileManager.default.createDirectory(
             atPath: path, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o755])
         try await git(["--work-tree=\(path)", "read-tree", "-u", "--reset", commit], seconds: 300)
         return sums[2] > 0
+    }
+
+    func submodules(of commit: String) async throws -> [Submodule] {
+        let links: String = try await git(
+            ["ls-tree", "-r", "-z", commit], through: ["sh", "-c", Self.gitlinkProgram, "sh"]
+        )
+        .text
+        guard try await !git(["ls-tree", commit, ".gitmodules"]).output.isEmpty else {
+            return Submodule.all(gitlinks: links, settings: "")
+        }
+        let settings: RunOutcome = try await git([
+            "config", "--no-includes", "--blob", "\(commit):.gitmodules", "--list", "-z",
+        ])
+        return Submodule.all(gitlinks: links, settings: settings.text)
+    }
+
+    /// Downloads the commit of a submodule.
+    func fetch(commit: String) async throws {
+        let format: [String] = commit.utf8.count == 64 ? ["--object-format=sha256"] : []
+        try await git(["init", "--quiet", "--bare", "--template="] + format)
+        let fetch: [String] = ["fetch", "--quiet", "--no-tags", "--no-recurse-submodules"]
+        do { try await git(fetch + ["--depth=1", "--", url.text, commit], seconds: 600) } catch let failure
+            as SourceFailure
+            where !failure.permanent
+        {
+            // Old servers and static web servers send only branches and tags.
+            let references: [String] = ["+refs/heads/*:refs/heads/*", "+refs/tags/*:refs/tags/*"]
+            try await git(fetch + ["--", url.text] + references, seconds: 600)
+        }
+        do { try await git(["cat-file", "-e", "\(commit)^{commit}"]) } catch is SourceFailure {
+            throw SourceFailure("\(url.text) has no commit \(commit.prefix(12))", hint: "push the submodule's commit")
+        }
     }
 
     /// A note if the branch no longer contains the commit that was deployed before.

@@ -45,14 +45,14 @@ package struct SourceCleaner: Service {
         let sources: [Source] = try await controller.backend.state.read { try $0.sources() }
         let caches: [String] = sources.flatMap { source in
             source.deployments.filter { $0.phase == .live }.map {
-                BuildCache.name(key: CommitBuilds.cacheKey(of: source), namespace: $0.app.namespace)
+                BuildCache.name(key: CommitRun.cacheKey(of: source), namespace: $0.app.namespace)
             }
         }
         await controller.workspace.clean(keeping: Set(caches))
         guard images else { return }
         let now: Timestamp = Clock.now()
         let old: [ImageSummary] = try await disk.runtime.images().filter {
-            ScopedName($0.name).name.hasPrefix(CommitJob.imagePrefix)
+            ScopedName($0.name).name.hasPrefix(ProjectJob.imagePrefix)
                 && now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds
         }
         // Images of kept releases stay.

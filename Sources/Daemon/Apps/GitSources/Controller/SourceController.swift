@@ -71,7 +71,7 @@ package final class SourceController: Controller {
         }
     }
 
-    /// The schedule starts fewer jobs than this and is fair between namespaces. Git and the CLI have their own deadlines.
+    /// The schedule starts fewer jobs than this and is fair between namespaces. Git and each deploy have their own deadlines.
     package var limits: WorkLimits {
         WorkLimits(workers: 32, workersPerNamespace: 15, deadline: nil, backoff: .seconds(2) ... .seconds(5))
     }
@@ -216,7 +216,7 @@ package final class SourceController: Controller {
         } else {
             let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
             try await CommitRun(
-                store: store, routes: api.routes, workspace: workspace, builder: builder, source: work.source,
+                store: store, workspace: workspace, builder: builder, source: work.source,
                 deployment: deployment,
                 resumes: isPaused && deployment.revision != work.source.revision, leader: leader
             ).perform()
@@ -228,7 +228,7 @@ package final class SourceController: Controller {
         let result: Result<Branches, SourceFailure>
         do {
             _ = try await store.owner(of: source)
-            result = try await workspace.withDirectory("check \(source.key)") { directory in
+            result = try await workspace.withDirectory { directory in
                 let git: GitClient = try await GitClient(source, store, in: directory)
                 let branches: Branches = try await git.branches(of: source)
                 knownHosts = git.knownHosts

@@ -8,6 +8,8 @@ internal import Store
 
 /// Checks, deploys and previews of a source run with its owner's grant.
 struct SourceGrants: StoredWorkSource {
+    private static let askOperator: String = "ask an operator whose token has no limits"
+
     var kinds: [String] { ["source"] }
 
     func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
@@ -56,28 +58,35 @@ struct SourceGrants: StoredWorkSource {
         if !settings.secretNames.isEmpty {
             try Authorization.judge(caller, .write, .secret, namespace: source.key.namespace)
         }
-        let url: GitURL = try settings.url()
+        try permit(caller, toRead: try settings.url())
+        guard caller.isRestricted else { return }
+        guard caller.namespace == nil || settings.previewDomain == nil else {
+            throw Problem(
+                .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: askOperator)
+        }
+        guard settings.ca == nil else { throw untrustedServer(caller) }
+    }
+
+    /// The guards on the address of a repository or a submodule.
+    static func permit(_ caller: Caller, toRead url: GitURL) throws(Problem) {
         guard url.scheme != .file || caller.role == .admin && !caller.isRestricted else {
             throw Problem(
                 .forbidden, "\(caller) may not use a repository on the node's file system",
                 hint: "use an https or ssh URL, or ask an admin whose token has no limits")
         }
         guard caller.isRestricted else { return }
-        let hint: String = "ask an operator whose token has no limits"
-        guard caller.namespace == nil || settings.previewDomain == nil else {
-            throw Problem(
-                .forbidden, "\(caller) is limited to one namespace, and each preview needs its own", hint: hint)
-        }
         guard url.scheme != .git || url.hasRemoteAddress else {
             throw Problem(
                 .forbidden, "\(caller) may use the git protocol only with the IPv4 address of another machine",
-                hint: "use https or ssh, or \(hint)")
+                hint: "use https or ssh, or \(askOperator)")
         }
-        // As for backups: a web server without a trusted certificate may be one that only the node may reach.
-        guard url.scheme != .http, settings.ca == nil else {
-            throw Problem(
-                .forbidden, "\(caller) may not use plain http or a CA of its own for a repository",
-                hint: "use https or ssh, or \(hint)")
-        }
+        guard url.scheme != .http else { throw untrustedServer(caller) }
+    }
+
+    /// As for backups: a web server without a trusted certificate may be one that only the node may reach.
+    private static func untrustedServer(_ caller: Caller) -> Problem {
+        Problem(
+            .forbidden, "\(caller) may not use plain http or a CA of its own for a repository",
+            hint: "use https or ssh, or \(askOperator)")
     }
 }

@@ -6,6 +6,7 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Programs
+internal import ProjectDeploys
 
 /// A node's files for sources: a temporary directory for each check and deploy, and the caches of their builds.
 struct Workspace: Sendable {
@@ -14,19 +15,8 @@ struct Workspace: Sendable {
     private var temporary: String { "\(dataDirectory)/git" }
     private var caches: String { BuildCache.root(in: dataDirectory) }
 
-    /// The directory's name is short, because it contains a socket.
-    func withDirectory<Value>(_ purpose: String, _ body: (String) async throws -> Value) async throws -> Value {
-        let path: String = "\(temporary)/\(String(StableHash.of(purpose.utf8), radix: 36))"
-        try ensureDirectory(temporary, mode: 0o700)
-        guard mkdir(path, 0o700) == 0 else {
-            let fault = ProgramFault(number: errno)
-            await Self.remove(path)
-            throw SourceFailure("cannot create `\(path)` on the leader: \(fault)")
-        }
-        let result: Result<Value, any Error>
-        do { result = .success(try await body(path)) } catch { result = .failure(error) }
-        await Self.remove(path)
-        return try result.get()
+    func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {
+        try await ScratchDirectories(root: temporary).withDirectory(body)
     }
 
     /// A child process may have put a link at the path, so this replaces whatever is there.
@@ -50,26 +40,11 @@ struct Workspace: Sendable {
 
     /// Removes the files of interrupted work, and unused caches. No work may be running.
     func clean(keeping kept: Set<String>) async {
-        await Self.remove(temporary)
+        await ScratchDirectories.remove(temporary)
         // Caches of release 0.3.0 have no underscore. Those with other keys belong to other front ends.
-        for name in Self.names(in: caches) where !kept.contains(name) && (name.contains("_git") || !name.contains("_"))
-        {
-            await Self.remove("\(caches)/\(name)")
-        }
-    }
-
-    private static func names(in path: String) -> [String] {
-        (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
-    }
-
-    /// `rm` copes with trees of any depth. The next `clean` repeats a removal that failed.
-    private static func remove(_ path: String) async {
-        if rmdir(path) != 0, errno != ENOENT { _ = await run("rm", ["-rf", "--one-file-system", path]) }
-    }
-
-    private static func run(_ program: String, _ arguments: [String]) async -> String {
-        await Thread.value {
-            (try? ProgramStart(program, arguments).run(bytesMax: 4_096, within: .seconds(300)))?.text ?? ""
+        for name in ScratchDirectories.names(in: caches)
+        where !kept.contains(name) && (name.contains("_git") || !name.contains("_")) {
+            await ScratchDirectories.remove("\(caches)/\(name)")
         }
     }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
+package import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Synchronization
@@ -7,7 +7,7 @@ internal import Synchronization
 /// A function of the daemon's own program that the runner calls in a child process.
 ///
 /// It returns bytes, so that the daemon can pass a large answer on without decoding it.
-struct ChildFunction<Request: Codable & Sendable>: Sendable {
+package struct ChildFunction<Request: Codable & Sendable>: Sendable {
     let name: String
     /// Starts the error for an exceeded limit: `the query`.
     let subject: String
@@ -15,9 +15,21 @@ struct ChildFunction<Request: Codable & Sendable>: Sendable {
     let limits: RunLimits
     let body: @Sendable (Request) throws -> Data
 
-    /// - Parameter files: those that the body opens as root. It must then call `FunctionHost.leaveRoot`.
+    package init(
+        name: String, subject: String, hint: String, limits: RunLimits,
+        body: @escaping @Sendable (Request) throws -> Data
+    ) {
+        (self.name, self.subject, self.hint, self.limits, self.body) = (name, subject, hint, limits, body)
+    }
+
+    /// - Parameters:
+    ///   - files: those that the body opens as root. It must then call `FunctionHost.leaveRoot`.
+    ///   - directory: the only place where it can write. The child owns it afterwards.
     /// - Throws: the `Problem` of the body, or one that names the exceeded limit.
-    func call(_ request: Request, opening files: [String] = [], on runner: Runner, for share: String)
+    package func call(
+        _ request: Request, opening files: [String] = [], in directory: String = "", on runner: Runner,
+        for share: String
+    )
         async throws -> [UInt8]
     {
         guard FunctionHost.isAvailable else {
@@ -25,10 +37,14 @@ struct ChildFunction<Request: Codable & Sendable>: Sendable {
                 Array(try await Thread.value { Result { try body(request) } }.get())
             }
         }
-        var job = RunnerJob(function: name, opening: files, limits: limits)
+        var job = RunnerJob(function: name, opening: files, in: directory, limits: limits)
         job.input = Array(try JSON.encodeExact(request))
         let outcome: RunOutcome
         do { outcome = try await runner.run(job, for: share) } catch let error as RunLimitError {
+            if error.limit == .freeSpace {
+                throw Problem(
+                    .noSpace, error.message(about: subject), hint: "free disk space with `hivemind system prune`")
+            }
             throw Problem(error.limit == .time ? .timeout : .badRequest, error.message(about: subject), hint: hint)
         }
         if outcome.status == 0 { return outcome.output }
@@ -42,7 +58,7 @@ struct ChildFunction<Request: Codable & Sendable>: Sendable {
     }
 
     /// Answers the request on standard input and exits, if this process was started for this function.
-    func serveIfCalled() {
+    package func serveIfCalled() {
         guard FunctionHost.calledName == name else { return }
         var input = Data(), part = [UInt8](repeating: 0, count: 1 << 16)
         while case let count = read(0, &part, part.count), count > 0 { input.append(contentsOf: part[..<count]) }

@@ -7,7 +7,7 @@ internal import Synchronization
 /// Processes input from callers in child processes, with limits and without root (docs/decisions/0040-one-runner.md).
 /// Each kind of work has its own slots, so that slow repositories delay no query.
 package final class Runner: Sendable {
-    /// A deploy holds its slot during the whole rollout. `SourceSchedule` starts no more work than this.
+    /// `SourceSchedule` starts no more work than this.
     package static let git = Runner(of: "git commands", slots: 24, perShare: 10, patience: nil)
 
     private final class Cancellation: Sendable {

@@ -46,10 +46,10 @@ package struct RunnerJob: Sendable {
             + (own["SSL_CERT_DIR"] ?? "").split(separator: ":").map { String($0) } + words.prefix(1)
     }
 
-    /// A `ChildFunction`. It sees only `files`, and starts as root if there are any.
-    init(function name: String, opening files: [String], limits: RunLimits) {
+    /// A `ChildFunction`. It sees only its directory and `files`, and starts as root if there are any files.
+    init(function name: String, opening files: [String], in directory: String = "", limits: RunLimits) {
         self.limits = limits
-        directory = ""
+        self.directory = directory
         command = [files.isEmpty ? "--call" : "--call-as-root", name]
         visiblePaths = files + ["/dev/urandom"]
         // A backtrace takes seconds, and the daemon would discard it.

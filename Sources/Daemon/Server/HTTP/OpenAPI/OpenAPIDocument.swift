@@ -121,7 +121,8 @@ enum OpenAPIDocument {
         switch parameter {
         case "consistency":
             ["type": "string", "enum": .array(ReadConsistency.allCases.map { .text($0.rawValue) })]
-        case "all", "end", "exact_size", "follow", "installations", "look", "metrics", "now", "overview", "previous",
+        case "all", "dry_run", "end", "exact_size", "follow", "installations", "look", "metrics", "now", "overview",
+            "previous",
             "remove",
             "specs",
             "unfinished", "volumes":
@@ -143,7 +144,8 @@ enum OpenAPIDocument {
         switch content {
         case .nothing: nil
         case .json(let type): .object(["application/json": .object(["schema": book.schema(of: type)])])
-        case .other(let type): .object([type: .object([:])])
+        case .other(let types):
+            .object(Dictionary(types.split(separator: ", ").map { (String($0), JSONValue.object([:])) }) { $1 })
         }
     }
 

@@ -36,14 +36,11 @@ struct Spool: Sendable {
     /// Writes the body to a new file.
     /// - Returns: its path. The caller removes it.
     /// - Throws: `payloadTooLarge`, `noSpace`; nothing is left then.
-    func store(_ body: inout BodyReader) async throws -> String {
-        try await store(declared: body.declared) { try await body.next() }
-    }
-
-    func store(declared: Int64?, next: () async throws -> ByteBuffer?) async throws -> String {
+    func store(declared: Int64?, bytesMax: Int64 = .max, next: () async throws -> ByteBuffer?) async throws -> String {
+        let bytesMax: Int64 = min(bytesMax, limits.archiveBytesMax)
         let free = try await freeBytes()
         let room = max(0, free - limits.reserveBytes)
-        if let declared, declared > limits.archiveBytesMax { throw BodyReader.tooLarge(limits.archiveBytesMax) }
+        if let declared, declared > bytesMax { throw BodyReader.tooLarge(bytesMax) }
         if let declared, declared > room { throw noRoom(room) }
         let path = "\(directory)/upload-\(newID()).tar"
         let file = try await pool.runIfActive {
@@ -56,7 +53,7 @@ struct Spool: Sendable {
             var waiting = ByteBuffer()
             while var part = try await next() {
                 total += Int64(part.readableBytes)
-                if total > limits.archiveBytesMax { throw BodyReader.tooLarge(limits.archiveBytesMax) }
+                if total > bytesMax { throw BodyReader.tooLarge(bytesMax) }
                 if total > room { throw noRoom(room) }
                 waiting.writeBuffer(&part)
                 if waiting.readableBytes >= Self.writeBytes {
@@ -66,7 +63,9 @@ struct Spool: Sendable {
             }
             try await write(waiting, to: file)
             if total == 0 {
-                throw Problem(.badRequest, "the request has no body", hint: "send an OCI or docker archive (tar)")
+                throw Problem(
+                    .badRequest, "the request has no body",
+                    hint: "send the file or tar archive as the body, for example with `curl -T FILE`")
             }
             try await pool.runIfActive { _ = close(file) }
             return path

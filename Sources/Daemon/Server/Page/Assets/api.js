@@ -29,7 +29,7 @@ const address = (path, query) => {
 export async function send(method, path, { query, body, headers, signal } = {}) {
   const head = { 'X-Hivemind-Page': proof(), ...headers };
   let content = body;
-  if (body !== undefined && !(body instanceof Uint8Array)) {
+  if (body !== undefined && !(body instanceof Uint8Array || body instanceof Blob)) {
     content = JSON.stringify(body);
     head['Content-Type'] = 'application/json';
   }

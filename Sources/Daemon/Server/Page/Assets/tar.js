@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds one file in a tar stream while it comes.
+// Finds one file in a tar stream while it arrives, and packs files into an archive.
 
-const BLOCK = 512, decoder = new TextDecoder();
+const BLOCK = 512, decoder = new TextDecoder(), encoder = new TextEncoder();
 const word = (block, from, length) => decoder.decode(block.subarray(from, from + length)).replace(/\0.*$/s, '');
 const clean = path => path.replace(/^(\.?\/)+/, '').replace(/\/$/, '');
 
@@ -61,4 +61,28 @@ export class Member {
     if (kind === '1' && path === this.path) throw new Error(`This file is a link to \`${clean(more.get('linkpath') ?? word(block, 157, 100))}\`. Download that file instead.`);
     this.isWanted = kind === '0' && path === this.path;
   }
+}
+
+function header(kind, size, mode) {
+  const block = new Uint8Array(BLOCK), put = (at, text) => block.set(encoder.encode(text), at);
+  const octal = (at, length, number) => put(at, number.toString(8).padStart(length - 1, '0'));
+  put(0, 'file');
+  for (const [at, length, number] of [[100, 8, mode], [108, 8, 0], [116, 8, 0], [124, 12, size], [136, 12, Math.floor(Date.now() / 1000)]]) octal(at, length, number);
+  put(148, `        ${kind}`);
+  put(257, 'ustar\x0000');
+  put(148, `${block.reduce((sum, byte) => sum + byte).toString(8).padStart(6, '0')}\0`);
+  return block;
+}
+
+/** A tar archive of `[path, Blob]` pairs. A browser hides the modes of files, so scripts and programs become executable. */
+export async function pack(files) {
+  const parts = [], add = (kind, content, mode) => parts.push(header(kind, content.size, mode), content, new Uint8Array((BLOCK - content.size % BLOCK) % BLOCK));
+  for (const [path, content] of files) {
+    // The length of a pax record counts its own digits.
+    const record = ` path=${path}\n`, rest = encoder.encode(record).length;
+    add('x', new Blob([`${rest + `${rest + `${rest}`.length}`.length}${record}`]), 0o644);
+    const start = await content.slice(0, 4).text();
+    add('0', content, start.startsWith('#!') || start === '\x7fELF' ? 0o755 : 0o644);
+  }
+  return new Blob([...parts, new Uint8Array(2 * BLOCK)]);
 }

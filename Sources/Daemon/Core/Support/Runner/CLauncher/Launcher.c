@@ -211,7 +211,7 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
         char **paths = calloc(end, sizeof *paths);
         if (!paths) launcher_fail("call", "calloc");
         launcher_enter_root(memcpy(paths, words + 8, (end - 8) * sizeof *paths), directory, user);
-    } else if (executes) {
+    } else if (executes || *directory) {
         // Without its own mounts, another user could not reach a directory inside the data directory.
         user = 0;
     }

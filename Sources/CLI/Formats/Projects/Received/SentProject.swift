@@ -8,9 +8,8 @@ internal import Synchronization
 /// Pure, and it looks at no file of the machine it runs on.
 package enum SentProject {
     /// Where the file is taken to lie. No name of a project can be made of it: the file has one, or whoever sends it.
-    private static let directory = "/____"
+    private static let directory = ConfinedFiles.root
     private static let file = "\(directory)/compose.yaml"
-    private static let variables = "\(directory)/.env"
 
     /// Files of people have a few thousand values; whoever sends more keeps the node busy.
     private static let sizeMax = 50_000
@@ -23,7 +22,7 @@ package enum SentProject {
         var compose = ComposeRequest(environment: [:], currentDirectory: directory)
         compose.files = [file]
         compose.projectName = request.name
-        let files = files(of: request)
+        let files = files(Array(request.text.utf8), variables: request.variables, in: directory)
         let project: Project
         do throws(ComposeError) {
             let size = try PlainDocuments.read(Array(request.text.utf8), file: file).reduce(0) {
@@ -78,9 +77,9 @@ package enum SentProject {
     }
 
     /// The file and its variables; all others are there and cannot be read, so that each is named.
-    private static func files(of request: ComposeCheckRequest) -> LocalFiles {
-        let sent = [file: Array(request.text.utf8), variables: request.variables.map { Array($0.utf8) }]
-            .compactMapValues(\.self)
+    static func files(_ text: [UInt8], variables env: String?, in directory: String) -> LocalFiles {
+        let variables = "\(directory)/.env"
+        let sent = ["\(directory)/compose.yaml": text, variables: env.map { Array($0.utf8) }].compactMapValues(\.self)
         let room = Mutex(readBytesMax)
         return LocalFiles(
             access: FileAccess(
@@ -91,7 +90,7 @@ package enum SentProject {
                 read: { path throws(FileAccess.Failure) in
                     guard let bytes = sent[path] else {
                         throw FileAccess.Failure(
-                            "only the Compose file was uploaded; use `hivemind up` to include other files")
+                            "only the Compose file was uploaded; upload the whole folder, or use `hivemind up`")
                     }
                     let isLittle = room.withLock { room in
                         room -= bytes.count

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 
 /// The end of a child process's log, safe to store and print.
-func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) -> [String] {
+package func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) -> [String] {
     Secret.hide(secrets, in: String(decoding: log, as: UTF8.self)).split(whereSeparator: \.isNewline).suffix(count)
         .map { (line: Substring) -> String in
             // Buildah names the cause at the end of a long line.
@@ -13,6 +13,6 @@ func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) -> [Stri
 }
 
 /// Makes a text from a repository or a server safe to store and print.
-func oneLine(_ text: some StringProtocol, _ length: Int) -> String {
+package func oneLine(_ text: some StringProtocol, _ length: Int) -> String {
     String(String.UnicodeScalarView(text.unicodeScalars.prefix(length).map { Validation.isControl($0) ? " " : $0 }))
 }

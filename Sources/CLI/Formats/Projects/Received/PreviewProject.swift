@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Compose
 internal import Model
-internal import Projects
 
 /// A preview's namespace separates its volumes, secrets and databases from production. Ports, domains and backup
 /// targets are shared by the whole cluster, so they are removed or replaced here.
@@ -41,7 +40,7 @@ extension Project {
             for key in Self.productionKeys { extra.put(key, nil, at: place) }
             extra.put("routes", .list(entries), at: place)
             let mounts: [Value]? = service["volumes"]?.list?.filter {
-                !Checkout.timeZoneFiles.contains($0["source"]?.text ?? "")
+                !ProjectFolder.timeZoneFiles.contains($0["source"]?.text ?? "")
             }
             services[index].values.put(RouteMapping.key, .map(extra), at: place)
             services[index].values.put("volumes", mounts.map { .list($0) }, at: place)

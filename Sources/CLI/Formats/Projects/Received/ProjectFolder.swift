@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import BaseText
+internal import Compose
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Model
+
+/// The files of a commit or an archive. Its Compose file can read neither other files of the node nor the node's environment.
+struct ProjectFolder: Sendable {
+    static let timeZoneFiles: [String] = ["/etc/localtime", "/etc/timezone"]
+    private static let composeNames: [String] = [
+        "compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml",
+    ]
+
+    let confined: ConfinedFiles
+    let files: LocalFiles
+    /// Has the directory and the Compose files.
+    private(set) var request: ComposeRequest
+    private let job: ProjectJob
+
+    init(_ job: ProjectJob) throws(CLIError) {
+        self.job = job
+        let isCommit: Bool = job.origin == .commit
+        let confined: ConfinedFiles = ConfinedFiles(
+            directory: isCommit ? job.folder : Self.unwrapped(job), noun: isCommit ? "repository" : "archive")
+        let plain: LocalFiles = confined.files()
+        let named: [String] = job.paths.isEmpty ? ["."] : job.paths
+        let paths: [String] = named.map { PathText.clean("\(ConfinedFiles.root)/\($0)") }
+        for (name, path) in zip(named, paths) {
+            // `COMPOSE_FILE` in .env can name a file with another name.
+            let names: [String] = Self.composeNames + (plain.mentionsComposeFile(in: path) ? [".env"] : [])
+            let hasFile: Bool = paths.count == 1 && names.contains { plain.kind("\(path)/\($0)") == .file }
+            guard confined.real(path) == nil || plain.kind(path) != .file && !hasFile else { continue }
+            let option: String = isCommit ? "--path" : "?file=PATH"
+            throw .usage(
+                "the \(confined.noun) has no Compose file at `\(name)`",
+                hint: Self.findComposeFile(in: confined).map {
+                    "the \(confined.noun) has `\($0)`; choose it with \(option)"
+                }
+                    ?? "\(isCommit ? "commit" : "add") a compose.yaml, or name the file or its directory with \(option)"
+            )
+        }
+        let isFile: Bool = plain.kind(paths[0]) == .file
+        let directory: String = isFile ? PathText.directory(of: paths[0]) : paths[0]
+        self.confined = confined
+        files = confined.files(appending: job.env.map { ["\(directory)/.env": $0.text] } ?? [:])
+        request = ComposeRequest(environment: job.variables, currentDirectory: directory)
+        if isFile { request.files = paths }
+    }
+
+    /// `tar -c shop` and the downloads of git servers put the project into one directory.
+    private static func unwrapped(_ job: ProjectJob) -> String {
+        guard let names: [String] = try? FileManager.default.contentsOfDirectory(atPath: job.folder), names.count == 1,
+            LocalFiles.real.kind("\(job.folder)/\(names[0])") == .directory,
+            job.paths.allSatisfy({ LocalFiles.real.kind("\(job.folder)/\($0)") == .missing })
+        else { return job.folder }
+        return "\(job.folder)/\(names[0])"
+    }
+
+    /// Searches the entries nearest to the root, for a hint.
+    private static func findComposeFile(in confined: ConfinedFiles) -> String? {
+        var queue: ArraySlice<String> = [""]
+        for _ in 0..<1_000 {
+            guard let prefix: String = queue.popFirst() else { break }
+            guard let path: String = confined.real(PathText.clean("\(ConfinedFiles.root)/\(prefix)")),
+                let names: [String] = try? FileManager.default.contentsOfDirectory(atPath: path)
+            else { continue }
+            if let name: String = composeNames.first(where: { names.contains($0) }) { return prefix + name }
+            queue += names.sorted().prefix(100).map { "\(prefix)\($0)/" }
+        }
+        return nil
+    }
+
+    /// An app that was deployed with `up` often has passwords from a `.env` file that is not in git.
+    func checkVariables(of project: Project, running: [ServiceSpec]) throws(CLIError) {
+        let unset: Remark? = project.remarks.first { $0.code == .unsetVariable }
+        for service in project.services {
+            let old: [String: String] = running.first { $0.name == ObjectName.make(service.name) }?.environment ?? [:]
+            for variable in service.environment where unset != nil || variable.value == nil {
+                guard (variable.value ?? "").utf8.count < old[variable.name, default: ""].utf8.count else { continue }
+                throw .usage(
+                    "service `\(service.name)` would lose its value of `\(variable.name)`"
+                        + (unset.map { ": \($0.message)" } ?? ""),
+                    hint: "set all variables, also empty ones: hivemind app source set \(job.app.name) --env-file .env")
+            }
+        }
+    }
+
+    func checkMounts(of project: Project, running: [ServiceSpec]) throws(CLIError) {
+        for volume in project.volumes where ["none", "bind"].contains(volume.driverOptions["type"] ?? "none") {
+            if let device = volume.driverOptions["device"] {
+                try requireInside(PathText.absolute(device, from: project.directory), "volume `\(volume.name)`")
+            }
+        }
+        for service in project.services {
+            let mounts: [MountSpec] = running.first { $0.name == ObjectName.make(service.name) }?.mounts ?? []
+            for mount in service.mounts where mount.kind == .bind {
+                // `up` never mounts the node's own Docker socket.
+                guard let source = mount.source, !mayMountFromNode(source), !source.hasSuffix("/docker.sock")
+                else { continue }
+                try requireInside(source, "a bind mount of service `\(service.name)`")
+                guard !mount.isReadOnly, files.kind(source) != .file,
+                    case .bind(let path)? = mounts.first(where: { $0.target == mount.target })?.source
+                else { continue }
+                throw CLIError.usage(
+                    "service `\(service.name)` would lose access to its data in `\(path)` on the node",
+                    hint:
+                        "copy the data with `hivemind volume import` and mount that volume, or add `:ro` if the files are in the \(confined.noun)"
+                )
+            }
+        }
+    }
+
+    /// Everyone who can push writes a commit, so it gets fewer of the node's paths than the caller of an upload.
+    private func mayMountFromNode(_ path: String) -> Bool {
+        job.origin == .commit ? Self.timeZoneFiles.contains(path) : MountMapping.isCommon(PathText.clean(path))
+    }
+
+    /// - Returns: the path on the node.
+    @discardableResult
+    func requireInside(_ path: String, _ user: String) throws(CLIError) -> String {
+        if let real: String = confined.real(path) { return real }
+        throw .usage(
+            "\(user) uses `\(path)`, which is outside the \(confined.noun)",
+            hint: "add the files to the \(confined.noun), or use a named volume, a secret or a config")
+    }
+}
+
+extension LocalFiles {
+    fileprivate func mentionsComposeFile(in directory: String) -> Bool {
+        String(decoding: (try? read("\(directory)/.env")) ?? [], as: UTF8.self).containsBytes("COMPOSE_FILE")
+    }
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Logs
+internal import Model
+
+/// Follows the operation of a commit's deploy to its end.
+struct CommitRollout: Sendable {
+    let backend: NodeBackend
+    let app: ObjectKey
+
+    /// - Parameter deadline: on the monotonic clock.
+    /// - Returns: the operation's warnings.
+    /// - Throws: a permanent `SourceFailure` unless the release runs.
+    func follow(_ written: Written<AppView>, until deadline: Int64) async throws -> [String] {
+        // A deploy that changed nothing ends with the rollout that is under way.
+        let running: String? = written.value.rollout.flatMap { $0.state == .running && $0.rest == nil ? $0.id : nil }
+        guard let id: String = written.operation ?? running else { return [] }
+        var operation: OperationView = try await backend.operation(id)
+        while operation.rollout.state == .running, operation.rollout.rest == nil {
+            guard Clock.monotonic() < deadline else { throw Problem(.timeout, "the rollout did not finish in time") }
+            try await Task.sleep(for: .milliseconds(250))
+            operation = try await backend.operation(id)
+        }
+        if let outcome: String = Self.fault(of: operation.rollout) {
+            var failure: SourceFailure = SourceFailure(
+                "the deploy of `\(app.name)` \(outcome)",
+                hint: operation.rollout.reason?.hint ?? "run `hivemind app info \(app.name)` for details",
+                permanent: true)
+            if let task: TaskID = operation.rollout.failedTask { failure.log = try? await log(of: task) }
+            throw failure
+        }
+        // The cluster retries a failed declaration, so it does not fail the commit.
+        return ((operation.failures ?? []) + (operation.warnings ?? [])).map(\.message)
+    }
+
+    private static func fault(of rollout: RolloutView) -> String? {
+        let cause: String = rollout.reason?.message ?? "reason unknown"
+        return switch rollout.state {
+        case .running where rollout.rest == .paused && rollout.reason != nil: "is paused: \(cause)"
+        case .running, .succeeded: nil
+        case .superseded: "was superseded by a newer change, or the app was stopped"
+        case .rolledBack where rollout.isTakenBack: "was aborted: the previous release is running"
+        case .rolledBack: "failed and was rolled back: \(cause)"
+        case .failed: "failed: \(cause)"
+        }
+    }
+
+    /// The task's node may not answer, so the wait is short.
+    private func log(of task: TaskID) async throws -> [String] {
+        try await withThrowingTaskGroup(of: [String].self) { group in
+            defer { group.cancelAll() }
+            group.addTask {
+                var lines: [String] = []
+                for try await batch in try await backend.logs(app, LogFilter(task: task.raw, tail: 20, follow: false)) {
+                    lines += batch.map(\.text)
+                }
+                return lines
+            }
+            group.addTask {
+                try await Task.sleep(for: .seconds(5))
+                return []
+            }
+            return try await group.next() ?? []
+        }
+    }
+}

@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+package import Builds
+internal import DaemonSupport
+package import FeatureAPI
+package import HTTPAPI
+package import Model
+package import Replication
+internal import Store
+internal import Synchronization
+
+/// Deploys a Compose project that is on this node's disk: translates it, builds its images, and calls the `Deployer`.
+/// Uploads and git sources both take this path.
+package struct ProjectDeploy: Sendable {
+    /// An error of the project itself, as opposed to a rejection by the cluster.
+    package struct Failure: Error, Sendable {
+        package var problem: Problem
+        /// The end of the output of a failed build; nil if the translation failed.
+        package var buildLog: [UInt8]?
+    }
+
+    package struct Outcome: Sendable {
+        package var written: Written<AppView>
+        /// The keys that work differently than in Docker.
+        package var notes: [String]
+    }
+
+    private final class Log: Sendable {
+        let state: Mutex<(tail: [UInt8], count: Int)> = Mutex(([], 0))
+    }
+
+    private static let logBytesMax: Int = 32 << 20
+
+    package var options: Deployer.Options = Deployer.Options()
+    /// The memory that a step of a build must get.
+    package var buildMemoryBytes: Int64?
+    /// Rejects a caller that may not build images.
+    package var permitBuilds: @Sendable () throws -> Void = {}
+    /// Runs before the release is written, which can be long after the deploy began. An error ends the deploy.
+    package var beforeApply: @Sendable () async throws -> Void = {}
+    /// Plans and writes the release; nil for the authority of the running task.
+    package var authority: Authority?
+    private let backend: NodeBackend
+    private let builder: Builder
+    private let job: ProjectJob
+    private let caller: Caller
+    private let cacheKey: String
+    private let deadline: Int64
+
+    /// - Parameters:
+    ///   - caller: owns the built images.
+    ///   - cacheKey: and `deadline` are those of `BuildRequest`.
+    package init(
+        _ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, cacheKey: String, deadline: Int64
+    ) {
+        (self.job, self.caller, self.backend, self.builder) = (job, caller, backend, builder)
+        (self.cacheKey, self.deadline) = (cacheKey, deadline)
+    }
+
+    /// Changes nothing and builds nothing.
+    package func plan() async throws -> AppPlanView {
+        let (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate()
+        var (plan, builds): (AppPlanView, [ImageBuild]) = try await plan(project, running: running)
+        (plan.findings, plan.builds) = (project.findings, builds.map(\.image))
+        return plan
+    }
+
+    package func apply() async throws -> Outcome {
+        let (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate()
+        // A deploy that would be rejected builds nothing.
+        let builds: [ImageBuild] = project.builds.isEmpty ? [] : try await plan(project, running: running).builds
+        // The key belongs to the write of the release, not to the jobs that build.
+        try await NodeBackend.$writeKey.withValue(nil) { for image in builds { try await build(image) } }
+        try await beforeApply()
+        let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
+            try await Deployer(backend).apply(Self.request(project, building: builds), for: job.app, options)
+        }
+        return Outcome(written: written, notes: project.notes)
+    }
+
+    /// - Returns: also the deployed services.
+    private func translate() async throws -> (ProjectTranslation, [ServiceSpec]) {
+        _ = try await backend.readBarrier(.linearizable)
+        var job: ProjectJob = job
+        job.cluster = try await backend.state.read { [app = job.app] in try $0.projectFacts(of: app) }
+        let first: ProjectTranslation = try await translate(job)
+        job.cluster.configs = try await backend.state.read { [namespace = job.app.namespace] view in
+            try first.comparedConfigs.reduce(into: [:]) { configs, name in
+                configs[name] = try view.config(ObjectKey(namespace: namespace, name: name))?.data
+            }
+        }
+        return (job.cluster.configs.isEmpty ? first : try await translate(job), job.cluster.services)
+    }
+
+    private func translate(_ job: ProjectJob) async throws -> ProjectTranslation {
+        do { return try await ProjectTranslator.translate(job, for: caller.share) } catch let problem as Problem {
+            throw Failure(problem: problem)
+        }
+    }
+
+    /// - Returns: also the images that must be built.
+    private func plan(_ project: ProjectTranslation, running: [ServiceSpec]) async throws -> (
+        plan: AppPlanView, builds: [ImageBuild]
+    ) {
+        func plan(building builds: [ImageBuild]) async throws -> (AppPlanView, [ImageBuild]) {
+            if !builds.isEmpty { try permitBuilds() }
+            var request: PutAppRequest = Self.request(project, building: builds)
+            request.strict = true
+            return try await (authority ?? Authority.required()).perform {
+                (try await Deployer(backend).plan(request, for: job.app, options), builds)
+            }
+        }
+        let stored: [ImageSummary] = project.builds.isEmpty ? [] : try await backend.images().items
+        let missing: [ImageBuild] = project.builds.filter { build in
+            !stored.contains { $0.name == build.image && $0.namespace == caller.namespace }
+        }
+        // Another node may have built the images that already run. Building them again would restart their services.
+        var new: [ImageBuild] = missing.filter { build in !running.contains { $0.image == build.image } }
+        for build in missing.reversed() where !new.contains(build) {
+            // A build needs its bases on this node.
+            let isBase: Bool = new.contains { $0.contextImages.values.contains(build.image) }
+            if isBase { new = missing.filter { $0 == build || new.contains($0) } }
+        }
+        do { return try await plan(building: new) } catch let problem as Problem
+            where problem.code == .imageNotFound && new.count < missing.count
+        {
+            return try await plan(building: missing)
+        }
+    }
+
+    private static func request(_ project: ProjectTranslation, building builds: [ImageBuild]) -> PutAppRequest {
+        var request: PutAppRequest = project.request
+        for build in builds { request.given = (request.given ?? [:]).merging(["image/\(build.image)": "built"]) { $1 } }
+        return request
+    }
+
+    private func build(_ image: ImageBuild) async throws {
+        let log: Log = Log()
+        do {
+            // The child has read an untrusted file, so its answer is checked again.
+            guard image.image.utf8.starts(with: job.imagePrefix.utf8),
+                let folder: String = Builder.path(job.folder, inside: job.directory)
+            else { throw Problem(.internal, "the translation of the project has an invalid build") }
+            var request: BuildRequest = try BuildRequest(
+                image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: cacheKey,
+                deadline: deadline)
+            (request.basePull, request.memoryBytes) = (.always, buildMemoryBytes)
+            request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
+            try await builder.build(request) { text in
+                let count: Int = log.state.withLock { state in
+                    state = (Array((state.tail + text.utf8).suffix(32_768)), state.count + text.utf8.count)
+                    return state.count
+                }
+                guard count > Self.logBytesMax else { return }
+                throw Problem(.invalidSpec, "the build printed more than 32 MiB", hint: "make the build print less")
+            }
+        } catch var problem as Problem {
+            if problem.cause == .buildFailed, !image.isRemote, let file: String = image.file {
+                problem.detail = "`\(file.dropFirst(job.folder.count + 1))`: \(problem.detail)"
+            }
+            throw Failure(problem: problem, buildLog: log.state.withLock { $0.tail })
+        }
+    }
+}
+
+extension StateView {
+    fileprivate func projectFacts(of app: ObjectKey) throws -> ProjectJob.Cluster {
+        var facts: ProjectJob.Cluster = ProjectJob.Cluster()
+        facts.volumes = Set(try volumes(namespace: app.namespace).filter { !$0.deleting }.map(\.key.name))
+        facts.level = try meta().level
+        guard let row: AppRow = try self.app(app), !row.deleting else { return facts }
+        facts.formerNames = try formerNames(of: app)
+        facts.services = try services(of: app).filter { !$0.removed }.map { row in
+            var spec: ServiceSpec = row.spec
+            if !spec.isGlobal { spec.replicas = row.replicas }
+            return spec
+        }
+        return facts
+    }
+}

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+package import Builds
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Glibc
+package import HTTPAPI
+internal import HTTPTypes
+internal import Model
+
+/// Deploys of uploaded projects.
+package enum ProjectRoutes {
+    /// The builds end before the request's own deadline, so that the error names them.
+    private static let buildMilliseconds: Int64 = 25 * 60_000
+    private static let logLinesMax: Int = 20
+
+    /// Also deletes the uploads that a crash has left.
+    package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
+        let root: String? = builder.map { "\($0.configuration.dataDirectory)/projects" }
+        if let root, case let left = ScratchDirectories.names(in: root), !left.isEmpty {
+            Task { for name in left { await ScratchDirectories.remove("\(root)/\(name)") } }
+        }
+        // The server does not cancel a handler whose client has gone, so the builds and the deploy finish without it.
+        var route: Route = Route(ProjectAPI.put, isImageWork: true, takesCondition: true, dryRun: .handled) { request in
+            var info = stat()
+            guard let upload: String = request.archive, stat(upload, &info) == 0, info.st_size > 0 else {
+                throw Problem(.badRequest, "the request has no body", hint: "send a Compose file or a tar archive")
+            }
+            var job: ProjectJob = try ProjectUpload.job(of: request, bytes: Int(info.st_size))
+            request.audit(action: "put")
+            guard let builder, let root else { throw Problem(.runtimeUnavailable, "this node cannot deploy projects") }
+            return try await ScratchDirectories(root: root).withDirectory { directory in
+                job.directory = directory
+                try await Thread.value { [job] in Result { try place(upload, at: job.upload) } }.get()
+                do { return try await deploy(job, request, backend, builder) } catch let failure
+                    as ProjectDeploy.Failure
+                {
+                    throw problem(of: failure)
+                }
+            }
+        }
+        route.archiveBytesMax = Int64(ProjectJob.bytesMax)
+        return [route]
+    }
+
+    private static func deploy(_ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder)
+        async throws -> JSONReply<AppView>
+    {
+        var job: ProjectJob = job
+        let index: UInt64 = try await backend.readBarrier(.linearizable)
+        // A dry run and its deploy see the same releases, and so name such an image alike.
+        let newest: Int? = try await backend.state.read { [app = job.app] in try $0.releases(of: app).first?.number }
+        job.revision = "after release \(newest ?? 0)"
+        // Callers with the same limits trust each other's layers.
+        let trust: String = "\(request.caller.namespace ?? "") \(request.caller.without)"
+        var deploy: ProjectDeploy = ProjectDeploy(
+            job, as: request.caller, backend: backend, builder: builder,
+            cacheKey: "upload\(String(StableHash.of(trust.utf8), radix: 36))",
+            deadline: Clock.monotonic() + buildMilliseconds)
+        deploy.options = Deployer.Options(condition: try request.condition(), plan: request.query["plan"])
+        deploy.permitBuilds = { try request.permit(.write, .image) }
+        guard request.dryRun == nil else { return JSONReply(untyped: try .json(try await deploy.plan(), index: index)) }
+        let outcome: ProjectDeploy.Outcome = try await deploy.apply()
+        for note in outcome.notes.prefix(10) { RequestContext.current?.warn(note) }
+        let written: Written<AppView> = outcome.written
+        return try JSONReply.json(
+            written.value, written.operation == nil ? .ok : .accepted, index: written.index,
+            version: written.value.version
+        ).location(written.operation.map { "/v1/operations/\($0)" })
+    }
+
+    /// The sender keeps its own name for the file, and deletes it.
+    private static func place(_ upload: String, at path: String) throws {
+        if link(upload, path) != 0 { try FileManager.default.copyItem(atPath: upload, toPath: path) }
+    }
+
+    /// The reply is the only place where the client can see why its build failed.
+    private static func problem(of failure: ProjectDeploy.Failure) -> Problem {
+        var problem: Problem = failure.problem
+        let lines: [String] = lastLines(logLinesMax, of: failure.buildLog ?? [], hiding: [])
+        if !lines.isEmpty { problem.detail += "; the last lines of the build:\n" + lines.joined(separator: "\n") }
+        return problem
+    }
+}

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Uploaded projects that build images, on a follower of a real cluster."""
+
+import subprocess
+
+from builds import BuildTest
+from nodes import eventually, run
+from uploads import settled, upload
+
+
+class UploadedBuilds(BuildTest):
+    def setUp(self):
+        self.nodes = self.real_cluster(2, "--min-healthy", "100ms")
+        super().setUp()
+        self.node, self.tar = self.nodes.followers()[0], self.repo.directory / "shop.tar"
+        self.limits = f"role=operator; namespace={self.team}"
+
+    def pack(self, *steps):
+        self.push(*steps)
+        self.repo.git("archive", "-o", self.tar, "HEAD")
+
+    def send(self, query=""):
+        return upload(self.node, "shop", self.tar.read_bytes(), query, {"Hivemind-Limits": self.limits})
+
+    def test_the_build_and_the_deploy_finish_without_the_client(self):
+        self.pack("RUN sleep 3 && echo built >/mark")
+        status, plan = self.send("dry_run=true")
+        self.assertEqual((status, len(plan.get("builds", [])), self.jobs()), (200, 1, []), plan)
+        headers = ["-H", "Content-Type: application/x-tar", "-H", f"Hivemind-Limits: {self.limits}"]
+        url = f"http://localhost/v1/apps/shop/project?plan={plan['id']}"
+        curl = ["curl", "-s", "--noproxy", "*", "--unix-socket", self.node.socket, *headers, "-T", self.tar, url]
+        with subprocess.Popen(curl, stdout=subprocess.DEVNULL) as client:
+            try:
+                eventually(self.jobs, "the build")
+            finally:
+                client.kill()
+        self.assertEqual(settled(self.one, "shop", self.team)["image"], plan["builds"][0])
+        self.assertEqual(self.read("/mark"), "built\n")
+
+        # The same files from git are the same image, so nothing is built or restarted.
+        self.set()
+        releases = self.one.api("GET", f"/v1/apps/shop/releases?namespace={self.team}")["items"]
+        self.assertEqual((len(self.jobs()), len(releases)), (1, 1))
+
+        self.pack("RUN echo the$((1+1))cause && false")
+        status, problem = self.send()
+        self.assertEqual(status, 422, problem)
+        self.assertIn("the2cause", problem["detail"])
+        self.assertEqual(run("find", self.node.data / "projects", "-mindepth", "1").stdout, "")
