@@ -96,7 +96,7 @@ let targets: [Target] = [
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
-        uses: "Builds CSocketMount DockerReading GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
+        uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.

@@ -72,6 +72,8 @@ package struct DockerStream: Sendable {
     /// The input of a hijacked connection. Nil at its end, and when the task is cancelled.
     package func read() async -> [UInt8]? { await wire.read().map { Array(buffer: $0) } }
 
+    package func close() { wire.channel.close(promise: nil) }
+
     /// Output of a container that has no terminal.
     package static func frame(_ kind: Kind, _ bytes: [UInt8]) -> [UInt8] {
         var frame: [UInt8] = [kind.rawValue, 0, 0, 0]

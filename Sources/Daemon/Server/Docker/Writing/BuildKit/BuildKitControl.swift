@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Crypto
 internal import GRPCCore
 internal import Model
 internal import Synchronization
@@ -37,14 +38,18 @@ final class BuildKitControl: Sendable {
     private let jobs: Mutex<[String: Job]> = Mutex([:])
     private let platform: String
     private let describe: @Sendable (any Error) -> String
+    private let attach: @Sendable (_ session: String, any TunnelStream) async throws -> Void
     private let build: @Sendable (Solve) async throws -> Image
 
-    /// - Parameter describe: gives the message that the client sees for an error.
+    /// - Parameters:
+    ///   - describe: gives the message that the client sees for an error.
+    ///   - attach: runs a session until it ends.
     init(
         platform: String, describe: @escaping @Sendable (any Error) -> String,
+        attach: @escaping @Sendable (_ session: String, any TunnelStream) async throws -> Void,
         build: @escaping @Sendable (Solve) async throws -> Image
     ) {
-        (self.platform, self.describe, self.build) = (platform, describe, build)
+        (self.platform, self.describe, self.attach, self.build) = (platform, describe, attach, build)
     }
 
     /// Waits for something that another call of the client provides.
@@ -93,7 +98,7 @@ final class BuildKitControl: Sendable {
         add(Self.gateway, "Ping") { try await $2.write(pong) }
         add(Self.gateway, "Solve") { request, name, writer in
             let image: Image = try await self.solve(try self.job(name), request.text(2), try request.map(3))
-            let reference: ProtoMessage = ProtoMessage().with(1, image.id).with(2, ProtoMessage())
+            let reference: ProtoMessage = ProtoMessage().with(1, image.id).with(2, Self.definition(of: image))
             let result: ProtoMessage = ProtoMessage().with(3, reference).with(10, [SolveOptions.imageKey: image.name])
             try await writer.write(ProtoMessage().with(3, result))
         }
@@ -103,7 +108,26 @@ final class BuildKitControl: Sendable {
             try self.job(name).returned.yield(request)
             try await writer.write(ProtoMessage())
         }
+        // The targets of a bake open the sessions that they share in this way, and not with `POST /session`.
+        router.registerHandler(
+            forMethod: MethodDescriptor(fullyQualifiedService: Self.control, method: "Session"),
+            deserializer: ProtoMessage.Codec(), serializer: ProtoMessage.Codec()
+        ) { [attach] request, _ in
+            StreamingServerResponse { writer in
+                let name: String = Array(request.metadata[stringValues: "x-docker-expose-session-uuid"]).first ?? ""
+                try await attach(name, CallStream(request.messages, writer))
+                return [:]
+            }
+        }
         return router
+    }
+
+    /// The client needs a valid build graph to pass a result on to another target. This one only names the image.
+    private static func definition(of image: Image) -> ProtoMessage {
+        let source: ProtoMessage = ProtoMessage().with(3, ProtoMessage().with(1, "docker-image://\(image.name)"))
+        let digest: String = "sha256:\(Hexadecimal.text(SHA256.hash(data: source.encoded)))"
+        let last: ProtoMessage = ProtoMessage().with(1, ProtoMessage().with(1, digest))
+        return ProtoMessage().with(1, source).with(1, last).with(2, [digest: ""])
     }
 
     private static func message(of error: any Error, _ describe: (any Error) -> String) -> String {

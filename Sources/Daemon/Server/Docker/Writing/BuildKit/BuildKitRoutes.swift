@@ -29,8 +29,11 @@ final class BuildKitRoutes: Sendable {
         [
             DockerRoute("POST", "/grpc", .write, .image) { request in
                 try self.upgrade(request) { stream in
+                    let slot: CallerPool.Slot = try self.connections.take(for: request.caller)
+                    defer { slot.release() }
                     let control: BuildKitControl = BuildKitControl(
                         platform: NodePlatform.own, describe: { request.failure($0).message },
+                        attach: { try await self.attach($0, on: $1, for: request.caller) },
                         build: { try await self.build($0, for: request) })
                     try await GRPCTunnel.serve(control.router, on: stream, in: try BuildDirectory(self.configuration))
                 }
@@ -39,25 +42,27 @@ final class BuildKitRoutes: Sendable {
                 guard let id = request.header("X-Docker-Expose-Session-Uuid") else {
                     throw DockerError(400, "the header X-Docker-Expose-Session-Uuid is missing")
                 }
-                let key: SessionKey = SessionKey(caller: request.caller, id: id)
-                return try self.upgrade(request) { stream in
-                    defer { self.sessions.withLock { $0[key] = nil } }
-                    try await GRPCTunnel.connect(on: stream) { client in
-                        self.sessions.withLock { $0[key] = ClientSession(client: client) }
-                    }
-                }
+                return try self.upgrade(request) { try await self.attach(id, on: $0, for: request.caller) }
             },
         ]
+    }
+
+    private func attach(_ id: String, on stream: any TunnelStream, for caller: Caller) async throws {
+        let slot: CallerPool.Slot = try connections.take(for: caller)
+        let key: SessionKey = SessionKey(caller: caller, id: id)
+        defer {
+            sessions.withLock { $0[key] = nil }
+            slot.release()
+        }
+        try await GRPCTunnel.connect(on: stream) { client in
+            self.sessions.withLock { $0[key] = ClientSession(client: client) }
+        }
     }
 
     private func upgrade(_ request: DockerRequest, _ converse: @escaping DockerReply.Producer) throws -> DockerReply {
         try BuildDirectory.requireAdmin(request)
         guard request.header("Upgrade") == "h2c" else { throw DockerError(400, "the request must upgrade to h2c") }
-        let slot: CallerPool.Slot = try connections.take(for: request.caller)
-        var reply: DockerReply = .hijack(isTerminal: true) { stream in
-            defer { slot.release() }
-            try await converse(stream)
-        }
+        var reply: DockerReply = .hijack(isTerminal: true, converse)
         reply.headers = ["Upgrade": "h2c"]
         return reply
     }

@@ -8,6 +8,31 @@ internal import Glibc
 internal import NIOCore
 internal import NIOPosix
 
+/// Carries the bytes of a gRPC connection. One task reads.
+protocol TunnelStream: Sendable {
+    /// Nil at the end, and when the task is cancelled.
+    func read() async -> [UInt8]?
+    func write(_ bytes: [UInt8]) async throws
+    func close()
+}
+
+extension DockerStream: TunnelStream {}
+
+/// The messages of a call as a stream of bytes. Unchecked because only one task reads.
+final class CallStream: TunnelStream, @unchecked Sendable {
+    private var messages: RPCAsyncSequence<ProtoMessage, any Error>.AsyncIterator
+    private let writer: RPCWriter<ProtoMessage>
+
+    init(_ messages: RPCAsyncSequence<ProtoMessage, any Error>, _ writer: RPCWriter<ProtoMessage>) {
+        (self.messages, self.writer) = (messages.makeAsyncIterator(), writer)
+    }
+
+    func read() async -> [UInt8]? { (try? await messages.next()).map { Array($0.bytes(1)) } }
+    func write(_ bytes: [UInt8]) async throws { try await writer.write(ProtoMessage().with(1, bytes[...])) }
+    /// The call ends with its connection.
+    func close() {}
+}
+
 /// Speaks gRPC over a hijacked connection. The library needs a socket of its own, so the bytes are relayed to one.
 enum GRPCTunnel {
     typealias Client = GRPCClient<HTTP2ClientTransport.WrappedChannel>
@@ -15,7 +40,27 @@ enum GRPCTunnel {
     private typealias Socket = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 
     /// Answers the peer's calls until it disconnects.
-    static func serve(_ router: Router, on stream: DockerStream, in directory: BuildDirectory) async throws {
+    static func serve(_ router: Router, on stream: any TunnelStream, in directory: BuildDirectory) async throws {
+        // Buildx opens a connection only to see whether it can.
+        guard let preface = await stream.read() else { return }
+        try await uncancelled(stream) { try await serve(router, on: stream, after: preface, in: directory) }
+    }
+
+    /// Makes calls to the peer possible until it disconnects.
+    static func connect(on stream: any TunnelStream, ready: @escaping @Sendable (Client) -> Void) async throws {
+        try await uncancelled(stream) { try await runClient(on: stream, ready: ready) }
+    }
+
+    /// NIO ends the process if a cancelled task drops a new connection. So a cancellation closes the stream instead.
+    private static func uncancelled(_ stream: any TunnelStream, _ work: @escaping @Sendable () async throws -> Void) async throws {
+        try await withTaskCancellationHandler {
+            try await Task(operation: work).value
+        } onCancel: {
+            stream.close()
+        }
+    }
+
+    private static func serve(_ router: Router, on stream: any TunnelStream, after preface: [UInt8], in directory: BuildDirectory) async throws {
         let folder: Int32 = open(directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard folder >= 0 else { throw APIServerError.system("open", directory.path, errno) }
         defer { withExtendedLifetime(directory) { _ = close(folder) } }
@@ -29,37 +74,34 @@ enum GRPCTunnel {
                     minPingIntervalWithoutCalls: .zero, allowWithoutCalls: true)
                 $0.http2.maxConcurrentStreams = 1_024
             })
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            defer { group.cancelAll() }
-            group.addTask { try await GRPCServer(transport: transport, router: router).serve() }
-            group.addTask {
-                _ = try await transport.listeningAddress
-                let socket: Socket = try await bootstrap.connect(unixDomainSocketPath: path, channelInitializer: wrap)
-                try await relay(socket, stream)
-            }
-            try await group.next()
+        let server: Task<Void, any Error> = Task { try await GRPCServer(transport: transport, router: router).serve() }
+        if (try? await transport.listeningAddress) != nil,
+            let socket: Socket = try? await bootstrap.connect(unixDomainSocketPath: path, channelInitializer: wrap)
+        {
+            await relay(socket, stream, after: preface)
         }
+        transport.beginGracefulShutdown()
+        try await server.value
     }
 
-    /// Makes calls to the peer possible until it disconnects.
-    static func connect(on stream: DockerStream, ready: (Client) -> Void) async throws {
+    private static func runClient(on stream: any TunnelStream, ready: (Client) -> Void) async throws {
         var pair: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
             throw APIServerError.system("create", "a socket pair", errno)
         }
-        let (near, far): (Int32, Int32) = (pair[0], pair[1])
+        let far: Int32 = pair[1]
+        let socket: Socket = try await bootstrap.withConnectedSocket(pair[0], channelInitializer: wrap)
+        let relaying: Task<Void, Never> = Task { await relay(socket, stream, after: []) }
+        defer { socket.channel.close(promise: nil) }
         let transport: HTTP2ClientTransport.WrappedChannel = try await .wrapping(
             config: .defaults { $0.http2.authority = "localhost" },
             makeChannel: { try await bootstrap.withConnectedSocket(far, channelInitializer: $0) })
-        let socket: Socket = try await bootstrap.withConnectedSocket(near, channelInitializer: wrap)
         let client: Client = GRPCClient(transport: transport)
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            defer { group.cancelAll() }
-            group.addTask { try await client.runConnections() }
-            group.addTask { try await relay(socket, stream) }
-            ready(client)
-            try await group.next()
-        }
+        ready(client)
+        let running: Task<Void, any Error> = Task { try await client.runConnections() }
+        await relaying.value
+        client.beginGracefulShutdown()
+        try await running.value
     }
 
     private static var bootstrap: ClientBootstrap { ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton) }
@@ -68,15 +110,21 @@ enum GRPCTunnel {
         channel.eventLoop.makeCompletedFuture { try Socket(wrappingChannelSynchronously: channel) }
     }
 
-    private static func relay(_ socket: Socket, _ stream: DockerStream) async throws {
-        try await socket.executeThenClose { inbound, outbound in
+    /// Returns when either side has closed, but not before the library has taken its socket and written to it.
+    private static func relay(_ socket: Socket, _ stream: any TunnelStream, after preface: [UInt8]) async {
+        try? await socket.executeThenClose { inbound, outbound in
+            try await outbound.write(ByteBuffer(bytes: preface))
             try await withThrowingTaskGroup(of: Void.self) { group in
                 defer { group.cancelAll() }
-                group.addTask { for try await buffer in inbound { try await stream.write(Array(buffer: buffer)) } }
-                group.addTask {
-                    while let bytes = await stream.read() { try await outbound.write(ByteBuffer(bytes: bytes)) }
+                for try await buffer in inbound {
+                    if group.isEmpty {
+                        group.addTask {
+                            defer { socket.channel.close(promise: nil) }
+                            while let bytes = await stream.read() { try await outbound.write(ByteBuffer(bytes: bytes)) }
+                        }
+                    }
+                    try await stream.write(Array(buffer: buffer))
                 }
-                try await group.next()
             }
         }
     }

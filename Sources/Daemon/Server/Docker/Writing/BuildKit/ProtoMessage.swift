@@ -94,6 +94,7 @@ struct ProtoMessage: Sendable {
     }
 
     func with(_ field: Int, _ number: Int) -> ProtoMessage { with(field, .number(UInt64(truncatingIfNeeded: number))) }
+    func with(_ field: Int, _ bytes: ArraySlice<UInt8>) -> ProtoMessage { with(field, .bytes(bytes)) }
     func with(_ field: Int, _ text: String) -> ProtoMessage { with(field, .bytes(ArraySlice(text.utf8))) }
     func with(_ field: Int, _ message: ProtoMessage) -> ProtoMessage { with(field, .bytes(message.encoded[...])) }
 
