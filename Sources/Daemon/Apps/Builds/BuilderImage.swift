@@ -14,7 +14,9 @@ actor BuilderImage {
     /// The Buildah that `packaging/builder` downloads: in the installation, or in the cache of a checkout's user.
     static var pinned: String? {
         let home: String? = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) }
-        let caches: [String?] = [ProcessInfo.processInfo.environment["XDG_CACHE_HOME"], home.map { "\($0)/.cache" }]
+        let environment: [String: String] = ProcessInfo.processInfo.environment
+        let caches: [String?] =
+            [environment["XDG_CACHE_HOME"]] + [environment["HOME"], home].map { $0.map { "\($0)/.cache" } }
         let library: String? = (try? BuildDirectory.cli()).map { "\($0.dropLast("hivemind".count))../lib" }
         return ([library] + caches).compactMap { $0.map { "\($0)/hivemind/builder.tar.gz" } }
             .first { access($0, R_OK) == 0 }

@@ -52,7 +52,9 @@ enum GRPCTunnel {
     }
 
     /// NIO ends the process if a cancelled task drops a new connection. So a cancellation closes the stream instead.
-    private static func uncancelled(_ stream: any TunnelStream, _ work: @escaping @Sendable () async throws -> Void) async throws {
+    private static func uncancelled(_ stream: any TunnelStream, _ work: @escaping @Sendable () async throws -> Void)
+        async throws
+    {
         try await withTaskCancellationHandler {
             try await Task(operation: work).value
         } onCancel: {
@@ -60,7 +62,9 @@ enum GRPCTunnel {
         }
     }
 
-    private static func serve(_ router: Router, on stream: any TunnelStream, after preface: [UInt8], in directory: BuildDirectory) async throws {
+    private static func serve(
+        _ router: Router, on stream: any TunnelStream, after preface: [UInt8], in directory: BuildDirectory
+    ) async throws {
         let folder: Int32 = open(directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard folder >= 0 else { throw APIServerError.system("open", directory.path, errno) }
         defer { withExtendedLifetime(directory) { _ = close(folder) } }

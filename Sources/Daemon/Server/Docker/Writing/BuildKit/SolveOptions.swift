@@ -67,7 +67,8 @@ struct SolveOptions: Sendable {
                 try await copyContext(String(value.dropFirst(6)), ignoring: nil, as: "context\(index)")
                 build.contexts[name] = "context\(index)"
             } else {
-                build.contexts[name] = value.hasBytePrefix("input:") ? try result(named: name) : value
+                build.contexts[name] =
+                    value.hasBytePrefix("input:") ? try result(named: String(value.dropFirst(6))) : value
             }
         }
         let client: ClientSession = try await session(main)
