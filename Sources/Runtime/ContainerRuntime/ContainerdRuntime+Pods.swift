@@ -36,7 +36,7 @@ extension ContainerdRuntime {
             let isNew = try SubPathMount.mount(path, of: volume, on: point, label: entry.subPathExpression ?? path)
             container.mounts[index].kind = .bind(source: point)
             // A new directory of a volume starts like a new volume, so that the container's user can write to it.
-            if case .volume = entry.source { container.mounts[index].seedsFromImage = isNew }
+            if case .volume = entry.source { container.mounts[index].seedsFromImage = isNew && entry.noCopy != true }
         }
         return container
     }

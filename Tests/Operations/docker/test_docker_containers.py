@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Containers that are created through the Docker API. slow_docker_containers.py has the longer cases."""
 
+import json
 import tarfile
 
 from assembled_images import tar
@@ -15,6 +16,18 @@ class Containers(ContainerTest):
         self.assertEqual((done.stdout, done.stderr), ("in", "e\n"))
         self.assertIn("executable file not found", self.failure("run", "--rm", "box", "missing", code=127))
         self.assertEqual(self.engine.names("all=1"), [])
+
+    def test_compose_services_share_memory_and_processes(self):
+        base = {"image": "box", "pull_policy": "never", "stop_signal": "SIGKILL"}
+        first = base | {"command": "sh -c 'echo shared >/dev/shm/f; exec sleep 999'"}
+        second = base | {"command": "sleep 888", "ipc": "service:a", "pid": "service:a", "oom_score_adj": 7}
+        (self.host.directory / "pair.yaml").write_text(
+            json.dumps({"name": "pair", "services": {"a": first, "b": second}})
+        )
+        self.addCleanup(self.host.discard, "app", "delete", "pair", "--yes")
+        self.host.cli("up", "-f", "pair.yaml")
+        seen = self.host.cli("exec", "pair/b", "--", "cat", "/dev/shm/f", "/proc/1/cmdline", "/proc/self/oom_score_adj")
+        self.assertEqual(seen.stdout, "shared\nsleep\x00999\x007\n")
 
     def test_files_and_logs_stay_between_runs(self):
         self.docker(

@@ -50,6 +50,12 @@ struct KubePodExport: Sendable {
         if options.network == ContainerNetworkMode.none {
             lose("the pod gets a network, although the service has none")
         }
+        if options.usesHost(.ipc) { pod["hostIPC"] = true }
+        var plain: ServiceSpec = service
+        plain.options?.hostNamespaces = options.hostNamespaces == [.ipc] ? nil : options.hostNamespaces
+        for name in plain.removeLevel7Options() where name.hasPrefix("options.") || name.hasPrefix("mounts.") {
+            lose("`\(name)` is not exported")
+        }
         if let host = options.networkOf { lose("the pod does not share the network (localhost) of `\(host)`") }
         pod["hostAliases"] = Self.list(
             (options.extraHosts ?? []).compactMap { host in

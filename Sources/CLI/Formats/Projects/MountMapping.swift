@@ -63,7 +63,6 @@ struct MountMapping: Sendable {
     mutating func add(_ mount: Project.Mount, of service: String, mode: String? = nil) -> [Verdict] {
         let count = mounts.count
         var mount: Project.Mount = mount
-        mount.target = PathText.clean(mount.target)
         if mount.kind == .bind { mount.source = mount.source.map(PathText.clean) }
         var verdicts: [Verdict] = []
         if let verdict = take(mount, of: service, mode: mode) { verdicts.append(verdict) }

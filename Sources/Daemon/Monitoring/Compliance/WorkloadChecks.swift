@@ -43,6 +43,16 @@ extension ComplianceFacts {
             let evidence: String = "it shares the node's PID namespace"
             found.append(item.finding(.high, evidence, "with its own PID namespace", ["--reset", "host-pid"]))
         }
+        let shared: [String] = (item.spec.options?.hostNamespaces ?? []).map {
+            "it shares the node's \($0.rawValue) namespace"
+        }
+        for evidence in shared + (item.spec.options?.deviceCgroupRules ?? []).map({ "it may use the devices `\($0)`" })
+        {
+            // No flag of `app update` removes these.
+            var finding: Finding = item.finding(.medium, evidence, "", [])
+            finding.fix = Fix("Remove this setting from the Compose file, and deploy it again.", [], isManual: true)
+            found.append(finding)
+        }
         if let devices = item.spec.options?.devices, !devices.isEmpty {
             let evidence: String = "it has the node's devices \(devices.map(\.source).joined(separator: ", "))"
             found.append(item.finding(.medium, evidence, "without devices", ["--reset", "devices"]))
