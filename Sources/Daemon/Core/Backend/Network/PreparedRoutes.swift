@@ -28,6 +28,8 @@ extension NodeBackend {
     func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> PreparedRoutes
     {
         let key: ObjectKey = given.key
+        // A node that is behind would reject an address that was just freed through another node.
+        if !given.routes.isEmpty || request.domains?.isEmpty == false { try await catchUp() }
         var result: PreparedRoutes = PreparedRoutes(spec: try await adding(request.domains ?? [], to: given))
         let target: RouteTarget = RouteTarget(app: result.spec, files: request.files ?? [], unbuilt: unbuilt)
         for (address, spec) in request.routes {
