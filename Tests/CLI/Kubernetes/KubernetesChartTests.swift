@@ -42,7 +42,9 @@ import Testing
     }
 
     /// The jobs and apps that an import creates, in order.
-    private static func imported(isNew: Bool, jobsEnd state: JobState = .completed, _ flags: String...) async throws
+    private static func imported(
+        isNew: Bool, wasInterrupted: Bool = false, jobsEnd state: JobState = .completed, _ flags: String...
+    ) async throws
         -> (made: [String], result: RunResult)
     {
         let text =
@@ -60,6 +62,10 @@ import Testing
         let missing = APIReply.problem(Problem(.notFound, "no app `web`"))
         let daemon = FakeDaemon().on("GET /v1/apps/web", isNew ? missing : .ok(app)).on("PUT /v1/apps/web", .ok(app))
             .on("POST /v1/jobs", .ok(view)).on("GET /v1/jobs/j-1", .ok(view))
+        let mark = "/v1/configs/hivemind.installing.web"
+        let config = APIReply.ok(ConfigView(name: "mark", namespace: "default", data: "", version: 1))
+        daemon.on("GET \(mark)", wasInterrupted ? config : missing).on("PUT \(mark)", config).on(
+            "DELETE \(mark)", .empty)
         let result = await hivemind(
             ["import", "kube", "-"] + flags, daemon: daemon, options: FakeTerminal.Options(input: text))
         let made = result.out.split(separator: "\n").compactMap { line -> String? in
@@ -74,6 +80,7 @@ import Testing
         #expect(try await Self.imported(isNew: true).made == ["before", "web", "after"])
         #expect(try await Self.imported(isNew: false).made == ["before", "web", "later"])
         #expect(try await Self.imported(isNew: false, "--hooks", "install").made == ["before", "web", "after"])
+        #expect(try await Self.imported(isNew: false, wasInterrupted: true).made == ["before", "web", "after"])
         #expect(try await Self.imported(isNew: true, "--hooks", "none").made == ["web"])
     }
 

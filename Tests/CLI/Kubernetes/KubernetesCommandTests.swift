@@ -57,7 +57,7 @@ import Testing
         #expect(partly.status == 0 && partly.err.contains("skipped: Certificate/tls"), "\(partly)")
     }
 
-    @Test func `a dry run shows what would be made, and asks nobody`() async throws {
+    @Test func `a dry run shows what would be made, and writes nothing`() async throws {
         let daemon = FakeDaemon()
         let shown = await hivemind(
             "import", "kube", "web.yaml", "--dry-run", daemon: daemon, options: Self.options(Self.web))
@@ -68,7 +68,8 @@ import Testing
         #expect(json.out.contains(#""verdict": "changed""#) && json.out.contains(#""image": "nginx:1.27""#), "\(json)")
         let names = await hivemind(
             "import", "kube", "-", "--dry-run", "-o", "name", daemon: daemon, options: Self.options(Self.web))
-        #expect(names.out == "config/site.motd\napp/web\n" && daemon.log.isEmpty)
+        #expect(names.out == "config/site.motd\napp/web\n")
+        #expect(daemon.log.allSatisfy { $0.hasPrefix("GET ") || $0.hasSuffix("/plan") }, "\(daemon.log)")
     }
 
     @Test func `an app that was not imported is replaced only after a yes`() async throws {

@@ -99,7 +99,7 @@ import Testing
         )
         #expect(plan.refused.isEmpty && plan.routes.count == 1 && plan.routes[0].spec.certificate == nil)
         let said = plan.findings.first { $0.key == "spec.tls[0].secretName" }
-        #expect(said?.verdict == .changed && said?.message.contains("--certificate") == true)
+        #expect(said?.verdict == .changed && said?.message.contains("secret set made-by-somebody.pem") == true)
     }
 
     @Test func `an exact path is a route where it makes no difference`() throws {
@@ -342,11 +342,13 @@ import Testing
     }
 
     private static func run(_ routes: [WebRouteView], _ policies: [NetworkPolicyView], _ more: String...) async throws
-        -> (log: [String], result: RunResult)
+        -> (log: [String], result: RunResult, routes: [DeclaredRoute]?)
     {
         let spec = WebRouteSpec(app: "web", service: "web", port: 80)
+        var imported = Sample.app("old")
+        imported.services[0].spec.labels[OriginLabel.kubernetes] = "kube"
         let daemon = DeployTests.daemon(Sample.rollout(.succeeded), isNew: true)
-            .on("GET /v1/apps/wiki", .ok(Sample.app("wiki"))).on(
+            .on("GET /v1/apps/old", .ok(imported)).on("GET /v1/apps/wiki", .ok(Sample.app("wiki"))).on(
                 "GET /v1/routes", .ok(ItemList(items: routes, index: 1))
             )
             .on("PUT /v1/routes/a.example", .ok(try route(spec)))
@@ -357,19 +359,25 @@ import Testing
         let result = await hivemind(
             ["import", "kube", "web.yaml"] + more, daemon: daemon,
             options: FakeTerminal.Options(environment: ["PWD": "/srv"], files: ["web.yaml": shop]))
-        return (daemon.log.filter { !$0.hasPrefix("GET") && !$0.hasSuffix("/plan") }, result)
+        let writes: [String] = daemon.log.filter { !$0.hasPrefix("GET") && !$0.hasSuffix("/plan") }
+        return (writes, result, try daemon.written.first?.services.first?.routes)
     }
 
-    @Test func `a policy comes before its app and a route after it, and neither again`() async throws {
+    @Test func `a policy comes before its app and not again, and a route is part of the app`() async throws {
         let first = try await Self.run([], [])
         #expect(first.result.status == 0, "\(first.result)")
-        #expect(
-            first.log == ["PUT /v1/network-policies/guard", "PUT /v1/apps/web", "PUT /v1/routes/a.example"],
-            "\(first.result)")
+        #expect(first.log == ["PUT /v1/network-policies/guard", "PUT /v1/apps/web"], "\(first.result)")
+        #expect(first.routes == [DeclaredRoute(address: "a.example", spec: WebRouteSpec(app: "web", port: 80))])
         var spec = WebRouteSpec(app: "web", service: "web", port: 80)
         spec.certificate = "given-by-hand"
         let again = try await Self.run([try Self.route(spec)], [Self.policy(to: "web")])
         #expect(again.result.status == 0 && again.log == ["PUT /v1/apps/web"], "\(again)")
+        #expect(again.routes?.first?.spec.certificate == "given-by-hand")
+    }
+
+    @Test func `a route of another imported app moves when its new app is ready`() async throws {
+        let moved = try await Self.run([try Self.route(WebRouteSpec(app: "old"))], [Self.policy(to: "web")])
+        #expect(moved.log == ["PUT /v1/apps/web", "PUT /v1/routes/a.example"] && moved.routes == [], "\(moved)")
     }
 
     @Test func `another app keeps its domain, and another policy is replaced after a yes`() async throws {

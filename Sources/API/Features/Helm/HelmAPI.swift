@@ -35,6 +35,8 @@ package struct HelmContent: Hashable, Codable, Sendable {
     package var notes: Secret
     /// Secrets that keep their value in the cluster instead of the random one in `manifest`, as `NAMESPACE/NAME`.
     package var preserved: [String]?
+    /// No part of the manifest was skipped. A rollback must not skip one either, such as a Secret that is gone by then.
+    package var isWhole: Bool?
     /// In a reply: the permissions of the revision's author, if the caller has more. In a request: limits for the new revision,
     /// because it takes content from such a revision.
     package var limits: CallerLimits?

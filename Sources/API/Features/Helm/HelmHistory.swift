@@ -14,6 +14,9 @@ extension HelmRelease {
         var release: HelmRelease = self
         release.operation = nil
         release.fail(operation.action, "The \(operation.action.rawValue) was interrupted", at: operation.expiresAt)
+        if operation.action != .uninstall, let last = history.indices.last {
+            release.history[last].interrupted = operation.action
+        }
         return release
     }
 

@@ -29,6 +29,8 @@ package struct HelmRelease: Hashable, Codable, Sendable {
         /// A token that is limited to a namespace stored it.
         package var restricted: Bool
         package var sizeBytes: Int
+        /// Set if the command that applied it was killed.
+        package var interrupted: Action?
         /// These two are stored, and never sent.
         package var grant: StoredGrant?
         package var hasHooks: Bool?

@@ -26,6 +26,26 @@ struct ChartOptions: ParsableArguments {
     var devel: Bool = false
     @Flag(help: "Use HTTP instead of HTTPS for an OCI registry.")
     var plainHttp: Bool = false
+    @Option(help: "User name for the chart repository or registry.")
+    var username: String?
+    @Option(help: "Password for the chart repository or registry; --password-stdin is safer.")
+    var password: String?
+    @Flag(help: "Read the password from standard input.")
+    var passwordStdin: Bool = false
+    @Flag(help: "Also send the login to other hosts that the repository refers to.")
+    var passCredentials: Bool = false
+    @Option(help: ArgumentHelp("CA certificates for the repository's server.", valueName: "file"), completion: .file())
+    var caFile: String?
+    @Option(help: ArgumentHelp("Client certificate for the repository.", valueName: "file"), completion: .file())
+    var certFile: String?
+    @Option(help: ArgumentHelp("Key of the client certificate.", valueName: "file"), completion: .file())
+    var keyFile: String?
+    @Flag(help: "Do not verify the certificate of the repository's server.")
+    var insecureSkipTlsVerify: Bool = false
+    @Flag(help: "Verify the chart's signature before using it.")
+    var verify: Bool = false
+    @Option(help: ArgumentHelp("Public keys for --verify.", valueName: "file"), completion: .file())
+    var keyring: String?
     @Flag(help: "Download the dependencies of a chart directory first.")
     var dependencyUpdate: Bool = false
     @Flag(help: "Do not install the definitions in the chart's crds directory.")
@@ -34,6 +54,18 @@ struct ChartOptions: ParsableArguments {
     var kubeVersion: String?
     @Option(help: ArgumentHelp("Additional API version that the templates see (repeatable).", valueName: "api"))
     var apiVersions: [String] = []
+
+    func validate() throws {
+        guard password == nil || !passwordStdin else {
+            throw ValidationError("use either --password or --password-stdin")
+        }
+        guard (username != nil) == (password != nil || passwordStdin) else {
+            throw ValidationError("a login needs --username, and --password or --password-stdin")
+        }
+        guard !passwordStdin || !values.contains("-") else {
+            throw ValidationError("--password-stdin and `--values -` cannot both read standard input")
+        }
+    }
 
     var hasValues: Bool { ![values, set, setString, setFile, setJson, setLiteral].allSatisfy(\.isEmpty) }
 }

@@ -7,7 +7,9 @@ internal import Console
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
+internal import Kubernetes
 internal import Model
+internal import ResourceAPI
 
 /// Renders a chart with `helm template`. That command knows nothing of a release and prints no notes, so it gets a copy of the
 /// chart with a few more templates: see docs/decisions/0026-helm.md.
@@ -34,29 +36,46 @@ struct ChartRenderer: Sendable {
     var reused: Secret?
     /// The objects of the previous revision.
     var previous: [Value] = []
+    /// The kinds of custom resources that the cluster has.
+    var defined: [ResourceDefinition] = []
+    /// Lists the namespace's secrets and configs, for a chart that calls `lookup`.
+    var stored: @Sendable () async throws -> HelmLookup.Stored = { HelmLookup.Stored() }
 
     func render(_ terminal: Terminal) async throws -> Result {
         let helm: HelmProgram = try HelmProgram(terminal)
         defer { helm.clean() }
-        let flags: [String] = try valueFlags(helm, terminal)
-        let root: String = try await unpack(try archive(helm), helm)
-        let usesLookup: Bool = try prepare(root, helm)
+        var flags: [String] = try valueFlags(helm, terminal)
+        let source: ChartSource = ChartSource(chart: chart, options: options, helm: helm, terminal: terminal)
+        let root: String = try await unpack(try source.archive(), helm)
+        let usesLookup: Bool = try await prepare(root, helm)
 
         // A chart without defaults shows how Helm merges the user's values.
         try helm.write("apiVersion: v2\nname: values\nversion: 1.0.0\n".utf8, to: "values/Chart.yaml")
         try helm.write(Self.export("values", "toJson .Values").utf8, to: "values/templates/values.yaml")
-        var merged: String = try helm.run(
-            ["template", key.name, "\(helm.directory)/values"] + flags, to: "read the values")
-        let values: String = Self.take("values", from: &merged)
+        func merge(_ flags: [String]) throws -> String {
+            var output: String = try helm.run(
+                ["template", key.name, "\(helm.directory)/values"] + flags, to: "read the values")
+            return Self.take("values", from: &output)
+        }
+        var values: String = try merge(flags)
+        // Values that YAML cannot hold keep their floats, as in Helm.
+        if let reused, let old: Value = try? HelmYAML.read(reused.text).first {
+            let integers: [String] = HelmValues.integers(of: old, in: try? HelmYAML.read(values).first)
+            flags += integers.flatMap { ["--set", $0] }
+            if !integers.isEmpty { values = try merge(flags) }
+        }
 
         var arguments: [String] = ["template", key.name, "\(helm.directory)/\(root)", "--namespace=\(key.namespace)"]
+        var coming: [Value] = []
         if isUpgrade {
             arguments.append("--is-upgrade")
         } else if !options.skipCrds {
             arguments.append("--include-crds")
+            coming = try definitions(in: "\(helm.directory)/\(root)")
         }
         if let version = options.kubeVersion { arguments.append("--kube-version=\(version)") }
-        arguments += options.apiVersions.map { "--api-versions=\($0)" }
+        let versions: [String] = KubeCapabilities.all(defined: defined, coming: coming) + options.apiVersions
+        arguments += versions.map { "--api-versions=\($0)" }
         if let defaults { arguments += ["--values", try helm.write(defaults.text.utf8, to: "defaults.json")] }
         var manifest: String = try helm.run(arguments + flags, to: "render chart `\(chart)`")
         let twin: String = try helm.run(arguments + flags, to: "render chart `\(chart)`")
@@ -98,37 +117,6 @@ struct ChartRenderer: Sendable {
         return flags
     }
 
-    /// - Returns: the path of the packaged chart.
-    private func archive(_ helm: HelmProgram) throws -> String {
-        let target: String = "\(helm.directory)/archive"
-        try FileManager.default.createDirectory(atPath: target, withIntermediateDirectories: true)
-        var status: stat = stat()
-        let isLocal: Bool = options.repo == nil && stat(chart, &status) == 0
-        if isLocal, status.st_mode & S_IFMT != S_IFDIR {
-            // Helm rejects a damaged or oversized archive before it is unpacked here.
-            try helm.run(["show", "chart", "--", chart], to: "read chart `\(chart)`")
-            return chart
-        } else if isLocal {
-            let update: [String] = options.dependencyUpdate ? ["--dependency-update"] : []
-            try helm.run(["package", "--destination", target] + update + ["--", chart], to: "read chart `\(chart)`")
-        } else if options.repo == nil, chart.hasPrefix(".") || chart.hasPrefix("/") || !chart.contains("/") {
-            throw CLIError(
-                .notFound, "chart `\(chart)` not found",
-                hint: "specify a directory, an archive, REPOSITORY/NAME, a URL, or a name with --repo")
-        } else {
-            let flags: [String?] = [
-                options.repo.map { "--repo=\($0)" }, options.version.map { "--version=\($0)" },
-                options.devel ? "--devel" : nil, options.plainHttp ? "--plain-http" : nil,
-            ]
-            try helm.run(
-                ["pull", "--destination", target] + flags.compactMap { $0 } + ["--", chart],
-                to: "download chart `\(chart)`")
-        }
-        let path: String = "\(target)/\(try FileManager.default.contentsOfDirectory(atPath: target).first ?? "")"
-        if !isLocal { try helm.run(["show", "chart", path], to: "read chart `\(chart)`") }
-        return path
-    }
-
     /// - Returns: the chart's directory, relative to the private one.
     private func unpack(_ archive: String, _ helm: HelmProgram) async throws -> String {
         let target: String = "\(helm.directory)/chart"
@@ -152,14 +140,24 @@ struct ChartRenderer: Sendable {
         return "chart/\(name)"
     }
 
-    /// - Returns: whether a template can look up objects of the previous revision.
-    private func prepare(_ root: String, _ helm: HelmProgram) throws -> Bool {
+    /// The documents of the `crds` directories. A file that cannot be read is reported with the manifest.
+    private func definitions(in path: String) throws -> [Value] {
+        try FileManager.default.subpathsOfDirectory(atPath: path).flatMap { name -> [Value] in
+            guard "/\(name)".contains("/crds/"), !"/\(name)".contains("/templates/"),
+                let bytes: Data = FileManager.default.contents(atPath: "\(path)/\(name)")
+            else { return [] }
+            return (try? PlainDocuments.read(Array(bytes), file: name)) ?? []
+        }
+    }
+
+    /// - Returns: whether a template calls `lookup`.
+    private func prepare(_ root: String, _ helm: HelmProgram) async throws -> Bool {
         var usesLookup: Bool = false
         let path: String = "\(helm.directory)/\(root)"
         // It was applied when the chart was packaged, and could hide the added templates.
         unlink("\(path)/.helmignore")
         for name in try FileManager.default.subpathsOfDirectory(atPath: path)
-        where !previous.isEmpty && "/\(name)".contains("/templates/") {
+        where "/\(name)".contains("/templates/") {
             guard let bytes: Data = FileManager.default.contents(atPath: "\(path)/\(name)"),
                 bytes.firstRange(of: "lookup".utf8) != nil
             else { continue }
@@ -167,8 +165,9 @@ struct ChartRenderer: Sendable {
             if !rewritten.elementsEqual(bytes) { usesLookup = true }
             try helm.write(rewritten, to: "\(root)/\(name)")
         }
+        let others: HelmLookup.Stored = usesLookup ? try await stored() : HelmLookup.Stored()
         let first: String =
-            try HelmLookup.definition(previous, namespace: key.namespace)
+            try HelmLookup.definition(previous, others, namespace: key.namespace)
             + "{{- $_ := set .Release \"Revision\" \(revision) }}\n" + Self.export("values", "toJson .Values")
         try helm.write(first.utf8, to: "\(root)/\(Self.firstTemplate)")
         let description: String = #"dict "name" .Chart.Name "version" .Chart.Version "app_version" .Chart.AppVersion"#

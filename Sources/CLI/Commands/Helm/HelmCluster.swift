@@ -96,6 +96,31 @@ struct HelmCluster: Sendable {
         return found
     }
 
+    // MARK: - What a chart sees
+
+    func definitions() async throws -> [ResourceDefinition] {
+        do { return try await client(nil).call(ResourceAPI.definitions).value.items } catch let error as CLIError
+            where error.exit == .notFound || error.exit == .permission
+        {
+            // Such a caller cannot create custom resources.
+            return []
+        }
+    }
+
+    /// The previous revision answers for the release's own objects.
+    func stored(besides owned: [HelmObject]) async throws -> HelmLookup.Stored {
+        let client: Client = client(key.namespace), ids: Set<String> = Set(owned.map(\.id))
+        var stored: HelmLookup.Stored = HelmLookup.Stored()
+        stored.secrets = try await client.call(SecretAPI.list).value.items.map(\.name).filter {
+            !ids.contains(HelmObject(.secret, key.namespace, $0).id)
+        }
+        for config in try await client.call(ConfigAPI.list).value.items
+        where !ids.contains(HelmObject(.config, key.namespace, config.name).id) {
+            stored.configs[config.name] = config.data
+        }
+        return stored
+    }
+
     // MARK: - Objects
 
     func exists(_ object: HelmObject) async throws -> Bool {

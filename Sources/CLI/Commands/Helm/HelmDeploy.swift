@@ -61,11 +61,16 @@ struct HelmDeploy: Sendable {
 
     func run() async throws {
         let (objects, created, reclaimed): ([HelmObject], [HelmObject], [String]) = try await claim()
+        try await checkVolumes()
+        try await announceDeletions(release.objects.without(objects).filter { !$0.keep })
         if options.dryRun {
+            var refusal: CLIError?
+            do {
+                try await writer(of: target, nil, stale: release.objects.without(objects), Progress()).preview(
+                    target.plan)
+            } catch let error as CLIError { refusal = error }
             try KubeText.show(target.plan, all: showsAll, output)
-            for object in release.objects.without(objects) where !object.keep {
-                output.note("would delete \(HelmCluster.text(object))")
-            }
+            if let refusal { throw refusal }
             return output.note("dry run: nothing was changed")
         }
         let volumes: Set<ObjectKey> = try await cluster.volumes(of: release.objects)
@@ -118,12 +123,58 @@ struct HelmDeploy: Sendable {
             }
             all.append(object)
         }
+        for (namespaces, direction) in [(target.plan.opened, "ingress"), (target.plan.egressOpened, "egress")] {
+            for namespace in namespaces {
+                let object: HelmObject = HelmObject(.networkDefault, namespace ?? target.plan.namespace, direction)
+                let isOwn: Bool =
+                    release.objects.contains { $0.id == object.id && !$0.keep } && owners[object.id] == nil
+                guard !isOwn, try await target.cluster.exists(object) else { continue }
+                foreign.append("the chart allows all \(direction), which namespace `\(object.namespace)` denies")
+            }
+        }
+        try refuse(foreign)
+        return (all, created, reclaimed)
+    }
+
+    private func refuse(_ foreign: [String]) throws {
         guard foreign.isEmpty || options.takeOwnership else {
             throw CLIError(
                 .conflict, "nothing was changed: \(foreign.prefix(10).joined(separator: "\n"))",
                 hint: "use another release name or namespace, or add --take-ownership to replace these objects")
         }
-        return (all, created, reclaimed)
+    }
+
+    /// A claim of the chart must not give its apps the data of others. A claim that the chart only refers to is meant to.
+    private func checkVolumes() async throws {
+        var foreign: [String] = []
+        for (namespace, claims) in Dictionary(grouping: target.plan.claims, by: \.namespace) {
+            let own: [String] = release.objects.filter { $0.kind == .app && $0.namespace == namespace }.map(\.name)
+            for volume in try await target.cluster.client(namespace).call(VolumeAPI.list).value.items
+            where !volume.usedBy.contains(where: own.contains) {
+                let isClaimed: Bool = claims.contains {
+                    $0.name == volume.name || ReplicaVolumes.stands($0.name, for: volume.name)
+                }
+                guard isClaimed,
+                    current?.plan.claims.contains(ObjectKey(namespace: namespace, name: volume.name)) != true
+                else { continue }
+                if let app: String = volume.usedBy.first ?? volume.project {
+                    foreign.append("volume `\(volume.name)` belongs to app `\(app)`")
+                } else if current == nil {
+                    output.note("note: volume `\(volume.name)` exists already, and is mounted with its data")
+                }
+            }
+        }
+        try refuse(foreign)
+    }
+
+    /// Names what the revision drops, before anything else happens.
+    private func announceDeletions(_ stale: [HelmObject]) async throws {
+        let verb: String = options.dryRun ? "would delete" : "will delete"
+        for object in stale.filter({ $0.kind == .app }) + stale.filter({ $0.kind != .app }) {
+            let volumes: [String] = try await cluster.volumes(of: [object]).sorted().map { "`\($0.name)`" }
+            let rest: String = volumes.isEmpty ? "" : ", and unmount \(volumes.joined(separator: ", ")); the data stays"
+            cluster.terminal.note("\(verb) \(HelmCluster.text(object))\(rest)")
+        }
     }
 
     private func request(
@@ -148,27 +199,33 @@ struct HelmDeploy: Sendable {
         _ manifest: HelmManifest, _ action: HelmRelease.Action?, _ objects: [HelmObject], replacing old: [HelmObject],
         _ progress: Progress = Progress()
     ) async throws -> [HelmObject] {
-        let timeout: Duration = try wait.deadline()
         let stale: [HelmObject] = old.without(objects)
-        // A hook may still read a file, so files go last.
+        try await writer(of: manifest, action, stale: stale, progress).write(manifest.plan)
         let files: [HelmObject] = stale.filter { $0.kind == .config || $0.kind == .secret }
+        let temporary: [HelmObject] = manifest.limiting(manifest.inventory.temporary)
+        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: try wait.deadline()))
+    }
+
+    private func writer(
+        of manifest: HelmManifest, _ action: HelmRelease.Action?, stale: [HelmObject], _ progress: Progress
+    ) throws -> KubeWriter {
+        let timeout: Duration = try wait.deadline()
+        // A hook may still read a file, so files go last.
+        let others: [HelmObject] = stale.filter { $0.kind != .config && $0.kind != .secret }
         let leaving: [HelmObject] = stale.filter { $0.kind == .app && !$0.keep }
         let steps: KubeReleaseSteps = KubeReleaseSteps(
             action: options.noHooks || manifest.areHooksPaused
                 ? nil : action.flatMap { KubeHook.Action(rawValue: $0.rawValue) },
-            leaving: leaving.map(\.name),
+            leaving: leaving.map(\.name), leavingSecrets: Set(stale.filter { $0.kind == .secret }.map(\.name)),
             beforeChanges: { (blocking: Set<String>) in
                 progress.hasChanged.withLock { $0 = true }
                 _ = try await cluster.remove(leaving.filter { blocking.contains($0.name) }, timeout: timeout)
             },
             beforeLastHooks: {
                 if options.waitForJobs { try await waitForJobs(manifest, timeout) }
-                _ = try await cluster.remove(stale.without(files), timeout: wait.isNotWaiting ? nil : timeout)
+                _ = try await cluster.remove(others, timeout: wait.isNotWaiting ? nil : timeout)
             })
-        try await KubeWriter(output: output, wait: wait, release: steps, client: manifest.cluster.client).write(
-            manifest.plan)
-        let temporary: [HelmObject] = manifest.limiting(manifest.inventory.temporary)
-        return objects.without(temporary) + (try await cluster.remove(files + temporary, timeout: timeout))
+        return KubeWriter(output: output, wait: wait, release: steps, client: manifest.cluster.client)
     }
 
     private func waitForJobs(_ manifest: HelmManifest, _ timeout: Duration) async throws {

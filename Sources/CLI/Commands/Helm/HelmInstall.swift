@@ -110,7 +110,8 @@ struct ChartArguments: ParsableArguments {
         let renderer: ChartRenderer = ChartRenderer(
             key: cluster.key, chart: chart, options: chartOptions, revision: release.revision + 1, isUpgrade: isUpgrade,
             defaults: reuse == .valuesAndDefaults ? previous?.content.allValues : nil,
-            reused: reuse == .nothing ? nil : previous?.content.values, previous: previous?.documents ?? [])
+            reused: reuse == .nothing ? nil : previous?.content.values, previous: previous?.documents ?? [],
+            defined: try await cluster.definitions(), stored: { try await cluster.stored(besides: release.objects) })
         guard let rendered = try await terminal.untilInterrupted({ try await renderer.render(terminal) }) else {
             throw CLIError(.interrupted, "interrupted; nothing was changed")
         }
@@ -142,9 +143,24 @@ struct ChartArguments: ParsableArguments {
         let random: HelmRandomValues = HelmRandomValues(
             try HelmManifest.read(content.manifest.text), try HelmManifest.read(rendered.twin),
             previous: previous?.documents ?? [], namespace: cluster.key.namespace, keeps: keeps)
+        guard random.conflicts.isEmpty else {
+            throw CLIError.usage(
+                "cannot keep the generated values in \(random.conflicts.map(\.text).joined(separator: ", ").printable), "
+                    + "because the text around them has changed; nothing was changed",
+                hint: "set them in the chart's values (`hivemind helm get manifest` shows them), or add "
+                    + "--regenerate-secrets to replace all generated values")
+        }
         content.manifest = Secret(random.restore(in: content.manifest.text))
         content.notes = Secret(random.restore(in: content.notes.text))
         var kept: [HelmRandomValues.Key] = random.kept, preserved: [String] = []
+        let found = HelmLookup.placeholders(in: try HelmManifest.read(content.manifest.text))
+        if let name: String = found.copied.min() {
+            throw CLIError.usage(
+                "the chart copies secret `\(name.printable)` with `lookup`, but a stored secret cannot be read; nothing "
+                    + "was changed",
+                hint: "pass its value in the chart's values, or let the chart refer to the Secret by its name")
+        }
+        preserved += found.same.sorted().map { "\(cluster.key.namespace)/\($0)" }
         // A secret that outlived its release has a value that no stored manifest knows.
         for key in random.added where keeps {
             let object: HelmObject = HelmObject(.secret, key.namespace, KubeData.name(.secret, key.secret, key.key))
@@ -178,7 +194,7 @@ struct ChartArguments: ParsableArguments {
                         + "needs the earlier passwords, set them in the chart's values")
             }
         }
-        content.preserved = preserved.isEmpty ? nil : preserved
+        content.preserved = preserved.isEmpty ? nil : Set(preserved).sorted()
         if !kept.isEmpty {
             cluster.terminal.note(
                 "note: the chart generates these secrets at random, and they keep their previous values: "

@@ -2,6 +2,7 @@
 internal import APIClient
 internal import APIModel
 internal import AppCommands
+internal import CommandSupport
 internal import Compose
 internal import Console
 internal import FeatureAPI
@@ -14,7 +15,7 @@ internal import ResourceCommands
 /// A revision's content, converted into objects of the cluster.
 struct HelmManifest: Sendable {
     let chart: HelmChart
-    let content: HelmContent
+    private(set) var content: HelmContent
     let documents: [Value]
     let inventory: HelmInventory
     private(set) var plan: KubePlan
@@ -34,15 +35,33 @@ struct HelmManifest: Sendable {
             }
         }
         let defined: [ResourceDefinition] = try await ResourceApplier.definitions(for: documents, cluster.client(nil))
+        let level: FeatureLevel = await caller.client(nil).featureLevel() ?? .newest
+        var existing: KubeExisting = KubeExisting()
         func convert(_ documents: [Value]) -> KubePlan {
-            KubePlan(documents, namespace: cluster.key.namespace, defined: defined, isRelease: true)
+            KubePlan(
+                documents, namespace: cluster.key.namespace, defined: defined, existing: existing, level: level,
+                isRelease: true)
+        }
+        var whole: KubePlan = convert(documents)
+        if !whole.references.isEmpty {
+            // The release deletes its objects that this manifest does not have.
+            let owned: [HelmObject] = try await caller.ifFound { try await caller.release() }?.objects ?? []
+            do {
+                existing = try await KubeExisting.find(for: whole, client: cluster.client) {
+                    isSecret, namespace, name in
+                    owned.contains { !$0.keep && $0.id == HelmObject(isSecret ? .secret : .config, namespace, name).id }
+                }
+            } catch let error as CLIError where error.exit == .permission && content.limits != nil {
+                // Its author could not use such objects either, and the revision must not block an admin.
+            }
+            whole = convert(documents)
         }
         self.chart = chart
         self.content = content
         self.documents = documents
-        let whole: KubePlan = convert(documents)
         inventory = HelmInventory(whole, documents, convert: convert)
         plan = whole
+        if whole.refused.isEmpty { self.content.isWhole = true }
         plan.labelJobs(release: cluster.label)
         for file in whole.files {
             let object: HelmObject = HelmInventory.object(file, whole)
@@ -102,7 +121,7 @@ struct HelmManifest: Sendable {
     }
 
     static func read(_ manifest: String) throws -> [Value] {
-        do throws(ComposeError) { return try PlainDocuments.read(Array(manifest.utf8), file: "manifest") } catch {
+        do throws(ComposeError) { return try HelmYAML.read(manifest) } catch {
             throw CLIError.faults(error, hint: "run `helm template` to see the manifest")
         }
     }

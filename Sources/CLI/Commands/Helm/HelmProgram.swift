@@ -82,7 +82,7 @@ struct HelmProgram: Sendable {
         let lines: [String] = text.replacing("\(directory)/", with: "").split(separator: "\n")
             .filter { !$0.hasPrefix("Use --debug") }.suffix(30).map { String($0.trimmingPrefix("Error: ")).printable }
         throw CLIError(
-            arguments.first == "pull" ? .general : .usage,
+            ["pull", "repo"].contains(arguments.first) ? .general : .usage,
             "cannot \(task): " + (lines.isEmpty ? "helm exited with code \(status)" : lines.joined(separator: "\n")),
             hint: "nothing was changed; check the chart and its values")
     }

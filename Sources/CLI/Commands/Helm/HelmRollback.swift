@@ -6,6 +6,7 @@ internal import Console
 internal import FeatureAPI
 internal import Kubernetes
 internal import Model
+internal import Projects
 
 struct HelmRollback: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
@@ -33,7 +34,9 @@ struct HelmRollback: AsyncParsableCommand {
         guard let release: HelmRelease = try await cluster.unlockedRelease() else {
             throw CLIError(HelmRelease.unknown(name))
         }
-        guard let number: Int = revision == 0 || revision == nil ? release.previous?.revision : revision else {
+        var wanted: Int? = revision == 0 ? nil : revision
+        if wanted == nil { wanted = try await interruptedTarget(of: release, cluster) ?? release.previous?.revision }
+        guard let number: Int = wanted else {
             throw CLIError(
                 .notFound, "release `\(name)` has no earlier successful revision",
                 hint: "run `hivemind helm history \(name)\(cluster.output.context)` to see its revisions")
@@ -51,11 +54,28 @@ struct HelmRollback: AsyncParsableCommand {
                     + "nothing was changed",
                 hint: "add --no-hooks, or review the revision and run `\(cluster.takeOverCommand)`")
         }
+        if target.content.isWhole == true, let finding = target.plan.refused.first {
+            throw CLIError(
+                .conflict, "cannot roll back to revision \(number); nothing was changed: \(finding.text)".printable,
+                hint: "restore the missing object, or upgrade with other values")
+        }
         var current: HelmManifest?
         if let deployed = release.deployed { current = deployed.revision == number ? target : try await load(deployed) }
         try await HelmDeploy(
             cluster: cluster, release: release, action: .rollback, target: target, current: current,
             summary: options.description ?? "Rollback to \(number)", options: options, wait: wait
         ).run()
+    }
+
+    /// The revision to which a killed rollback was returning. Repeating the command must finish it, not undo it.
+    private func interruptedTarget(of release: HelmRelease, _ cluster: HelmCluster) async throws -> Int? {
+        guard let latest: HelmRelease.Revision = release.history.last, latest.interrupted == .rollback else {
+            return nil
+        }
+        let manifest: String = try await cluster.content(latest.revision).manifest.text
+        for earlier in release.history.reversed() where earlier.status != .failed && earlier.chart == latest.chart {
+            if try await cluster.content(earlier.revision).manifest.text == manifest { return earlier.revision }
+        }
+        return nil
     }
 }

@@ -18,6 +18,8 @@ struct KubeApp: Sendable {
     var labels: [String: String]
     var ports: [Port]
     let node: KubeNode
+    /// The volumes of its claim templates.
+    var templates: [String] = []
 
     /// The port that a Service leads to. No container has to declare it.
     func target(_ wanted: KubeNode?, _ standard: Int?) -> Port? {
@@ -65,7 +67,7 @@ enum KubeApps {
         }
         return KubeApp(
             namespace: object.namespace, name: name, service: service, labels: own, ports: shared.ports,
-            node: object.node)
+            node: object.node, templates: shared.templates.values.sorted())
     }
 
     private static func restart(_ object: KubeObject, _ pod: KubeNode, _ draft: inout KubeDraft) -> RestartPolicy {

@@ -25,29 +25,52 @@ struct KubeCertificates: Sendable {
             }
             if let place = entry["secretName"], let name = place.text, !name.isEmpty {
                 if let source = draft.data.find(.secret, name, in: object.namespace) {
-                    let parts = ["tls.crt", "tls.key"].map { source[$0]?.content ?? [] }
-                    let texts = parts.map { String(decoding: $0, as: UTF8.self) }
-                    guard texts[0].contains("BEGIN CERTIFICATE"), texts[1].contains("PRIVATE KEY") else {
+                    guard let file = Self.joined(source) else {
                         draft.say(
                             .refused, place,
                             "Secret `\(name)` does not contain a PEM certificate in tls.crt and its key in "
                                 + "tls.key")
                         return nil
                     }
-                    let secret = KubeData.name(.secret, name, "pem")
-                    let content = SecretBytes(parts[0] + [UInt8(ascii: "\n")] + parts[1])
-                    draft.give(
-                        [ProjectPlan.GivenFile(kind: .secret, name: secret, content: content)], in: object.namespace)
-                    choice.secret = secret
+                    draft.give([file], in: object.namespace)
+                    choice.secret = file.name
                 } else {
-                    draft.say(
-                        .changed, place,
-                        "the Secret is not in these files, so the cluster issues a certificate; to use your own: "
-                            + "hivemind route add DOMAIN --app APP --certificate SECRET")
+                    choice.secret = Self.existing(name, in: object.namespace, place, &draft)
                 }
             }
             choices.append(choice)
         }
+    }
+
+    /// The secret `NAME.pem`, or nil if the Secret has no certificate and key.
+    static func joined(_ source: KubeData.Source) -> ProjectPlan.GivenFile? {
+        let parts = ["tls.crt", "tls.key"].map { source[$0]?.content ?? [] }
+        let texts = parts.map { String(decoding: $0, as: UTF8.self) }
+        guard texts[0].contains("BEGIN CERTIFICATE"), texts[1].contains("PRIVATE KEY") else { return nil }
+        return ProjectPlan.GivenFile(
+            kind: .secret, name: KubeData.name(.secret, source.object, "pem"),
+            content: SecretBytes(parts[0] + [UInt8(ascii: "\n")] + parts[1]))
+    }
+
+    /// The cluster's secret with this certificate, or nil if the cluster has to issue one.
+    private static func existing(
+        _ name: String, in namespace: String?, _ place: KubeNode, _ draft: inout KubeDraft
+    ) -> String? {
+        let source: KubeData.Source? = draft.source(.secret, name, in: namespace)
+        let joined: String = KubeData.name(.secret, name, "pem")
+        let stored: Set<String> = draft.existing.secrets[namespace] ?? []
+        if let found = [joined, name].first(where: stored.contains) { return found }
+        let remedy: String = "to use your own, run this first: cat tls.crt tls.key | hivemind secret set \(joined)"
+        if source == nil {
+            draft.say(
+                .changed, place,
+                "the Secret is not in these files or in the cluster, so the cluster issues a certificate; \(remedy)")
+        } else {
+            draft.warn(
+                place,
+                "a route needs certificate and key in one secret, so the cluster issues a certificate; \(remedy)")
+        }
+        return nil
     }
 
     /// - Returns: the secret with the certificate of a domain; nil for one that the cluster makes.

@@ -17,6 +17,11 @@ package struct KubeDraft: Sendable {
 
     package var data = KubeData()
     package var findings = KubeFindings()
+    var level: FeatureLevel = .newest
+    var isRelease: Bool = false
+    var existing: KubeExisting = KubeExisting()
+    /// The Secrets and ConfigMaps that are used, and that the files do not define.
+    private(set) var references: Set<KubeExisting.Reference> = []
     var addresses = KubeAddresses()
     /// Secrets of hooks. An upgrade may keep their old content, so it must not be copied anywhere.
     var hookSecrets: Set<String> = []
@@ -67,12 +72,40 @@ package struct KubeDraft: Sendable {
         say(.changed, node, "\(kind.rawValue) `\(name)` is not in these files, so it must already exist in the cluster")
     }
 
+    /// A Secret or ConfigMap of the files, or else of the cluster.
+    mutating func source(_ kind: FileKind, _ name: String, in namespace: String?) -> KubeData.Source? {
+        if let own = data.find(kind, name, in: namespace) { return own }
+        let reference = KubeExisting.Reference(kind: kind, namespace: namespace, name: name)
+        references.insert(reference)
+        return existing.source(reference)
+    }
+
+    /// All keys, for a reference that names none.
+    mutating func entries(of source: KubeData.Source, _ reference: KubeNode) -> [KubeData.Entry] {
+        if let entry = source.shortened.first {
+            say(
+                .refused, reference,
+                "the key of `\(entry.name)` is unknown, because its name was shortened; use a shorter name, refer to "
+                    + "each key, or include `\(source.object)` in the import")
+        } else if source.isInCluster {
+            let keys: String = source.entries.map(\.key).joined(separator: ", ")
+            say(.changed, reference, "uses the keys that `\(source.object)` has in the cluster now: \(keys)")
+        }
+        return source.entries
+    }
+
     /// A reference that leads nowhere.
     package mutating func missing(_ reference: KubeNode, _ kind: FileKind, _ name: String) {
         if reference["optional"]?.isTrue == true {
             return say(.honoured, reference, "not found, but optional")
         }
+        if kind == .config, name.hasPrefix("kube-root-ca.crt") {
+            return warn(reference, "the certificate is missing, because there is no Kubernetes API")
+        }
         let what = kind == .secret ? "Secret" : "ConfigMap"
-        say(.refused, reference, "\(what) `\(name)` is not in these files; include it in the import")
+        say(
+            .refused, reference,
+            "\(what) `\(name)` is not in these files or in the cluster; include it in the import, or create each key "
+                + "first: hivemind \(kind.rawValue) set NAME.KEY")
     }
 }

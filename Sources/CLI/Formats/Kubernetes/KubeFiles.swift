@@ -13,6 +13,7 @@ enum KubeFiles {
         var entry = MountSpec(
             source: .tmpfs(sizeBytes: nil), target: target, readOnly: mount["readOnly"]?.isTrue == true)
         guard readSubPath(of: mount, into: &entry, spec, &draft) else { return }
+        entry.propagation = propagation(of: mount, isHostPath: pod.volume(name)?["hostPath"] != nil, &draft)
         func add(_ source: MountSpec.Source, readOnly: KubeNode? = nil) {
             entry.source = source
             if readOnly?.isTrue == true { entry.readOnly = true }
@@ -40,7 +41,7 @@ enum KubeFiles {
                 draft.say(.changed, path, "the path is not created automatically; create it on the nodes first")
             }
             add(.bind(source))
-        } else if volume["emptyDir"] != nil || volume.entries.count == 1 {
+        } else if volume["emptyDir"] != nil || volume["ephemeral"] != nil || volume.entries.count == 1 {
             add(.emptyDirectory(emptyDirectory(name, volume["emptyDir"], &draft)))
         } else if let expression = mount["subPathExpr"], entry.subPathExpression != nil {
             draft.say(
@@ -49,6 +50,19 @@ enum KubeFiles {
         } else {
             give(files(of: volume, name, pod, &draft), at: mount, entry, to: &spec, pod, &draft)
         }
+    }
+
+    private static func propagation(of mount: KubeNode, isHostPath: Bool, _ draft: inout KubeDraft) -> MountPropagation?
+    {
+        guard let node = mount["mountPropagation"], !["", "None"].contains(node.text ?? "") else { return nil }
+        let modes: [String: MountPropagation] = ["HostToContainer": .rslave, "Bidirectional": .rshared]
+        guard let mode: MountPropagation = modes[node.text ?? ""] else {
+            draft.say(.refused, node, "expected None, HostToContainer or Bidirectional")
+            return nil
+        }
+        if isHostPath, draft.level >= .level7 { return mode }
+        draft.say(.changed, node, "mounts are propagated only for a hostPath, and from feature level 7 on")
+        return nil
     }
 
     /// An expression whose variables are all known now becomes a plain subpath.
@@ -151,13 +165,13 @@ enum KubeFiles {
             draft.say(.refused, source, "the name of the ConfigMap or Secret is required")
             return []
         }
-        let object = draft.data.find(kind, name, in: pod.namespace)
+        let object = draft.source(kind, name, in: pod.namespace)
         guard let wanted = source["items"]?.items else {
             guard let object else {
                 draft.missing(source, kind, name)
                 return []
             }
-            return object.entries.map { Item(path: $0.key, kind: $0.kind, name: $0.name) }
+            return draft.entries(of: object, source).map { Item(path: $0.key, kind: $0.kind, name: $0.name) }
         }
         return wanted.compactMap { item in
             guard let key = item["key"]?.text, let path = item["path"]?.text else {
@@ -167,7 +181,7 @@ enum KubeFiles {
             if let entry = object?[key] {
                 return Item(path: path, kind: entry.kind, name: entry.name, mode: item["mode"])
             }
-            guard object == nil, kind == .secret, source["optional"]?.isTrue != true else {
+            guard object?.isInCluster != false, kind == .secret, source["optional"]?.isTrue != true else {
                 draft.missing(source, kind, object == nil ? name : "\(name)` with the key `\(key)")
                 return nil
             }

@@ -21,11 +21,17 @@ struct KubeKey: Sendable {
     /// Nil where that depends on what it says.
     var verdict: KeyFinding.Verdict?
     var message = ""
+    /// Nil where the verdict decides it.
+    var impact: KubeImpact?
 
     /// It is done, unless the mapping says otherwise.
     static func done(_ shape: Shape) -> Self { Self(shape: shape) }
     static func changed(_ message: String, _ shape: Shape = .any) -> Self {
         Self(shape: shape, verdict: .changed, message: message)
+    }
+    /// A difference that can break an app.
+    static func warned(_ message: String, _ shape: Shape = .any) -> Self {
+        Self(shape: shape, verdict: .changed, message: message, impact: .breaking)
     }
     static func ignored(_ message: String, _ shape: Shape = .any) -> Self {
         Self(shape: shape, verdict: .ignored, message: message)
@@ -94,6 +100,10 @@ extension KubeKey.Shape {
 struct KubeCheck: Sendable {
     /// What the mapping may have said something of by the end.
     private(set) var open: [KubeNode] = []
+    /// As with Helm, an unknown key of a chart is only a warning: its user cannot correct it.
+    let isRelease: Bool
+
+    init(isRelease: Bool) { self.isRelease = isRelease }
 
     mutating func check(_ object: KubeNode, kind: String, _ findings: inout KubeFindings) {
         walk(object, KubeSection.keys(of: kind), &findings)
@@ -104,7 +114,11 @@ struct KubeCheck: Sendable {
             guard let key = keys[name] else {
                 let near = keys.keys.sorted().min { EditDistance.between($0, name) < EditDistance.between($1, name) }
                 let hint = near.flatMap { EditDistance.between($0, name) < 3 ? "; did you mean `\($0)`?" : nil } ?? ""
-                findings.say(.refused, child, "unknown key\(hint)")
+                if isRelease {
+                    findings.say(.changed, child, "the unknown key is ignored\(hint)", impact: .breaking)
+                } else {
+                    findings.say(.refused, child, "unknown key\(hint)")
+                }
                 continue
             }
             if let fault = key.shape.fault(child.value) {
@@ -113,8 +127,9 @@ struct KubeCheck: Sendable {
             }
             if let verdict = key.verdict {
                 // A switch that is off asks for what is so anyway.
-                let isOff = child.value.bool == false && verdict != .ignored
-                findings.say(isOff ? .honoured : verdict, child, isOff ? "" : key.message)
+                let isOff = Self.isOff(child.value, name) && verdict != .ignored
+                findings.say(
+                    isOff ? .honoured : verdict, child, isOff ? "" : key.message, impact: isOff ? nil : key.impact)
                 continue
             }
             switch key.shape {
@@ -123,6 +138,16 @@ struct KubeCheck: Sendable {
             default: open.append(child)
             }
         }
+    }
+
+    /// Charts render such values for options that are not set.
+    private static func isOff(_ value: Value, _ key: String) -> Bool {
+        if key == "loadBalancerSourceRanges", value.list?.contains(where: { $0.text == "0.0.0.0/0" }) == true {
+            return true
+        }
+        // An empty map selects a type of volume, such as `csi: {}`.
+        let isEmptyMap: Bool = value.map?.keys.isEmpty == true && KubeSection.volumeKeys[key] == nil
+        return value.bool == false || value.text == "" || value.list?.isEmpty == true || isEmptyMap
     }
 
     /// At the end: nobody had to say anything of these.

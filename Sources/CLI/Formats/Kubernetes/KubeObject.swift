@@ -55,6 +55,10 @@ package struct KubeObject: Sendable {
         "ServiceMonitor": (.ignored, monitors), "PodMonitor": (.ignored, monitors),
         "PrometheusRule": (.ignored, monitors),
         "Probe": (.ignored, monitors), "ScrapeConfig": (.ignored, monitors), "PodMonitoring": (.ignored, monitors),
+        "VMPodScrape": (.ignored, monitors), "VMServiceScrape": (.ignored, monitors), "VMRule": (.ignored, monitors),
+        "VMProbe": (.ignored, monitors), "VMNodeScrape": (.ignored, monitors), "PodLogs": (.ignored, monitors),
+        "GrafanaDashboard": (.ignored, "there is no Grafana Operator; import the dashboard into Grafana"),
+        "FlowSchema": (.ignored, rights), "PriorityLevelConfiguration": (.ignored, rights),
         "PodSecurityPolicy": (.ignored, admission), "SecurityContextConstraints": (.ignored, admission),
         "MutatingWebhookConfiguration": (.refused, admission), "ValidatingWebhookConfiguration": (.refused, admission),
     ]

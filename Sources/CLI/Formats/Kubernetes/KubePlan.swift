@@ -104,6 +104,8 @@ package struct KubePlan: Sendable {
 
     /// Of what names none.
     package let namespace: String
+    /// The cluster's feature level.
+    package let level: FeatureLevel
     /// In the order in which they are to be made.
     package private(set) var apps: [App] = []
     package private(set) var jobs: [Job] = []
@@ -130,6 +132,12 @@ package struct KubePlan: Sendable {
     package private(set) var fileHooks: [File: KubeHook] = [:]
     /// Secrets that must be there already.
     package private(set) var needs: [KubeDraft.Need] = []
+    /// The Secrets and ConfigMaps that are used, and that the files do not define.
+    package private(set) var references: Set<KubeExisting.Reference> = []
+    /// The volumes that the files define, as opposed to those that they only mount.
+    package private(set) var claims: [ObjectKey] = []
+    /// The Docker config files of pull secrets, by the name of the Secret.
+    package private(set) var pullSecrets: [String: SecretBytes] = [:]
     /// In the order of the files.
     package private(set) var findings: [KeyFinding] = []
     private var impacts: [KeyFinding: KubeImpact] = [:]
@@ -158,12 +166,16 @@ package struct KubePlan: Sendable {
 
     /// - Parameter namespace: of what names none.
     /// - Parameter defined: the kinds of custom resources that the cluster has.
+    /// - Parameter existing: the cluster's objects for `references`.
     /// - Parameter isRelease: includes the rollback and delete hooks, for `hivemind helm`.
     package init(
-        _ documents: [Value], namespace standard: String, defined: [ResourceDefinition] = [], isRelease: Bool = false
+        _ documents: [Value], namespace standard: String, defined: [ResourceDefinition] = [],
+        existing: KubeExisting = KubeExisting(), level: FeatureLevel = .newest, isRelease: Bool = false
     ) {
         namespace = standard
-        var draft = KubeDraft(), check = KubeCheck(), number = 0
+        var draft = KubeDraft(), check = KubeCheck(isRelease: isRelease), number = 0
+        self.level = level
+        (draft.existing, draft.level, draft.isRelease) = (existing, level, isRelease)
         let custom = KubeResources(documents, defined: defined, standard: standard, &draft.findings)
         (definitions, resources) = (custom.definitions, custom.resources)
         var objects = custom.others.flatMap {
@@ -198,7 +210,10 @@ package struct KubePlan: Sendable {
             else { continue }
             draft.say(.changed, object.node, "created with the other objects on every import, not as a hook")
         }
-        for object in all("PersistentVolumeClaim") { KubeClaims.check(object.node["spec"], &draft) }
+        for object in all("PersistentVolumeClaim") {
+            KubeClaims.check(object.node["spec"], &draft)
+            claims.append(ObjectKey(namespace: space(object.namespace), name: ObjectName.make(object.name)))
+        }
         var found: [KubeApp] = []
         for object in all("Deployment", "StatefulSet", "DaemonSet", "Pod")
         where object.kind != "Pod" || object.hook == nil {
@@ -206,6 +221,7 @@ package struct KubePlan: Sendable {
             if var app = KubeApps.app(object, space: space(object.namespace), taken: taken, &draft) {
                 KubeWorkload.apply(object, to: &app, space: space(object.namespace), &draft)
                 found.append(app)
+                claims += app.templates.map { ObjectKey(namespace: space(object.namespace), name: $0) }
             }
         }
         let ingresses = all("Ingress")
@@ -241,6 +257,7 @@ package struct KubePlan: Sendable {
         check.close(&draft.findings)
 
         (findings, impacts) = (draft.findings.list, draft.findings.impacts)
+        (references, pullSecrets) = (draft.references, draft.data.pullSecrets)
         var known: Set<File> = []
         files = draft.files.filter { known.insert($0).inserted }
         needs = draft.needs.sorted { ($0.namespace ?? "", $0.name) < ($1.namespace ?? "", $1.name) }

@@ -18,12 +18,15 @@ extension KubeSection {
         "serviceAccountName": .ignored(noKubernetes), "serviceAccount": .ignored(noKubernetes),
         "automountServiceAccountToken": .ignored(noKubernetes),
         "hostNetwork": .done(.flag), "hostPID": .done(.flag),
-        "hostIPC": .refused("containers cannot share an IPC namespace (shared memory)", .flag),
-        "shareProcessNamespace": .refused("each container sees only its own processes", .flag),
+        "hostIPC": .done(.flag),
+        "shareProcessNamespace": .warned(
+            "each container sees only its own processes, so a sidecar cannot signal another container; a changed "
+                + "ConfigMap or Secret replaces the pod", .flag),
         "hostUsers": .ignored("containers share the node's user namespace", .flag),
         "securityContext": .done(.map(.podSecurity)),
         "imagePullSecrets": .changed(
-            "pull secrets are not used; log in once for the whole cluster: hivemind image login REGISTRY"),
+            "logins belong to the cluster, not to a pod; if an image cannot be pulled, log in once: hivemind image login REGISTRY"
+        ),
         "hostname": .done(.text), "subdomain": .done(.text),
         "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),
         "hostAliases": .done(.list(.hostAlias)),
@@ -66,7 +69,7 @@ extension KubeSection {
         "name": .done(.text), "mountPath": .done(.text), "subPath": .done(.text), "readOnly": .done(.flag),
         "subPathExpr": .done(.text),
         "recursiveReadOnly": .ignored("only readOnly applies"),
-        "mountPropagation": .changed("mounts are not propagated out of the container"),
+        "mountPropagation": .done(.text),
     ]
 
     static let probeKeys: [String: KubeKey] = [
@@ -103,7 +106,7 @@ extension KubeSection {
             "hostPath": .done(.map(.hostPath)), "projected": .done(.map(.projected)),
             "nfs": .done(.map(.nfs)),
             "downwardAPI": .done(.map(.downwardVolume)),
-            "ephemeral": .refused("use emptyDir or a persistentVolumeClaim instead"),
+            "ephemeral": .changed("becomes an emptyDir on the node's disk, without a size limit"),
             "image": .refused("copy the files with an init container, or add them to the image"),
             "gitRepo": .refused("clone the repository in an init container"),
         ]

@@ -140,7 +140,7 @@ enum KubeSection: Sendable {
             [
                 "configMap": .done(.map(.configVolume)), "secret": .done(.map(.configVolume)),
                 "downwardAPI": .done(.map(.downwardVolume)),
-                "serviceAccountToken": .refused("there is no Kubernetes API, so there are no service account tokens"),
+                "serviceAccountToken": .warned("the token file is missing, because there is no Kubernetes API"),
                 "clusterTrustBundle": .refused("put the certificates into a ConfigMap"),
                 "podCertificate": .refused("put the certificate into a Secret"),
             ]
@@ -171,7 +171,10 @@ enum KubeSection: Sendable {
         case .paths: ["paths": .done(.list(.path))]
         case .path: ["path": .done(.text), "pathType": .done(.text), "backend": .done(.map(.backend))]
         case .backend:
-            ["service": .done(.map(.ingressService)), "resource": .refused("the backend must be a Service")]
+            [
+                "service": .done(.map(.ingressService)), "resource": .refused("the backend must be a Service"),
+                "serviceName": .done(.text), "servicePort": .done(.port),
+            ]
         case .ingressService: ["name": .done(.text), "port": .done(.map(.backendPort))]
         case .backendPort: ["name": .done(.text), "number": .done(.number)]
         case .autoscaler:

@@ -266,19 +266,27 @@ struct KubeServices: Sendable {
 
     /// What a backend of an Ingress leads to.
     func goal(of backend: KubeNode, _ object: KubeObject, _ draft: inout KubeDraft) -> Goal? {
-        guard let name = backend["service"]?["name"]?.text else {
+        guard let name = (backend["service"]?["name"] ?? backend["serviceName"])?.text else {
             draft.say(.refused, backend, "the backend specifies no Service")
             return nil
         }
-        guard let service = known["\(object.namespace ?? "")/\(name)"] else {
-            draft.say(.refused, backend, "these files have no Service `\(name)` that selects an app")
+        // Charts often keep the path of a component that is switched off.
+        func dangling(_ message: String) -> Goal? {
+            if draft.isRelease {
+                draft.warn(backend, "the path is skipped: \(message)")
+            } else {
+                draft.say(.refused, backend, message)
+            }
             return nil
         }
-        let port = backend["service"]?["port"]
-        let key = port?["name"]?.text ?? port?["number"]?.integer.map { "\($0)" } ?? ""
+        guard let service = known["\(object.namespace ?? "")/\(name)"] else {
+            return dangling("these files have no Service `\(name)` that selects an app")
+        }
+        let port: KubeNode? =
+            backend["service"]?["port"].flatMap { $0["name"] ?? $0["number"] } ?? backend["servicePort"]
+        let key: String = port?.text ?? port?.integer.map { "\($0)" } ?? ""
         guard let target = service.ports[key] else {
-            draft.say(.refused, backend, "Service `\(name)` has no port `\(key)`")
-            return nil
+            return dangling("Service `\(name)` has no port `\(key)`")
         }
         return Goal(app: service.app, port: target.number)
     }

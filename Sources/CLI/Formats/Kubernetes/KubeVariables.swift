@@ -158,11 +158,13 @@ struct VariableMapping {
         let prefix = item["prefix"]?.text ?? ""
         for (key, kind) in [("configMapRef", FileKind.config), ("secretRef", .secret)] {
             guard let reference = item[key], let name = reference["name"]?.text else { continue }
-            guard let source = draft.data.find(kind, name, in: pod.namespace) else {
+            guard let source = draft.source(kind, name, in: pod.namespace) else {
                 draft.missing(reference, kind, name)
                 continue
             }
-            for entry in source.entries { set(prefix + entry.key, entry, isSecret: kind == .secret, item, &draft) }
+            for entry in draft.entries(of: source, reference) {
+                set(prefix + entry.key, entry, isSecret: kind == .secret, item, &draft)
+            }
             if kind == .config { draft.say(.honoured, reference, Self.asNow) }
         }
     }
@@ -172,9 +174,9 @@ struct VariableMapping {
     private mutating func set(
         _ name: String, _ entry: KubeData.Entry, isSecret: Bool, _ node: KubeNode, _ draft: inout KubeDraft
     ) {
-        if isSecret, !entry.content.isEmpty {
+        if isSecret, entry.content?.isEmpty != true {
             variables[name] = .secret(entry.name, draft.hookSecrets.contains(entry.name) ? nil : entry.content)
-        } else if let text = String(validating: entry.content, as: UTF8.self) {
+        } else if let text = String(validating: entry.content ?? [], as: UTF8.self) {
             variables[name] = .plain(text)
         } else {
             draft.say(.refused, node, "`\(entry.key)` is binary data and cannot be an environment variable")
@@ -188,11 +190,11 @@ struct VariableMapping {
             guard let reference = source[key], let object = reference["name"]?.text,
                 let wanted = reference["key"]?.text
             else { continue }
-            let found = draft.data.find(kind, object, in: pod.namespace)
+            let found = draft.source(kind, object, in: pod.namespace)
             if let entry = found?[wanted] {
                 set(name, entry, isSecret: kind == .secret, reference, &draft)
                 if kind == .config { draft.say(.honoured, reference, Self.asNow) }
-            } else if found == nil, kind == .secret, reference["optional"]?.isTrue != true {
+            } else if found?.isInCluster != false, kind == .secret, reference["optional"]?.isTrue != true {
                 let secret = KubeData.name(.secret, object, wanted)
                 variables[name] = .secret(secret, nil)
                 draft.need(.secret, secret, in: pod.namespace, reference)

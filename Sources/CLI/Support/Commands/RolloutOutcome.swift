@@ -287,7 +287,7 @@ extension Problem.Cause {
 
 /// Problems of the image: the daemon refuses them before anything changes.
 package enum ImageProblem {
-    static let codes: Set<String> = Set(
+    package static let codes: Set<String> = Set(
         [Problem.Code.imageNotFound, .imageInvalid, .registryUnreachable, .registryDenied].map(\.rawValue))
 
     /// A deploy refused for its image leaves an app that existed as it was.

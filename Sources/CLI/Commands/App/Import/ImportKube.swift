@@ -58,14 +58,32 @@ struct ImportKube: AsyncParsableCommand {
         _ = try wait.deadline()
         let standard: String = global.client(namespace: scope.namespace).namespace ?? ObjectKey.defaultNamespace
         let documents: [Value] = try KubeReader(terminal: terminal).read(filename + files)
+        let client: @Sendable (_ namespace: String?) -> Client = global.clients(standard: scope.namespace)
+        let writer = KubeWriter(output: output, wait: wait, client: client)
         var defined: [ResourceDefinition] = []
         do { defined = try await ResourceApplier.definitions(for: documents, global.client()) } catch {
             // A dry run also works without a daemon.
             guard dryRun else { throw error }
         }
-        let plan = KubePlan(documents, namespace: standard, defined: defined)
+        let level: FeatureLevel = await client(nil).featureLevel() ?? .newest
+        var plan = KubePlan(documents, namespace: standard, defined: defined, level: level)
+        if !plan.references.isEmpty {
+            do {
+                let existing: KubeExisting = try await KubeExisting.find(for: plan, client: client) { _, _, _ in false }
+                plan = KubePlan(documents, namespace: standard, defined: defined, existing: existing, level: level)
+            } catch let error as CLIError where error.exit == .permission || dryRun && error.exit == .connection {
+                terminal.note("warning: the cluster's Secrets and ConfigMaps are not used: \(error.message.printable)")
+            }
+        }
         if dryRun {
+            var refusal: CLIError?
+            do { try await writer.preview(plan) } catch let error as CLIError { refusal = error }
             try KubeText.show(plan, all: all, output)
+            if refusal?.exit == .connection {
+                output.note("note: the cluster cannot be reached, so the files were not compared with its apps")
+            } else if let refusal, plan.refused.isEmpty || partly {
+                throw refusal
+            }
             if !plan.refused.isEmpty, !partly { throw ExitCode(CLIExitStatus.usage.rawValue) }
             return
         }
@@ -78,7 +96,6 @@ struct ImportKube: AsyncParsableCommand {
             }
             throw CLIError.usage("the manifests contain nothing to import", hint: "add --dry-run --all to see why")
         }
-        let writer = KubeWriter(output: output, wait: wait, client: global.clients(standard: scope.namespace))
         try await writer.write(plan, hooks: hooks, yes: yes)
         if output.format.isForPrograms { try KubeText.show(plan, all: all, output) }
         next(plan, output)

@@ -63,6 +63,12 @@ package struct KubeHookRunner: Sendable {
 
     /// There is no record of a release, so the objects of an earlier import decide.
     private func isInstalled() async throws -> Bool {
+        if let (name, client) = installMark {
+            do {
+                _ = try await client.call(ConfigAPI.get, name)
+                return false
+            } catch let error as CLIError where error.exit == .notFound {}
+        }
         for app in plan.apps {
             let current = try await CurrentApp.find(app.name, client(app.namespace))
             if current?.services.contains(where: { $0.labels[OriginLabel.kubernetes] != nil }) == true { return true }
@@ -95,10 +101,19 @@ package struct KubeHookRunner: Sendable {
     }
     var hasHooksAfter: Bool { !after.isEmpty }
 
-    /// The hint for an error that occurs between the first app and the last hook.
-    var retryHint: String? {
-        !isRelease && action == .install && hasHooksAfter
-            ? "the next import counts as an upgrade; add --hooks install to repeat the install hooks" : nil
+    /// A config that exists from the first app of an install until its last hook. If the import is interrupted in between, the next
+    /// one finds apps, and must run the install hooks all the same.
+    private var installMark: (name: String, client: Client)? {
+        guard !isRelease, let app: KubePlan.App = plan.apps.min(by: { $0.name < $1.name }),
+            plan.jobs.contains(where: { $0.hook?.runs(after: .install) == true })
+        else { return nil }
+        return ("hivemind.installing.\(app.name)", client(app.namespace))
+    }
+
+    func markInstall() async throws {
+        guard action == .install, let (name, client) = installMark else { return }
+        _ = try await client.call(
+            ConfigAPI.put, name, body: PutConfigRequest(data: "The post-install hooks have not run yet."))
     }
 
     package func runBefore() async throws {
@@ -114,11 +129,16 @@ package struct KubeHookRunner: Sendable {
     }
 
     package func runAfter() async throws {
-        guard let action else { return }
-        for job in after {
-            if action == .delete { try await writeFiles(of: job) }
-            try await run(job, as: "post-\(action.rawValue)", consequence: "the apps remain deployed")
+        if let action {
+            for job in after {
+                if action == .delete { try await writeFiles(of: job) }
+                try await run(job, as: "post-\(action.rawValue)", consequence: "the apps remain deployed")
+            }
         }
+        guard let (name, client) = installMark else { return }
+        do { _ = try await client.send(ConfigAPI.delete, name) } catch let error as CLIError
+            where error.exit == .notFound
+        {}
     }
 
     /// Files of apps keep their content until the hooks have passed, because a new version would restart those apps.
@@ -140,7 +160,7 @@ package struct KubeHookRunner: Sendable {
         let policies: [String] = isRelease ? job.hook?.deletePolicies ?? [] : []
         let runs: KubeJobRuns = KubeJobRuns(job, self.client(job.namespace ?? plan.namespace))
         if policies.contains("before-hook-creation") { try await runs.delete(terminal) }
-        let begun: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
+        let begun: Answer<JobView> = try await plan.login(client, terminal).retrying {
             try await client.beginJob(JobRequest(name: job.name, spec: job.spec), terminal)
         }
         let id = begun.value.id, name = "\(event) hook `\(job.name)`"

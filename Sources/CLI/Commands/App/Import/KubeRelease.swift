@@ -12,18 +12,21 @@ package struct KubeReleaseSteps: Sendable {
     let action: KubeHook.Action?
     /// Apps that the release is about to delete. They may still hold a port or name that a new app needs.
     let leaving: [String]
+    /// Secrets that the release is about to delete.
+    let leavingSecrets: Set<String>
     /// Runs after the pre hooks, with those of `leaving` that must go first.
     let beforeChanges: @Sendable (_ blocking: Set<String>) async throws -> Void
     /// Runs when all objects are applied, before the post hooks.
     let beforeLastHooks: @Sendable () async throws -> Void
 
     package init(
-        action: KubeHook.Action?, leaving: [String],
+        action: KubeHook.Action?, leaving: [String], leavingSecrets: Set<String>,
         beforeChanges: @escaping @Sendable (_ blocking: Set<String>) async throws -> Void,
         beforeLastHooks: @escaping @Sendable () async throws -> Void
     ) {
         self.action = action
         self.leaving = leaving
+        self.leavingSecrets = leavingSecrets
         self.beforeChanges = beforeChanges
         self.beforeLastHooks = beforeLastHooks
     }

@@ -7,26 +7,42 @@ internal import Kubernetes
 internal import Model
 internal import Projects
 
-/// The ConfigMaps and Secrets of an import. Each app gets those that it uses in its own release, which a rollback restores.
+/// The deploy requests of an import. Each app gets its routes, ConfigMaps and Secrets in its own release, which a rollback restores.
 struct KubeUploads: Sendable {
     private let plan: KubePlan
+    let routing: KubeRouting
     private var checked: [ObjectKey: AppPlanView] = [:]
     /// Those of the leaving apps that hold a port or name which an app of the plan needs.
     private(set) var blocking: Set<String> = []
 
+    /// What the deploys remove or end, one sentence each.
+    var losses: [String] {
+        DeployLoss.sorted(plan.apps.flatMap { checked[Self.key(of: $0)]?.losses ?? [] }).filter(\.isGrave).map(
+            \.message)
+    }
+
     /// Plans every app, so that a refusal comes before anything is written.
-    /// - Parameter leaving: apps that are about to be deleted.
-    init(_ plan: KubePlan, leaving: [String], client: (String?) -> Client, terminal: Terminal, timeout: Duration)
-        async throws
-    {
+    init(
+        _ plan: KubePlan, _ release: KubeReleaseSteps?, isDryRun: Bool, client: (String?) -> Client, terminal: Terminal,
+        timeout: Duration
+    ) async throws {
         self.plan = plan
+        routing = try await KubeRouting(plan, leaving: release?.leavingSecrets ?? [], client: client)
+        let leaving: [String] = release?.leaving ?? []
         for app in plan.apps {
             let client = client(app.namespace)
-            var request = Self.request(of: app)
+            var request = self.request(of: app, isPlan: true)
             try await uploads(of: app).describe(in: &request, client)
             do {
-                checked[Self.key(of: app)] = try await DeployPlan(app: app.name, request: request)
-                    .check(client, login: LoginHandover(client: client, terminal: terminal), timeout: timeout)
+                let login: LoginHandover? = isDryRun ? nil : plan.login(client, terminal)
+                do {
+                    checked[Self.key(of: app)] = try await DeployPlan(app: app.name, request: request)
+                        .check(client, login: login, timeout: timeout)
+                } catch let error as CLIError where isDryRun && ImageProblem.codes.contains(error.code ?? "") {
+                    // The real run may have a login or the image by then.
+                    terminal.note("warning: \(error.message.printable)")
+                    checked[Self.key(of: app)] = try await client.call(AppAPI.plan, app.name, body: request).value
+                }
             } catch let error as CLIError where leaving.contains(where: { Self.isInTheWay($0, in: error) }) {
                 blocking.formUnion(leaving.filter { Self.isInTheWay($0, in: error) })
             } catch let error as CLIError where error.code == Problem.Code.portConflict.rawValue {
@@ -61,7 +77,7 @@ struct KubeUploads: Sendable {
 
     /// The deploy request of an app, with its files.
     func request(for app: KubePlan.App, _ client: Client) async throws -> PutAppRequest {
-        var request = Self.request(of: app)
+        var request = self.request(of: app, isPlan: false)
         guard let checked = checked[Self.key(of: app)], checked.acceptsFiles == true else { return request }
         try await uploads(of: app).send(with: &request, to: app.name, after: checked, client)
         request.skipApps = plan.apps.filter { $0.namespace == app.namespace }.map(\.name)
@@ -76,13 +92,25 @@ struct KubeUploads: Sendable {
         app.services.contains { $0.fileKeys.contains(FileKey(file.kind, file.name)) }
     }
 
-    private static func request(of app: KubePlan.App) -> PutAppRequest {
+    private func request(of app: KubePlan.App, isPlan: Bool) -> PutAppRequest {
         var services = app.services
-        for index in services.indices { services[index].labels[OriginLabel.kubernetes] = "kube" }
+        for index in services.indices {
+            services[index].labels[OriginLabel.kubernetes] = "kube"
+            services[index].routes = routing.routes(of: app, isPlan: isPlan)
+        }
         return PutAppRequest(services: services)
     }
 
     private static func key(of app: KubePlan.App) -> ObjectKey {
         ObjectKey(namespace: app.namespace ?? "", name: app.name)
+    }
+}
+
+extension KubePlan {
+    /// Offers the cluster the logins of the pull secrets and of this machine, if a registry asks for one.
+    func login(_ client: Client, _ terminal: Terminal) -> LoginHandover {
+        var login: LoginHandover = LoginHandover(client: client, terminal: terminal)
+        login.pullSecrets = pullSecrets
+        return login
     }
 }

@@ -18,22 +18,8 @@ struct KubeWays: Sendable {
 
     private func tell(_ text: String) { if !output.format.isForPrograms { output.terminal.print(text.printable) } }
 
-    /// Before anything is written.
-    /// - Throws: `CLIError` of conflict for a domain that leads to an app that was not imported.
+    /// Asks before a network policy is replaced.
     func check(_ plan: KubePlan, yes: Bool) async throws {
-        for namespace in Set(plan.routes.map(\.namespace)) {
-            let known = try await routes(namespace, plan)
-            for route in plan.routes where route.namespace == namespace {
-                guard let other = known.first(where: { $0.address == route.address })?.spec.app,
-                    other != route.spec.app,
-                    !plan.apps.contains(where: { $0.namespace == namespace && $0.name == other })
-                else { continue }
-                let app = try await CurrentApp.find(other, client(namespace))
-                if let app, app.services.allSatisfy({ $0.labels[OriginLabel.kubernetes] == nil }) {
-                    throw DeployedRoutes.conflict(route.address, other)
-                }
-            }
-        }
         var others: [String] = []
         for namespace in Set(plan.policies.map(\.namespace)) {
             let known = try await policies(namespace, plan)
@@ -49,43 +35,17 @@ struct KubeWays: Sendable {
 
     // MARK: - Routes
 
-    /// Without a namespace, a client is told of all.
-    private func routes(_ namespace: String?, _ plan: KubePlan) async throws -> [WebRouteView] {
-        let there = try await client(namespace).call(RouteAPI.list)
-        return there.value.items.filter { $0.namespace == namespace ?? plan.namespace }
-    }
-
-    func putRoutes(_ plan: KubePlan) async throws {
-        for namespace in Set(plan.routes.map(\.namespace)).sorted(by: { ($0 ?? "") < ($1 ?? "") }) {
-            let known = try await routes(namespace, plan), wanted = plan.routes.filter { $0.namespace == namespace }
-            for route in wanted {
-                let old = known.first { $0.address == route.address }
-                var spec = route.spec
-                // One that it was given by hand stays where the files have none.
-                if spec.certificate == nil { spec.certificate = old?.spec.certificate }
-                guard old?.spec != spec else {
-                    tell("route `\(route.address)` is up to date")
-                    continue
-                }
-                let answer: Answer<WebRouteView>
-                do {
-                    answer = try await client(namespace).call(RouteAPI.put, route.address, body: spec)
-                } catch var error as CLIError {
-                    error.message = "cannot route `\(route.address)` to `\(spec.app)`: \(error.message)"
-                    throw error
-                }
-                tell("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
-                if let reason = answer.value.reason { output.note("note: \(reason.message)") }
+    func put(_ routes: [KubePlan.Route]) async throws {
+        for route in routes {
+            let answer: Answer<WebRouteView>
+            do {
+                answer = try await client(route.namespace).call(RouteAPI.put, route.address, body: route.spec)
+            } catch var error as CLIError {
+                error.message = "cannot route `\(route.address)` to `\(route.spec.app)`: \(error.message)"
+                throw error
             }
-            // One that was taken out of the files may also have been made by hand.
-            let addresses = Set(wanted.map(\.address)), apps = Set(wanted.map(\.spec.app))
-            for other in known.filter({ apps.contains($0.spec.app) && !addresses.contains($0.address) })
-                .prefix(Self.othersMax)
-            {
-                output.note(
-                    "note: `\(other.address)` also routes to `\(other.spec.app)`; to delete that route: hivemind "
-                        + "route rm \(other.address)")
-            }
+            tell("\(answer.value.url) routes to \(RouteText.goal(answer.value))")
+            if let reason = answer.value.reason { output.note("note: \(reason.message)") }
         }
     }
 

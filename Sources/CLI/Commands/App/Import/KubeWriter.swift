@@ -53,10 +53,19 @@ package struct KubeWriter: Sendable {
                 given, release: release?.action, output: output, timeout: try wait.deadline(), client: client))
     }
 
+    /// Plans the apps as `write` does, and names the losses.
+    package func preview(_ plan: KubePlan) async throws { _ = try await planApps(plan, isDryRun: true) }
+
+    private func planApps(_ plan: KubePlan, isDryRun: Bool) async throws -> KubeUploads {
+        let uploads: KubeUploads = try await KubeUploads(
+            plan, release, isDryRun: isDryRun, client: client, terminal: terminal, timeout: try wait.deadline())
+        for loss in uploads.losses { terminal.note("warning: \(loss.printable)") }
+        return uploads
+    }
+
     private func write(_ hooks: KubeHookRunner) async throws {
         let plan = hooks.plan
-        let uploads = try await KubeUploads(
-            plan, leaving: release?.leaving ?? [], client: client, terminal: terminal, timeout: try wait.deadline())
+        let uploads = try await planApps(plan, isDryRun: false)
         try await apply(plan.definitions)
         try await hooks.runBefore()
         try await release?.beforeChanges(uploads.blocking)
@@ -70,12 +79,8 @@ package struct KubeWriter: Sendable {
         try await ways.putPolicies(plan)
         try await ways.putLimits(plan)
         try await ways.open(plan)
-        do {
-            try await deploy(plan, uploads, hooks)
-        } catch var error as CLIError {
-            if let more = hooks.retryHint { error.hint = error.hint.map { "\($0); \(more)" } ?? more }
-            throw error
-        }
+        try await hooks.markInstall()
+        try await deploy(plan, uploads, hooks)
     }
 
     private func deploy(_ plan: KubePlan, _ uploads: KubeUploads, _ hooks: KubeHookRunner) async throws {
@@ -84,16 +89,16 @@ package struct KubeWriter: Sendable {
         var pending: [Int: Pending] = [:]
         for (index, app) in plan.apps.enumerated() {
             try await settle(app.after, of: &pending, for: "app `\(app.name)`")
-            pending[index] = Pending(app: app, answer: try await put(app, uploads))
+            pending[index] = Pending(app: app, answer: try await put(app, of: plan, uploads))
         }
-        for cron in plan.crons { try await put(cron) }
-        try await run(plan.jobs.filter { $0.hook == nil })
+        for cron in plan.crons { try await put(cron, of: plan) }
+        try await runJobs(of: plan)
         if hooks.hasHooksAfter {
             try await settle(pending.keys.sorted(), of: &pending, for: "the hooks")
         } else {
             try await finish(&pending)
         }
-        try await ways.putRoutes(plan)
+        try await ways.put(uploads.routing.late)
         try await ways.putAutoscalers(plan)
         try await release?.beforeLastHooks()
         try await hooks.runAfter()
@@ -165,11 +170,11 @@ package struct KubeWriter: Sendable {
             yes: yes)
     }
 
-    private func put(_ app: KubePlan.App, _ uploads: KubeUploads) async throws -> Answer<AppView> {
+    private func put(_ app: KubePlan.App, of plan: KubePlan, _ uploads: KubeUploads) async throws -> Answer<AppView> {
         let client = client(app.namespace), timeout = try wait.deadline()
         let request = try await uploads.request(for: app, client)
         do {
-            return try await LoginHandover(client: client, terminal: terminal).retrying {
+            return try await plan.login(client, terminal).retrying {
                 try await client.call(AppAPI.put, app.name, body: request, timeout: timeout)
             }
         } catch let error as CLIError {
@@ -192,12 +197,18 @@ package struct KubeWriter: Sendable {
                 hint: "run the import again to create the remaining objects; nothing is created twice")
         }
         try await RolloutOutcome(client: client, output: output, app: name, verb: "deploy").check(rollout)
+        let view: OperationView = try await client.call(OperationAPI.get, operation).value
+        if let failure: Reason = view.failures?.first {
+            throw CLIError(.deployFailed, "the deploy of `\(name)` failed: \(failure.message)", hint: failure.hint)
+        }
         tell("app `\(name)` is running")
+        for note in view.notes ?? [] { tell(note) }
+        for warning in view.warnings ?? [] { output.note("warning: \(warning.message.printable)") }
     }
 
-    private func put(_ cron: KubePlan.Cron) async throws {
+    private func put(_ cron: KubePlan.Cron, of plan: KubePlan) async throws {
         let client = client(cron.namespace)
-        let there: Answer<CronView> = try await LoginHandover(client: client, terminal: terminal).retrying {
+        let there: Answer<CronView> = try await plan.login(client, terminal).retrying {
             try await client.call(CronAPI.put, cron.name, body: cron.request, timeout: .seconds(300))
         }
         if cron.isPaused != there.value.paused {
@@ -206,15 +217,15 @@ package struct KubeWriter: Sendable {
         tell("schedule `\(cron.name)` is \(cron.isPaused ? "saved and paused" : "saved")")
     }
 
-    private func run(_ jobs: [KubePlan.Job]) async throws {
-        for job in jobs {
+    private func runJobs(of plan: KubePlan) async throws {
+        for job in plan.jobs where job.hook == nil {
             let client = client(job.namespace)
             if let done = try await known(job, client) {
                 tell("job `\(done)` is unchanged and is not run again")
                 continue
             }
             let body = JobRequest(name: job.name, spec: job.spec)
-            let made: Answer<JobView> = try await LoginHandover(client: client, terminal: terminal).retrying {
+            let made: Answer<JobView> = try await plan.login(client, terminal).retrying {
                 try await client.call(JobAPI.create, body: body, timeout: .seconds(300))
             }
             tell("job `\(made.value.id)` started")

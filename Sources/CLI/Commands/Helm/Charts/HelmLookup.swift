@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Compose
 internal import FoundationEssentials
+internal import Kubernetes
+internal import Model
 
-/// Makes a chart's `lookup` calls find the Secrets and ConfigMaps of the previous revision. Charts use `lookup` to keep generated
+/// Makes a chart's `lookup` calls find the Secrets and ConfigMaps of the previous revision and of the namespace. Charts use `lookup` to keep generated
 /// passwords, and under `helm template` it finds nothing.
 package enum HelmLookup {
     private struct Object: Encodable {
@@ -12,9 +14,58 @@ package enum HelmLookup {
         var data: [String: String]
     }
 
+    /// The secrets and configs of the release's namespace.
+    package struct Stored: Sendable {
+        package var secrets: [String] = []
+        package var configs: [String: String] = [:]
+
+        package init() {}
+    }
+
+    /// Nobody can read a stored secret, so a chart gets a placeholder: this text, the secret's name and a random part.
+    private static let placeholder: String = "hivemind-unreadable:"
+
+    /// The stored secrets whose placeholders a manifest contains.
+    /// - Returns: in `same` those that are only the value of their own key, and in `copied` all others.
+    package static func placeholders(in documents: [Value]) -> (same: Set<String>, copied: Set<String>) {
+        var same: Set<String> = [], copied: Set<String> = []
+        func visit(_ value: Value, _ key: String, of secret: String?) {
+            for entry in value.map?.entries ?? [] { visit(entry.value, entry.key, of: secret) }
+            for item in value.list ?? [] { visit(item, "", of: secret) }
+            guard let text: String = value.text else { return }
+            for plain in [text, Data(base64Encoded: text).map { String(decoding: $0, as: UTF8.self) } ?? ""] {
+                let parts: [Substring] = plain.split(separator: placeholder, omittingEmptySubsequences: false)
+                for part in parts.dropFirst() {
+                    let name: String = String(part.prefix { $0 != ":" })
+                    let isSame: Bool =
+                        secret.map { KubeData.name(.secret, $0, key) } == name
+                        && plain.count == "\(placeholder)\(name):\(UUID())".count
+                    if isSame { same.insert(name) } else { copied.insert(name) }
+                }
+            }
+        }
+        for document in documents {
+            visit(document, "", of: document["kind"]?.text == "Secret" ? document["metadata"]?["name"]?.text : nil)
+        }
+        return (same, copied)
+    }
+
     /// The template that answers the calls which `rewrite` produces.
-    package static func definition(_ previous: [Value], namespace: String) throws -> String {
+    package static func definition(_ previous: [Value], _ stored: Stored, namespace: String) throws -> String {
         var objects: [String: Object] = [:]
+        func add(_ kind: String, _ stored: String, _ value: String) {
+            // Both parts of `NAME.KEY` may contain dots.
+            for dot in stored.indices where stored[dot] == "." {
+                let name: String = String(stored[..<dot])
+                let empty: Object = Object(kind: kind, metadata: ["name": name, "namespace": namespace], data: [:])
+                objects["v1/\(kind)/\(namespace)/\(name)", default: empty].data[String(stored[dot...].dropFirst())] =
+                    value
+            }
+        }
+        for (name, value) in stored.configs { add("ConfigMap", name, value) }
+        for name in stored.secrets {
+            add("Secret", name, Data("\(placeholder)\(name):\(UUID())".utf8).base64EncodedString())
+        }
         for document in previous {
             guard let kind: String = document["kind"]?.text, ["Secret", "ConfigMap"].contains(kind),
                 let name: String = document["metadata"]?["name"]?.text

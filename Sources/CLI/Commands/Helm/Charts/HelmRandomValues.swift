@@ -22,12 +22,28 @@ package struct HelmRandomValues: Sendable {
     package private(set) var added: [Key] = []
     /// Random values that differ from the previous revision's and cannot be kept, as `Kind/name: path`.
     package private(set) var changed: [String] = []
+    /// Keys that mix random parts with settings, and whose previous random parts cannot be found.
+    package private(set) var conflicts: [Key] = []
     private var replacements: [(new: String, old: String)] = []
+    /// The previous random words by the new ones.
+    private var words: [[UInt8]: [UInt8]] = [:]
+
+    /// The texts of a random key in both renderings and in the previous revision.
+    private struct Entry {
+        var key: Key
+        var isBase64: Bool
+        var new: String
+        var twin: String
+        var old: [UInt8]
+
+        func plain(_ text: String) -> [UInt8] { HelmRandomValues.plain(text, isBase64: isBase64) }
+    }
 
     /// - Parameter keeps: false reports every random value as changed.
     package init(_ first: [Value], _ second: [Value], previous: [Value], namespace: String, keeps: Bool) {
         let twins: [[String]: Value] = Self.index(second, namespace)
         let olds: [[String]: Value] = Self.index(previous, namespace)
+        var entries: [Entry] = []
         for (id, document) in Self.index(first, namespace).sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             guard let twin: Value = twins[id], twin != document else { continue }
             guard id[0] == "Secret" else {
@@ -37,18 +53,26 @@ package struct HelmRandomValues: Sendable {
             }
             for section in ["data", "stringData"] {
                 for (name, value) in document[section]?.map?.entries ?? [] where value != twin[section]?[name] {
-                    let key: Key = Key(namespace: id[1], secret: id[2], key: name)
-                    guard let old: String = olds[id]?[section]?[name]?.text, !old.isEmpty else {
-                        added.append(key)
-                        continue
-                    }
-                    if keeps, keep(old, insteadOf: value.text ?? "", isBase64: section == "data") {
-                        kept.append(key)
-                    } else {
-                        changed.append("Secret/\(id[2]): \(name)")
-                    }
+                    let plain: String? = olds[id]?["stringData"]?[name]?.text
+                    entries.append(
+                        Entry(
+                            key: Key(namespace: id[1], secret: id[2], key: name), isBase64: section == "data",
+                            new: value.text ?? "", twin: twin[section]?[name]?.text ?? "",
+                            old: Self.plain(plain ?? olds[id]?["data"]?[name]?.text ?? "", isBase64: plain == nil)))
                 }
             }
+        }
+        // A key that is only a password comes before the longer ones that may contain it.
+        for entry in entries.filter({ !$0.old.isEmpty }).sorted(by: { $0.plain($0.new).count < $1.plain($1.new).count })
+        {
+            if keeps { keep(entry) } else { changed.append("Secret/\(entry.key.secret): \(entry.key.key)") }
+        }
+        kept.sort { $0.text < $1.text }
+        for entry in entries where entry.old.isEmpty {
+            added.append(entry.key)
+            guard entry.isBase64, Self.isReplaceable(entry.new, "") else { continue }
+            let value: [UInt8] = HelmSecretMerge.replacing(words, in: entry.plain(entry.new))
+            replacements.append((entry.new, Data(value).base64EncodedString()))
         }
     }
 
@@ -61,21 +85,31 @@ package struct HelmRandomValues: Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    private mutating func keep(_ old: String, insteadOf new: String, isBase64: Bool) -> Bool {
-        func plain(_ text: String) -> String {
-            isBase64 ? String(decoding: Data(base64Encoded: text) ?? Data(), as: UTF8.self) : text
+    private mutating func keep(_ entry: Entry) {
+        guard
+            let merge = HelmSecretMerge(
+                entry.plain(entry.new), twin: entry.plain(entry.twin), old: entry.old, known: words)
+        else { return conflicts.append(entry.key) }
+        let pairs: [(new: String, old: String)] = merge.kept.map {
+            (String(decoding: $0.key, as: UTF8.self), String(decoding: $0.value, as: UTF8.self))
         }
-        // Only such a text means the same in every YAML style.
-        func isReplaceable(_ new: String, _ old: String) -> Bool {
-            new.utf8.count >= Self.lengthMin
-                && (new + old).allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "+/=-_".contains($0)) }
-        }
-        let (plainNew, plainOld): (String, String) = (plain(new), plain(old))
-        // A bcrypt hash has a random salt, but the password behind it may have been changed on purpose.
-        guard !plainNew.contains("$2a$"), isReplaceable(new, old) else { return false }
-        replacements.append((new, old))
-        if isBase64, isReplaceable(plainNew, plainOld) { replacements.append((plainNew, plainOld)) }
-        return true
+        let usable: [(new: String, old: String)] = pairs.filter { Self.isReplaceable($0.new, $0.old) }
+        let isWhole: Bool = entry.isBase64 ? Self.isReplaceable(entry.new, "") : usable.count == pairs.count
+        if entry.isBase64, isWhole { replacements.append((entry.new, Data(merge.value).base64EncodedString())) }
+        replacements += usable
+        words.merge(merge.kept) { first, _ in first }
+        if isWhole, !pairs.isEmpty { kept.append(entry.key) }
+        if !isWhole || merge.hasNewHash { changed.append("Secret/\(entry.key.secret): \(entry.key.key)") }
+    }
+
+    private static func plain(_ text: String, isBase64: Bool) -> [UInt8] {
+        isBase64 ? Array(Data(base64Encoded: text.filter { !$0.isWhitespace }) ?? Data()) : Array(text.utf8)
+    }
+
+    /// Only such a text means the same in every YAML style.
+    private static func isReplaceable(_ new: String, _ old: String) -> Bool {
+        new.utf8.count >= lengthMin
+            && (new + old).allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "+/=-_".contains($0)) }
     }
 
     /// By kind, namespace and name.

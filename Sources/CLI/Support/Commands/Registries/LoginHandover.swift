@@ -2,12 +2,14 @@
 package import APIClient
 internal import APIModel
 package import Console
-internal import Model
+package import Model
 
 /// Gives the cluster the login that Docker has here for a registry that refused it, and tries again.
 package struct LoginHandover: Sendable {
     package let client: Client
     package let terminal: Terminal
+    /// Docker config files from Kubernetes manifests, by the name of their Secret. They are tried first.
+    package var pullSecrets: [String: SecretBytes] = [:]
 
     package init(client: Client, terminal: Terminal) {
         self.client = client
@@ -65,6 +67,11 @@ package struct LoginHandover: Sendable {
 
     /// The first one that Docker would use here.
     private func find(_ registry: String) -> Found? {
+        for (name, content) in pullSecrets.sorted(by: { $0.key < $1.key }) {
+            for case .login(let login) in (try? DockerConfig(content.bytes))?.sources(of: registry) ?? [] {
+                return Found(login: login, file: "Secret `\(name)`")
+            }
+        }
         for file in DockerFile.all(terminal) {
             // Absent, or not ours to read: then there is nothing to hand over.
             guard let bytes = try? terminal.readFile(.file(file.path)) else { continue }

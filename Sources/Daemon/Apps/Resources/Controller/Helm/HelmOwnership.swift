@@ -38,8 +38,10 @@ struct HelmOwnership {
         if let operation = release.operation, operation.expiresAt >= now { return release }
         let ownership = HelmOwnership(after: record, wasInterrupted: release.operation != nil, state)
         var own: [HelmObject] = [], replaced: [HelmObject] = []
+        let apps: [ObjectKey] = try release.objects.filter { try $0.kind == .app && ownership.verdict(on: $0) == .own }
+            .map { ObjectKey(namespace: $0.namespace, name: $0.name) }
         for var object in release.objects {
-            let verdict = try ownership.verdict(on: object)
+            let verdict = try ownership.verdict(onRoute: object, to: apps) ?? ownership.verdict(on: object)
             if verdict == .unknown { object.keep = true }
             if verdict == .replaced { replaced.append(object) } else { own.append(object) }
         }
@@ -49,6 +51,16 @@ struct HelmOwnership {
 
     func verdict(on object: HelmObject) throws -> Verdict {
         try isReplaced(object).map { $0 ? .replaced : .own } ?? .unknown
+    }
+
+    /// A route follows its app. The daemon may create it after the release's last write, and a user may point it elsewhere.
+    /// - Returns: nil if the app does not decide it.
+    private func verdict(onRoute object: HelmObject, to apps: [ObjectKey]) throws -> Verdict? {
+        guard object.kind == .route, let route = try state.webRoute(WebAddress(described: object.name)) else {
+            return nil
+        }
+        guard apps.contains(route.app) else { return route.version > index ?? .max ? .replaced : nil }
+        return try state.routeOwners(route.address).contains(route.app) ? .own : nil
     }
 
     private func isReplaced(_ object: HelmObject) throws -> Bool? {
