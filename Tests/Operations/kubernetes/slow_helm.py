@@ -4,6 +4,7 @@
 HIVEMIND_CHARTS names a folder with a copy of each of those charts, in a folder of the chart's name.
 """
 
+import base64
 import functools
 import hashlib
 import http.server
@@ -91,6 +92,18 @@ spec:
   schedule: 0 0 30 6 *
   jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: "hivemind/hello:1.0"}]} } } }
 """
+INGRESS = """{{ with .Values.app }}
+apiVersion: v1
+kind: Service
+metadata: {name: front}
+spec: {selector: {app: {{ . }} }, ports: [{port: 80}]}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: front}
+spec: {rules: [{host: moving.example, http: {paths: [{backend: {service: {name: front, port: {number: 80} } } }]} }]}
+{{ end }}
+"""
 
 
 class Simulated(HelmTest):
@@ -155,6 +168,70 @@ class Simulated(HelmTest):
         for words, version in [([*source, "--version", "1.0.0"], "1.0.0"), ([folder / "demo-2.0.0.tgz"], "2.0.0")]:
             self.helm("upgrade", "--install", "shop", *words)
             self.assertEqual(self.get("configs/version.key")["data"], version)
+
+    def test_private_repository(self):
+        class Private(http.server.SimpleHTTPRequestHandler):
+            def do_GET(self):
+                if self.headers["Authorization"] != f"Basic {base64.b64encode(b'ann:sesame').decode()}":
+                    return self.send_error(401)
+                return super().do_GET()
+
+            def log_message(self, *_):
+                pass
+
+        folder, spy = self.first.directory / "private", self.first.directory / "spy"
+        chart(self.path, {"a.yaml": data("ConfigMap", "a", "x")})
+        self.first.run(HELM, "package", self.path, "--destination", folder, env=NO_INTERNET)
+        self.first.run(HELM, "repo", "index", folder, env=NO_INTERNET)
+        server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), functools.partial(Private, directory=folder))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        spy.mkdir()
+        (spy / "helm").write_text(f'#!/bin/sh\necho "$@" >>{spy}/arguments\nexec {HELM} "$@"\n')
+        (spy / "helm").chmod(0o755)
+        words = ["install", "shop", "demo", "--repo", f"http://127.0.0.1:{server.server_port}", "--username", "ann"]
+        self.assertIn("401", self.helm(*words, "--password", "wrong", code=1).stderr)
+        self.helm(*words, "--password-stdin", "--verify", stdin="sesame\n", code=1)
+        self.helm(*words, "--password-stdin", stdin="sesame\n", env={"PATH": str(spy)})
+        self.assertEqual(self.names("configs"), ["a.key"])
+        self.assertNotIn("sesame", (spy / "arguments").read_text())
+
+    def test_routes_are_part_of_the_apps(self):
+        def targets():
+            return [route["spec"]["app"] for route in self.get("routes")["items"]]
+
+        apps = deployment("web") + deployment("api")
+        chart(self.path, {"a.yaml": apps, "b.yaml": INGRESS})
+        self.helm("install", "shop", self.path, "--set", "app=web")
+        for flags in (["--dry-run"], []):
+            self.assertIn("loses the route", self.helm("upgrade", "shop", self.path, "--reset-values", *flags).stderr)
+        self.assertEqual(targets(), [])
+        self.first.cli("app", "rollback", "web", "-n", self.space)
+        self.assertEqual(targets(), ["web"])
+        self.helm("upgrade", "shop", self.path, "--set", "app=api", "--take-ownership")
+        self.assertEqual(targets(), ["api"])
+        self.helm("rollback", "shop", 1)
+        self.assertEqual(targets(), ["web"])
+
+        self.first.cli("app", "deploy", "mine", "--image", "hivemind/hello:1.0", "-n", self.space)
+        self.first.api("PUT", f"/v1/routes/moving.example?namespace={self.space}", {"app": "mine", "port": 80})
+        self.helm("uninstall", "shop")
+        self.assertEqual(targets(), ["mine"])
+
+    def test_volumes_and_defaults_of_others_stay_theirs(self):
+        def cli(*words):
+            return self.first.cli(*words, "-n", self.space)
+
+        cli("app", "deploy", "mine", "--image", "hivemind/hello:1.0", "-v", "files:/data")
+        cli("security", "network-policy", "default", "deny")
+        claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: files}, spec: {}}"
+        spec = "spec: {podSelector: {}, ingress: [{}]}"
+        policy = f"{{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {{name: all}}, {spec} }}"
+        for text, message in [(claim, "volume `files` belongs to app `mine`"), (policy, "allows all ingress")]:
+            chart(self.path, {"a.yaml": deployment("web"), "b.yaml": text})
+            self.assertIn(message, self.helm("install", "shop", self.path, code=7).stderr)
+        self.assertEqual(self.names("apps"), ["mine"])
 
     def test_limited_tokens(self):
         def token(*flags):
@@ -377,6 +454,19 @@ class HooksAndFailures(RealNode):
         self.helm("rollback", "shop")
         self.assertEqual((self.names("configs"), self.states()[-2:]), (["old.key"], ["failed", "deployed"]))
         self.assertEqual(self.running_jobs(), [])
+
+    def test_repeating_a_killed_rollback_finishes_it(self):
+        script = "{{ if .Values.slow }}sleep 600{{ end }}"
+        chart(
+            self.path, {"a.yaml": data("ConfigMap", "a", "{{ .Values.slow }}") + job("h", script, hook="pre-rollback")}
+        )
+        self.helm("install", "shop", self.path, "--set", "slow=true")
+        self.helm("upgrade", "shop", self.path, "--set", "slow=false")
+        killed = self.start("rollback", "shop")
+        eventually(self.running_jobs, "the hook")
+        killed.kill()
+        self.helm("rollback", "shop", "--no-hooks")
+        self.assertEqual((self.get("configs/a.key")["data"], self.running_jobs()), ("true", []))
 
     def test_jobs_of_others_are_left_alone(self):
         image = ["--image", "hivemind/hello:1.0", "--namespace", self.space]

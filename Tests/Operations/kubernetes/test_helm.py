@@ -2,6 +2,7 @@
 """`hivemind helm` with the real helm and simulated containers. slow_helm.py has the other cases and public charts."""
 
 import json
+import re
 
 from charts import HelmTest, chart, data, deployment, job
 
@@ -51,6 +52,35 @@ class Helm(HelmTest):
             "not part of release `other`", self.helm("install", "other", chart(self.path, kept), code=7).stderr
         )
         self.helm("install", "shop", self.path)
+
+    def test_chart_sees_the_cluster(self):
+        def service():
+            return self.get("apps/web")["services"][0]["spec"]
+
+        existing = data("Secret", "login", "sesame") + data("ConfigMap", "settings", "strict")
+        self.first.cli("import", "kube", "-", "-n", self.space, stdin=existing)
+        sources = "envFrom: [{secretRef: {name: login, optional: true}}, {configMapRef: {name: settings}, prefix: X}]"
+        facts = [
+            "{{ .Values.big }}",
+            "{{ .Capabilities.APIVersions.Has `networking.k8s.io/v1/NetworkPolicy` }}",
+            "{{ (lookup `v1` `ConfigMap` .Release.Namespace `settings`).data.key }}",
+            "{{ hasKey (lookup `v1` `Secret` .Release.Namespace `login`).data `key` }}",
+        ]
+        mixed = data("Secret", "conf", "signup={{ .Values.signup }} cookie={{ randAlphaNum 16 }}")
+        chart(self.path, {"a.yaml": deployment("web", sources) + data("ConfigMap", "facts", " ".join(facts)) + mixed})
+        self.helm("install", "shop", self.path, "--set", "big=1000000,signup=open")
+        self.assertEqual([(file["variable"], file["name"]) for file in service()["secrets"]], [("key", "login.key")])
+        self.assertEqual(service()["environment"], {"Xkey": "strict"})
+        setting = re.search(r"signup=open cookie=\w+", self.helm("get", "manifest", "shop").stdout)[0]
+
+        self.helm("upgrade", "shop", self.path, "--reuse-values", "--set", "signup=closed")
+        self.assertEqual(self.get("configs/facts.key")["data"], "1000000 true strict true")
+        self.assertIn(setting.replace("open", "closed", 1), self.helm("get", "manifest", "shop").stdout)
+        copy = "{{ (lookup `v1` `Secret` .Release.Namespace `login`).data.key | b64dec }}"
+        chart(self.path, {"a.yaml": data("Secret", "copy", copy)})
+        self.assertIn("copies secret `login.key`", self.helm("upgrade", "shop", self.path, code=2).stderr)
+        self.helm("uninstall", "shop")
+        self.assertEqual(self.names("configs", "secrets"), ["login.key", "settings.key"])
 
     def test_replaced_objects_are_left_alone(self):
         def cli(*words, **options):
