@@ -66,7 +66,10 @@ struct ChartSource: Sendable {
                 url: url, username: username, password: password, caFile: options.caFile, certFile: options.certFile,
                 keyFile: options.keyFile, isInsecure: options.insecureSkipTlsVerify,
                 passesCredentials: options.passCredentials)
-            let path: String = try helm.write(try JSONEncoder().encode(["repositories": [entry]]), to: "repos.yaml")
+            // Helm reads the file as YAML 1.1, which has no escaped slash.
+            let encoder: JSONEncoder = JSONEncoder()
+            encoder.outputFormatting = .withoutEscapingSlashes
+            let path: String = try helm.write(try encoder.encode(["repositories": [entry]]), to: "repos.yaml")
             let flags: [String] = ["--repository-config=\(path)", "--repository-cache=\(helm.directory)/cache"]
             try helm.run(["repo", "update"] + flags, to: "read repository \(url)")
             return flags + ["--", "\(entry.name)/\(chart)"]

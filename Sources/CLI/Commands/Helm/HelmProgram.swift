@@ -78,7 +78,9 @@ struct HelmProgram: Sendable {
         guard !isTooLong else { throw CLIError.usage("cannot \(task): the output is larger than 16 MiB") }
         if status == 0 { return String(decoding: output, as: UTF8.self) }
         if status == 128 + SIGINT { throw CLIError(.interrupted, "interrupted; nothing was changed") }
-        let text: String = String(decoding: FileManager.default.contents(atPath: errors) ?? Data(), as: UTF8.self)
+        var text: String = String(decoding: FileManager.default.contents(atPath: errors) ?? Data(), as: UTF8.self)
+        // `helm repo update` prints the cause on standard output, after a greeting.
+        if arguments.first == "repo" { text += String(decoding: output.drop { $0 != 10 }, as: UTF8.self) }
         let lines: [String] = text.replacing("\(directory)/", with: "").split(separator: "\n")
             .filter { !$0.hasPrefix("Use --debug") }.suffix(30).map { String($0.trimmingPrefix("Error: ")).printable }
         throw CLIError(
