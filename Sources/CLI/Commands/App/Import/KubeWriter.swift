@@ -191,19 +191,15 @@ package struct KubeWriter: Sendable {
         let client = client(pending.app.namespace)
         let watch = RolloutWatch(
             client: client, app: name, terminal: terminal, timeout: limit, started: started)
-        guard let rollout = try await terminal.untilInterrupted({ try await watch.operation(operation) }) else {
+        guard let ended = try await terminal.untilInterrupted({ try await watch.follow(operation) }) else {
             throw CLIError(
                 .interrupted, "stopped waiting; the deploy of `\(name)` continues",
                 hint: "run the import again to create the remaining objects; nothing is created twice")
         }
-        try await RolloutOutcome(client: client, output: output, app: name, verb: "deploy").check(rollout)
-        let view: OperationView = try await client.call(OperationAPI.get, operation).value
-        if let failure: Reason = view.failures?.first {
-            throw CLIError(.deployFailed, "the deploy of `\(name)` failed: \(failure.message)", hint: failure.hint)
-        }
+        let outcome: RolloutOutcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        try await outcome.check(ended.rollout)
+        try outcome.report(ended, isStrict: true)
         tell("app `\(name)` is running")
-        for note in view.notes ?? [] { tell(note) }
-        for warning in view.warnings ?? [] { output.note("warning: \(warning.message.printable)") }
     }
 
     private func put(_ cron: KubePlan.Cron, of plan: KubePlan) async throws {
