@@ -219,6 +219,24 @@ class Containers(NodeTest):
             eventually(lambda: events and events[-1]["Action"] == "destroy")
         self.assertEqual([event["Action"] for event in events], ["start", "die", "start", "die", "destroy"])
 
+    def test_a_volume_with_bind_options_mounts_its_directory_and_ignored_extensions_are_named(self):
+        (self.one.directory / "shared").mkdir()
+        (self.one.directory / "shared/note").write_text("from the node")
+        options = {"type": "none", "o": "bind", "device": str(self.one.directory / "shared")}
+        self.assertEqual(self.engine.http("POST", "/volumes/create", {"Name": "bound", "DriverOpts": options})[0], 201)
+        self.addCleanup(docker, self.one, "volume", "rm", "bound")
+        self.assertEqual(self.engine.get("/volumes/bound")["Options"], options)
+        label = f"com.docker.compose.project.config_files={self.one.directory}/compose.yaml"
+        flags = ["--name", "reader", "--label", label, "-v", "bound:/in", "--entrypoint", "cat"]
+        self.addCleanup(docker, self.one, "rm", "-f", "reader")
+        done = docker(self.one, "run", *flags, IMAGE, "/in/note")
+        self.assertEqual(done.stdout, "from the node")
+        self.assertIn("`x-hivemind`", done.stderr)
+        (mount,) = self.engine.get("/containers/reader/json")["Mounts"]
+        self.assertEqual((mount["Type"], mount["Name"]), ("volume", "bound"))
+        refused = self.socket_of("shop-writer-1").http("POST", "/volumes/create", {"DriverOpts": options})
+        self.assertEqual(refused[0], 403, refused)
+
     def test_followed_logs_end_with_the_container_and_lose_no_line(self):
         self.addCleanup(docker, self.one, "rm", "-f", "counter")
         docker(self.one, "run", "-d", "--name", "counter", IMAGE, "sh", "-c", "seq 500; sleep 1; seq 501 5000")

@@ -42,8 +42,7 @@ struct DatabaseResources: Sendable {
             }
         } else if Self.isEdited(resource) {
             try await deploy(resource) { spec in
-                let app: AppSpec = try Validation.app(AppSpec(key: key, services: [try spec.service(named: key.name)]))
-                _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .missing])
+                try await Deployer(backend).create(database: key, spec)
             }
         }
     }
@@ -73,9 +72,10 @@ struct DatabaseResources: Sendable {
                     (next[index].image, next[index].imageDigest) = (image, nil)
                 }
                 guard next != services else { return }
-                _ = try await backend.putApp(
-                    try Validation.app(AppSpec(key: app, services: next)), .version(row.version), canary: nil,
-                    pull: [view.service: .missing])
+                var request: PutAppRequest = PutAppRequest(services: next)
+                request.pull = [view.service: .missing]
+                _ = try await Deployer(backend).apply(
+                    request, for: app, Deployer.Options(condition: .version(row.version)))
             }
         }
         // The resource was deleted, and the garbage collector is about to delete its app.

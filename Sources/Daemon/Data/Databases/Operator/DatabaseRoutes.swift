@@ -55,16 +55,14 @@ package enum DatabaseRoutes {
 
     private static func create(_ request: APIRequest, _ backend: NodeBackend) async throws -> DatabaseView {
         let key: ObjectKey = try request.key("database")
-        let app: AppSpec = try Validation.app(
-            AppSpec(key: key, services: [try request.json(for: DatabaseAPI.create).service(named: key.name)]))
-        try Authorization.judge(request.caller, app)
+        let spec: DatabaseSpec = try request.json(for: DatabaseAPI.create)
         try await backend.readBarrier(.linearizable)
         guard try await backend.state.read({ try $0.app(key) }) == nil else {
             throw Problem(
                 .conflict, "a database or app named `\(key)` already exists",
                 hint: "choose another name, or change it with `hivemind app update`")
         }
-        _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .missing])
+        try await Deployer(backend).create(database: key, spec)
         return await view(of: try await database(request, backend), backend)
     }
 
@@ -140,5 +138,13 @@ package enum DatabaseRoutes {
                 hint: "run `hivemind cluster status` on another node")
         ]
         return view
+    }
+}
+
+extension Deployer {
+    func create(database key: ObjectKey, _ spec: DatabaseSpec) async throws {
+        var request: PutAppRequest = PutAppRequest(services: [try spec.service(named: key.name)])
+        request.pull = [key.name: .missing]
+        _ = try await apply(request, for: key, Options(condition: .absent))
     }
 }

@@ -219,7 +219,7 @@ struct ContainerDocument {
     var mounts: JSONValue { .array(allMounts.map(mount)) }
 
     var allMounts: [MountSpec] {
-        var all: [MountSpec] = spec.mounts
+        var all: [MountSpec] = spec.mounts.map(asRequested)
         if let socket = spec.options?.dockerSocket {
             all.append(
                 MountSpec(
@@ -240,7 +240,8 @@ struct ContainerDocument {
         case .volume(let name):
             (entry["Type"], entry["Driver"]) = ("volume", "local")
             entry["Name"] = .text(volumeName(name))
-            entry["Source"] = .text(volumePaths[name] ?? "")
+            let bound: String? = volumes[ObjectKey(namespace: container.namespace, name: name)]?.directory?.path
+            entry["Source"] = .text(volumePaths[name] ?? bound ?? "")
         case .bind(let path):
             (entry["Type"], entry["Source"]) = ("bind", .text(path))
             entry["Propagation"] = .text((mount.propagation ?? .rprivate).rawValue)

@@ -14,6 +14,8 @@ package struct DockerVolume: Sendable {
     package let key: ObjectKey
     package let name: String
     package let labels: [String: String]
+    /// The driver options.
+    package let options: [String: String]
     package let createdAt: Timestamp
     /// It was created through Docker's API.
     package let isStandalone: Bool
@@ -21,6 +23,8 @@ package struct DockerVolume: Sendable {
     package let users: [String]
 
     package var isAnonymous: Bool { labels[Self.anonymousLabel] != nil }
+    /// Containers mount this directory in place of the volume.
+    package var directory: BoundDirectory? { options.isEmpty ? nil : try? BoundDirectory(options: options) }
 
     /// The Hivemind name for a Docker name.
     package static func storedName(_ name: String) -> String {
@@ -30,9 +34,11 @@ package struct DockerVolume: Sendable {
     }
 
     /// - Parameter createdAt: nil just before the volume is created.
-    package static func record(name: String, labels: [String: String], createdAt: Timestamp?) -> JSONValue {
+    package static func record(name: String, labels: [String: String], options: [String: String], createdAt: Timestamp?)
+        -> JSONValue
+    {
         [
-            "name": .text(name), "labels": .texts(labels),
+            "name": .text(name), "labels": .texts(labels), "options": .texts(options),
             "created": createdAt.map { .integer($0.milliseconds) } ?? .null,
         ]
     }
@@ -43,7 +49,8 @@ package struct DockerVolume: Sendable {
             let value: JSONValue? = records[row.key].flatMap { Self.value(of: $0, for: row) }
             return DockerVolume(
                 key: row.key, name: value?["name"]?.text ?? row.key.name, labels: value?["labels"]?.textMap ?? [:],
-                createdAt: row.createdAt, isStandalone: value != nil, users: row.users)
+                options: value?["options"]?.textMap ?? [:], createdAt: row.createdAt, isStandalone: value != nil,
+                users: row.users)
         }
     }
 

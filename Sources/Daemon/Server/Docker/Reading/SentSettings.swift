@@ -47,6 +47,9 @@ struct SentSettings: Sendable {
     /// A member of `HostConfig`, which the caller must compare with the spec.
     func unchecked(_ name: String) -> JSONValue? { annotation?["HostConfig"]?[name] }
 
+    /// The stored name of the volume that became the bind mount at this target. The caller must compare their paths.
+    func boundVolume(at target: String) -> String? { annotation?["BoundVolumes"]?[target]?.text }
+
     func endpoint(_ network: String) -> JSONValue { annotation?["Networks"]?[network] ?? [:] }
 
     /// The client's spelling of the spec's image.

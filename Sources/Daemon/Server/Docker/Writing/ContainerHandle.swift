@@ -72,6 +72,12 @@ struct ContainerHandle: Sendable {
 
     /// Writes a change to the container's app. It starts again if the app has changed meanwhile, because its name may be another's by then.
     func write(_ action: String, _ make: (TaskRow, AppChange) throws -> Change) async throws {
+        try await change(action) { task, version in
+            try await backend.write(try make(task, AppChange(app: task.app, condition: .version(version))))
+        }
+    }
+
+    private func change(_ action: String, _ write: (TaskRow, _ version: UInt64) async throws -> Void) async throws {
         try await request.audited(action, .app, row.app) {
             for _ in 0..<20 {
                 let found: (TaskRow, UInt64)? = try await backend.state.read { [id = row.id] view in
@@ -80,8 +86,7 @@ struct ContainerHandle: Sendable {
                 }
                 guard let (task, version) = found else { throw gone }
                 do {
-                    try await backend.write(try make(task, AppChange(app: task.app, condition: .version(version))))
-                    return
+                    return try await write(task, version)
                 } catch let problem as Problem where problem.code == .preconditionFailed {
                     continue
                 }
@@ -93,14 +98,13 @@ struct ContainerHandle: Sendable {
     /// Changes the spec of a standalone container, which keeps running.
     func edit(_ action: String, _ change: (inout ServiceSpec, inout StandaloneSpec) throws -> Void) async throws {
         try standalone(else: "app update")
-        try await write(action) { task, target in
+        try await self.change(action) { task, version in
             var spec: ServiceSpec = task.spec
             guard var own = spec.standalone else { throw gone }
             try change(&spec, &own)
             spec.standalone = own
-            let app: AppSpec = try Validation.app(AppSpec(key: task.app, services: [spec]))
-            try Authorization.judge(request.caller, app)
-            return .putApp(PutApp(spec: app, condition: target.condition ?? Precondition.none))
+            let options: Deployer.Options = Deployer.Options(condition: .version(version), choosesImages: false)
+            _ = try await Deployer(backend).apply(PutAppRequest(services: [spec]), for: task.app, options)
         }
     }
 

@@ -12,7 +12,7 @@ internal import Replication
 internal import Store
 internal import Synchronization
 
-/// Answers `POST /containers/create`. Every check comes before the first change, and a failure removes the volumes that were created.
+/// Answers `POST /containers/create`. A failure removes the volumes that were created.
 final class ContainerCreation: Sendable {
     private let catalog: ContainerCatalog
     private let socketPath: String?
@@ -40,6 +40,7 @@ final class ContainerCreation: Sendable {
             own: StandaloneSpec(task: task, node: backend.identity.id, name: name))
         try Self.checkPlatform(request.query("platform"))
         try Self.checkProject(draft.spec.labels, in: request.namespace, snapshot)
+        draft.notes += ComposeExtensions.warnings(for: draft.spec.labels, request.caller)
         draft.own.annotation = JSONValue.object(draft.annotation).jsonText
         do {
             try await join(&draft, request, snapshot)
@@ -90,8 +91,10 @@ final class ContainerCreation: Sendable {
         _ draft: ServiceSpec, _ mounts: [MountDraft], _ request: DockerRequest, _ snapshot: ContainerSnapshot
     ) async throws {
         let key: ObjectKey = ObjectKey(namespace: request.namespace, name: draft.name)
-        var app: AppSpec = try Validation.app(AppSpec(key: key, services: [draft]))
-        try Authorization.judge(request.caller, app)
+        // Before the paths are checked, so that a caller who may not mount them learns nothing about the node.
+        try Authorization.judge(request.caller, AppSpec(key: key, services: [draft]))
+        var deploy: PutAppRequest = PutAppRequest(services: [draft])
+        deploy.pull = [key.name: .never]
         var missing: [String] = []
         for case .hostPath(let path, let creates) in mounts.map(\.preparation)
         where !FileManager.default.fileExists(atPath: path) {
@@ -110,16 +113,14 @@ final class ContainerCreation: Sendable {
                 }
                 if snapshot.volumes[volume.key] == nil { created.append(volume) }
                 if name == nil { anonymous.append(volume.key.name) }
-                app.services[0].mounts[index].source = .volume(volume.key.name)
+                deploy.services[0].mounts[index].source = .volume(volume.key.name)
             }
-            if !anonymous.isEmpty { app.services[0].standalone?.anonymousVolumes = anonymous }
-            if request.caller.namespace == nil {
-                // A second lookup of the image would ask every node, and might find another one than the client has seen.
-                try await backend.write(.putApp(PutApp(spec: app, condition: .absent)))
-            } else {
-                // This also decides whether the image is the namespace's own or the cluster's.
-                _ = try await backend.putApp(app, .absent, canary: nil, pull: [key.name: .never])
-            }
+            if !anonymous.isEmpty { deploy.services[0].standalone?.anonymousVolumes = anonymous }
+            // A second lookup of the image would ask every node, and might find another one than the client has seen. A
+            // limited caller needs it, because it decides whether the image is the namespace's own or the cluster's.
+            let options: Deployer.Options = Deployer.Options(
+                condition: .absent, choosesImages: request.caller.namespace != nil)
+            _ = try await Deployer(backend).apply(deploy, for: key, options)
         } catch {
             // The client needs the first error. A volume that another container has mounted meanwhile stays.
             for volume in created { try? await volumes.remove(volume, request) }
@@ -152,6 +153,13 @@ final class ContainerCreation: Sendable {
         further += declared.sorted().map { MountDraft.volume(nil, at: $0) }
         var targets: Set<String> = Set(draft.mounts.map(\.spec.target))
         draft.mounts += further.filter { targets.insert($0.spec.target).inserted }
+        for (index, mount) in draft.mounts.enumerated() {
+            guard case .volume(let name?, _) = mount.preparation else { continue }
+            let key: ObjectKey = ObjectKey(namespace: request.namespace, name: DockerVolume.storedName(name))
+            guard let directory = snapshot.volumes[key]?.directory else { continue }
+            draft.mounts[index].bind(directory)
+            draft.own["BoundVolumes", mount.spec.target] = .text(key.name)
+        }
         let sockets: [Int] = draft.mounts.indices.filter { index in
             guard case .bind(let path) = draft.mounts[index].spec.source else { return false }
             return path == socketPath || path.hasSuffix("/docker.sock")

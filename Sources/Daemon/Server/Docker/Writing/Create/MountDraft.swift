@@ -22,6 +22,12 @@ struct MountDraft {
             preparation: .volume(name, labels: labels))
     }
 
+    /// Mounts a directory in place of the volume. As in Docker, the directory must exist.
+    mutating func bind(_ directory: BoundDirectory) {
+        (spec.source, spec.readOnly) = (.bind(directory.path), spec.readOnly || directory.isReadOnly)
+        preparation = .hostPath(directory.path, createsDirectory: false)
+    }
+
     private static func bind(_ path: String, at target: String, createsDirectory: Bool) -> MountDraft {
         let source: String = ContainerDraft.cleaned(path)
         return MountDraft(
@@ -77,10 +83,12 @@ struct MountDraft {
         case "volume":
             let options: RequestFields = try fields.object("VolumeOptions")
             let driver: RequestFields = try options.object("DriverConfig")
-            guard try driver.text("Name") ?? "local" == "local", try driver.map("Options").isEmpty else {
-                throw options.invalid("DriverConfig", "the driver `local` without options")
+            guard try driver.text("Name") ?? "local" == "local" else {
+                throw options.invalid("DriverConfig", "the driver `local`")
             }
             mount = volume(try fields.text("Source"), at: target, labels: try options.textMap("Labels"))
+            let settings: [String: String] = try driver.textMap("Options")
+            if !settings.isEmpty { mount.bind(try BoundDirectory(options: settings)) }
             mount.spec.subPath = try options.text("Subpath")
             mount.spec.noCopy = try options.flag("NoCopy") ? true : nil
         case "tmpfs":
@@ -93,7 +101,7 @@ struct MountDraft {
         default: throw fields.invalid("Type", "bind, volume or tmpfs")
         }
         fields.skip("Consistency")
-        mount.spec.readOnly = try fields.flag("ReadOnly")
+        mount.spec.readOnly = try fields.flag("ReadOnly") || mount.spec.readOnly
         return mount
     }
 

@@ -36,11 +36,20 @@ package struct DockerVolumes: Sendable {
 
     /// Returns the volume in the caller's namespace, and creates it on this node if it is missing.
     /// - Parameter given: nil for a new anonymous volume.
-    package func ensure(_ given: String?, labels: [String: String] = [:], _ request: DockerRequest) async throws
+    package func ensure(
+        _ given: String?, labels: [String: String] = [:], options: [String: String] = [:], _ request: DockerRequest
+    ) async throws
         -> DockerVolume
     {
         let name: String = given ?? DockerID.random()
         try Self.check(name)
+        if !options.isEmpty {
+            // Another user may mount the volume later, so its creator needs the permission for the bind mount.
+            var user: ServiceSpec = ServiceSpec(name: "volume", image: "volume")
+            user.mounts = [MountSpec(source: .bind(try BoundDirectory(options: options).path), target: "/volume")]
+            let app: ObjectKey = ObjectKey(namespace: request.namespace, name: user.name)
+            try Authorization.judge(request.caller, AppSpec(key: app, services: [user]))
+        }
         let key: ObjectKey = ObjectKey(namespace: request.namespace, name: DockerVolume.storedName(name))
         let existing: [ObjectKey: DockerVolume] = try await catalog.snapshot().volumes
         if let volume = existing[key] { return volume }
@@ -49,7 +58,7 @@ package struct DockerVolumes: Sendable {
                 || existing.keys.count(where: { $0.namespace == key.namespace }) < Self.limitedCountMax
         else { throw DockerError(409, "the namespace already has \(Self.limitedCountMax) volumes; remove some first") }
         let all: [String: String] = given == nil ? labels.merging([DockerVolume.anonymousLabel: ""]) { $1 } : labels
-        let pending: JSONValue = DockerVolume.record(name: name, labels: all, createdAt: nil)
+        let pending: JSONValue = DockerVolume.record(name: name, labels: all, options: options, createdAt: nil)
         guard pending.jsonText.utf8.count <= Self.recordBytesMax else {
             throw DockerError(400, "the volume's labels are larger than 16 KiB")
         }
@@ -64,7 +73,7 @@ package struct DockerVolumes: Sendable {
             try? await write([records.delete(key)], request)
             throw error
         }
-        let complete = DockerVolume.record(name: name, labels: all, createdAt: view.createdAt)
+        let complete = DockerVolume.record(name: name, labels: all, options: options, createdAt: view.createdAt)
         try await write([try records.put(key, complete)], request)
         return try await find(name, request)
     }

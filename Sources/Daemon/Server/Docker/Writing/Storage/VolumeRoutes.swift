@@ -36,7 +36,7 @@ struct VolumeRoutes: Sendable {
         }
         var all: [JSONValue] = []
         for volume in chosen {
-            var entry: [String: JSONValue] = ["Driver": "local", "Scope": "local", "Options": [:]]
+            var entry: [String: JSONValue] = ["Driver": "local", "Scope": "local", "Options": .texts(volume.options)]
             entry["Name"] = .text(request.shownName(volume.name, in: volume.key.namespace))
             entry["Labels"] = .texts(volume.labels)
             entry["CreatedAt"] = .time(volume.createdAt)
@@ -77,6 +77,7 @@ struct VolumeRoutes: Sendable {
     private func create(_ request: DockerRequest) async throws -> DockerReply {
         var name: String?
         var labels: [String: String] = [:]
+        var options: [String: String] = [:]
         for (key, value) in try await request.json().members where ![.null, "", [:]].contains(value) {
             switch (key.lowercased(), value) {
             case ("name", .text(let text)): name = text
@@ -84,14 +85,14 @@ struct VolumeRoutes: Sendable {
             case ("driver", .text("local")): break
             case ("driver", .text(let driver)):
                 throw DockerError(404, "volume driver \(Validation.shown(driver)) not found; use `local`")
-            case ("driveropts", _):
-                throw DockerError(
-                    400, "volumes have no driver options; use a bind or tmpfs mount, or `hivemind up` for NFS")
+            case ("driveropts", .object(let members)) where members.count == value.textMap.count:
+                options = value.textMap
             default: throw DockerError(400, "invalid or unsupported volume option \(Validation.shown(key))")
             }
         }
         return .json(
-            try await documents([try await volumes.ensure(name, labels: labels, request)], request)[0], status: 201)
+            try await documents([try await volumes.ensure(name, labels: labels, options: options, request)], request)[
+                0], status: 201)
     }
 
     private func prune(_ request: DockerRequest) async throws -> DockerReply {
