@@ -160,7 +160,7 @@ let targets: [Target] = [
     module(
         "FleetServer", "Fleet/Server", [.loose],
         uses: "AcceptedConnections FleetProtocol Crypto GRDB HTTPTypes HummingbirdCore NIOPosix ServiceLifecycle"),
-    module("FleetCommands", "Fleet/Commands", uses: "Console FleetServer"),
+    module("FleetCommands", "Fleet/Commands", uses: "Archive Console FleetServer"),
 
     // The feature store.
     module("HopsModel", "Hops/Model", [.optimized], uses: "BaseText"),

@@ -48,7 +48,7 @@ class Rollouts(HubTest):
         output, errors = self.finish(client, code=9)
         self.assertRegex(output, r"1 +a +succeeded.*\n +2 +b +failed +no such image.*\n +3 +c +skipped")
         self.assertIn("stopped at cluster b: no such image", errors)
-        self.assertEqual(errors.splitlines()[1:4], ["a: succeeded", "b: failed", "c: skipped"])
+        self.assertIn("\na: succeeded\nb: failed\nc: skipped\n", errors)
         self.assertNotIn("\x1b", output + errors)
         self.assertEqual(self.c.commands(), [])
 
@@ -127,6 +127,17 @@ class Rollouts(HubTest):
         rollout = self.start(*SCALE)
         self.cli("rm", "a", "--yes")
         self.assertEqual((self.states(rollout), self.a.heartbeat()), ("failed: failed skipped skipped", 401))
+
+    def test_only_a_cluster_that_lists_a_new_command_gets_it(self):
+        both = ("--cluster", "a", "--cluster", "b")
+        self.a.heartbeat(metadata={"commands": ["rollback"]})
+        error = self.cli("rollback", "web", *both, code=7).stderr
+        self.assertIn("cluster `b` (version 0.3.0) does not support", error)
+        preview = self.cli("deploy", "web", "--image", "web:2", *both, "--dry-run")
+        self.assertRegex(preview.stderr, "(?s)b runs version 0.3.*no plan for b")
+        self.assertEqual((self.a.commands(), self.b.commands()), ([], []))
+        self.cli("rollback", "web", "--to", "3", "--cluster", "a", "--no-wait")
+        self.assertEqual(self.a.answer()["payload"], {"name": "web", "namespace": "default", "release": 3})
 
     def test_delete_needs_confirmation_and_a_dry_run_changes_nothing(self):
         self.assertIn("--yes", self.cli("delete", "web", "--label", "env=prod", code=2).stderr)

@@ -14,18 +14,24 @@ struct AppOptions: ParsableArguments {
 
 struct Deploy: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Create or replace an app on some clusters, in stages.",
+        abstract: "Deploy an image or a Compose project to some clusters, in stages.",
         discussion: """
-            The flags describe the whole app: settings that you do not repeat are removed, except the number of \
-            replicas. The rollout stops at the first cluster that fails. Clusters that already succeeded keep the \
-            new release.
+            With --image, an existing app loses the environment variables, ports, limits and command that you do not \
+            repeat, and keeps all other settings. With --file, each cluster deploys the project as `hivemind up` does. \
+            The output names everything that is removed; --dry-run shows it beforehand. The rollout stops at the first \
+            cluster that fails. Clusters that already succeeded keep the new release.
 
-            Example:
+            Examples:
               hivemind-fleet deploy web --image nginx:1.27 --replicas 3 --port 8080:80 --label env=prod
+              hivemind-fleet deploy shop --file ./shop --label env=prod --dry-run
             """)
 
     @OptionGroup var app: AppOptions
-    @Option(help: "Image to run.") var image: String
+    @Option(help: "Image to run.") var image: String?
+    @Option(name: [.short, .long], help: ArgumentHelp("Compose file, or the folder of a project.", valueName: "path"))
+    var file: String?
+    @Option(help: ArgumentHelp("With --file, enable a profile; repeatable.", valueName: "name"))
+    var profile: [String] = []
     @Option(help: ArgumentHelp("Number of replicas on each cluster (default: unchanged, or 1).", valueName: "n"))
     var replicas: Int?
     @Option(
@@ -33,11 +39,13 @@ struct Deploy: AsyncParsableCommand {
         help: ArgumentHelp("Publish a port on every node; repeatable.", valueName: "host:container[/udp]"))
     var port: [String] = []
     @Option(
-        name: [.short, .long], help: ArgumentHelp("Set an environment variable; repeatable.", valueName: "name=value"))
+        name: [.short, .long],
+        help: ArgumentHelp(
+            "Set an environment variable, or with --file a value for ${NAME}; repeatable.", valueName: "name=value"))
     var env: [String] = []
     @Option(help: ArgumentHelp("CPU limit, such as 0.5 or 250m.", valueName: "cores")) var cpu: String?
     @Option(help: ArgumentHelp("Memory limit, such as 256m or 1Gi.", valueName: "size")) var memory: String?
-    @Flag(help: "Deploy even if that removes the app's volumes, secrets, configs or other services.")
+    @Flag(help: "With --image, also remove the app's other settings, mounts and services.")
     var replace = false
     @OptionGroup(title: "Rollout") var rollout: RolloutOptions
     @OptionGroup(title: "Hub") var hub: HubOptions
@@ -45,6 +53,10 @@ struct Deploy: AsyncParsableCommand {
         []
 
     func run() async throws {
+        if let file, image == nil { return try await deploy(project: file) }
+        guard let image, file == nil, profile.isEmpty else {
+            throw CLIError.usage("give either --image or --file", hint: "--profile needs --file")
+        }
         var payload = DeployPayload(name: app.name, image: image)
         (payload.namespace, payload.replicas) = (app.namespace, replicas)
         payload.replace = replace ? true : nil
@@ -55,6 +67,18 @@ struct Deploy: AsyncParsableCommand {
             payload.resources = .init(limits: Quantities(cpu: cpu, memory: memory.map(Self.quantity)), requests: nil)
         }
         try await rollout.run(.deploy, payload, hub.client())
+    }
+
+    private func deploy(project path: String) async throws {
+        guard replicas == nil, port.isEmpty, cpu == nil, memory == nil, command.isEmpty, !replace else {
+            throw CLIError.usage(
+                "--replicas, --port, --cpu, --memory, --replace and a command cannot be combined with --file",
+                hint: "put these settings into the Compose file")
+        }
+        var payload: ProjectPayload = ProjectPayload(name: app.name, archive: try ProjectArchive.make(of: path))
+        (payload.namespace, payload.profiles) = (app.namespace, profile)
+        payload.variables = try pairs(env, flag: "--env")
+        try await rollout.run(.project, payload, hub.client())
     }
 
     private static func port(_ text: String) throws -> DeployPayload.Port {
@@ -70,6 +94,29 @@ struct Deploy: AsyncParsableCommand {
     private static func quantity(_ size: String) -> String {
         guard let unit = size.last?.uppercased(), ["K", "M", "G", "T"].contains(unit) else { return size }
         return "\(size.dropLast())\(unit)i"
+    }
+}
+
+struct Rollback: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Restore the previous release of an app on some clusters, in stages.",
+        discussion: """
+            Each cluster numbers its releases, and rolls back from its own current one. After a rollout that stopped, \
+            select only the clusters that succeeded.
+
+            Example:
+              hivemind-fleet rollback web --cluster oslo --cluster lima
+            """)
+
+    @OptionGroup var app: AppOptions
+    @Option(help: ArgumentHelp("Number of the release to restore.", valueName: "release")) var to: Int?
+    @OptionGroup(title: "Rollout") var rollout: RolloutOptions
+    @OptionGroup(title: "Hub") var hub: HubOptions
+
+    func run() async throws {
+        var payload: AppPayload = AppPayload(name: app.name, namespace: app.namespace)
+        payload.release = to
+        try await rollout.run(.rollback, payload, hub.client())
     }
 }
 

@@ -11,8 +11,7 @@ private struct Root: AsyncParsableCommand {
         version: BuildInfo.version,
         subcommands: [
             Serve.self, TokenCommand.self, ListClusters.self, Info.self, ListTasks.self, Logs.self, Deploy.self,
-            Scale.self,
-            Delete.self, RolloutCommand.self, RemoveCluster.self,
+            Rollback.self, Scale.self, Delete.self, RolloutCommand.self, RemoveCluster.self,
         ])
 }
 
@@ -46,7 +45,7 @@ package func runFleetProgram(_ arguments: [String]) async -> Int32 {
 
 /// ArgumentParser would keep the last value of an option that takes only one.
 private func rejectRepeatedOptions(in arguments: [String]) throws {
-    let repeatable: Set<Substring> = ["--cluster", "--label", "-l", "--port", "-p", "--env", "-e"]
+    let repeatable: Set<Substring> = ["--cluster", "--label", "-l", "--port", "-p", "--env", "-e", "--profile"]
     var seen: Set<Substring> = []
     for word in arguments.prefix(while: { $0 != "--" }) where word.hasPrefix("-") {
         let name = word.prefix { $0 != "=" }

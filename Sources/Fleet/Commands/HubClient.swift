@@ -154,6 +154,17 @@ struct HubClient: Sendable {
         }
     }
 
+    /// Sends a command to a cluster, and waits until it has ended.
+    func run(_ request: CommandRequest, on cluster: AgentView) async throws -> CommandView {
+        var command: CommandView = try await post("agents", cluster.id, "commands", body: request)
+        while !command.state.hasEnded {
+            command = try await persistently { [id = command.id] client in
+                try await client.get("agents", cluster.id, "commands", id, wait: 20)
+            }
+        }
+        return command
+    }
+
     /// Calls the hub for a few clusters at a time, and returns the values in the clusters' order.
     func forEach<Value: Sendable>(
         _ clusters: [AgentView], _ body: @escaping @Sendable (AgentView) async throws -> Value

@@ -53,12 +53,7 @@ struct Logs: AsyncParsableCommand {
     {
         guard !cluster.revoked else { return Part(cluster: cluster.name, error: "its token is revoked") }
         guard cluster.status != .disconnected else { return Part(cluster: cluster.name, error: "it is disconnected") }
-        var command: CommandView = try await client.post("agents", cluster.id, "commands", body: request)
-        while !command.state.hasEnded {
-            command = try await client.persistently { [id = command.id] client in
-                try await client.get("agents", cluster.id, "commands", id, wait: 20)
-            }
-        }
+        let command: CommandView = try await client.run(request, on: cluster)
         return Part(
             cluster: cluster.name, output: command.result?.output, error: command.error,
             expired: command.state == .expired)

@@ -8,19 +8,13 @@ internal import Model
 
 /// The options of the commands that start a rollout.
 struct RolloutOptions: ParsableArguments {
-    private struct PlannedStep: Codable, Sendable {
-        var stage: Int
-        var cluster: String
-        var status: String
-    }
-
     @OptionGroup var selection: Selection
     @Option(help: ArgumentHelp("Number of clusters in a stage.", valueName: "n")) var parallel = 1
     @Option(help: ArgumentHelp("Pause between two stages.", valueName: "duration")) var delay = "0s"
     @Option(help: ArgumentHelp("Time that each cluster has to report its result.", valueName: "duration"))
     var timeout = "10m"
     @Flag(help: "Return when the rollout has started.") var noWait = false
-    @Flag(help: "Print the stages and change nothing.") var dryRun = false
+    @Flag(help: "Print the stages, and for a deploy each cluster's plan, and change nothing.") var dryRun = false
 
     /// - Parameter confirm: gets the number of clusters before anything changes.
     func run(
@@ -33,20 +27,26 @@ struct RolloutOptions: ParsableArguments {
         try request.validate()
         let clusters = try await selection.recipients(client)
         request.clusters = clusters.map(\.id)
-        if dryRun {
-            let steps = clusters.enumerated().map {
-                PlannedStep(stage: request.stage(at: $0), cluster: $1.name, status: $1.statusText)
-            }
-            let table = Table(
-                ["STAGE", "CLUSTER", "STATUS"], steps.map { [Cell($0.stage), Cell($0.cluster), Cell($0.status)] })
-            return try client.show(Items(steps), names: steps.map(\.cluster), text: table.rendered)
+        for cluster in clusters where type == .deploy && cluster.version?.hasPrefix("0.3.") == true {
+            client.output.terminal.note(
+                "warning: \(cluster.name.printable) runs version 0.3, which removes the settings that these flags cannot "
+                    + "describe, such as the user and the health check; upgrade it to keep them")
         }
+        if dryRun { return try await RolloutPreview(request: request, client: client).show(clusters) }
         for cluster in clusters where cluster.status == .disconnected && !cluster.revoked {
             client.output.terminal.note(
                 "warning: \(cluster.name.printable) is disconnected; the rollout waits up to \(timeout) for it")
         }
         try confirm(clusters.count)
-        let rollout: FleetRollout = try await client.post("rollouts", body: request)
+        let rollout: FleetRollout
+        do { rollout = try await client.post("rollouts", body: request) } catch let error as CLIError
+            where error.exit == .usage && type.isOptional
+        {
+            // This program has already validated the request, so the hub has other rules.
+            throw CLIError(
+                .conflict, "the hub rejects the command `\(type.rawValue)`: \(error.message)",
+                hint: "upgrade the hub to version \(BuildInfo.version)")
+        }
         guard noWait else { return try await client.follow(rollout) }
         try client.show(rollout)
         client.output.next("rollout status \(rollout.id) --wait")
@@ -119,6 +119,19 @@ extension HubClient {
         try show(rollout, names: [rollout.id], text: block.rendered)
     }
 
+    /// The output of a cluster's deploy or rollback, which starts with the losses.
+    private func remarks(of step: CommandView) async -> [String] {
+        guard Self.releasing.contains(step.type), step.state == .succeeded || step.state == .failed else { return [] }
+        do {
+            let command: CommandView = try await persistently {
+                try await $0.get("agents", step.agentId, "commands", step.id)
+            }
+            return (command.result?.output ?? "").split(separator: "\n").map(String.init)
+        } catch { return ["warning: cannot read the result: \((error as? CLIError)?.message ?? "\(error)")"] }
+    }
+
+    private static let releasing: [String] = [CommandType.deploy, .project, .rollback].map(\.rawValue)
+
     /// Prints progress until the rollout ends. The hub drives it, so this process may end at any time.
     fileprivate func follow(_ start: FleetRollout) async throws {
         let resume =
@@ -129,6 +142,7 @@ extension HubClient {
             var (rollout, reported) = (start, Set<String>())
             while true {
                 for step in rollout.steps ?? [] where step.state.hasEnded && reported.insert(step.id).inserted {
+                    for line in await remarks(of: step) { output.terminal.note("\(step.cluster): \(line)".printable) }
                     output.note("\(step.cluster.printable): \(step.state.rawValue)")
                 }
                 guard rollout.state == .running else { return rollout }
@@ -150,7 +164,7 @@ extension HubClient {
             throw CLIError(.general, "rollout \(ended.id) was cancelled", hint: hint)
         }
         throw CLIError(
-            step.state == .expired ? .timeout : ended.type == CommandType.deploy.rawValue ? .deployFailed : .general,
+            step.state == .expired ? .timeout : Self.releasing.contains(ended.type) ? .deployFailed : .general,
             "rollout \(ended.id) stopped at cluster \(step.cluster): \(step.error ?? "")",
             hint: hint + "; fix the cause and run the command again")
     }

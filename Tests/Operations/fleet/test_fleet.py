@@ -2,6 +2,7 @@
 """The link from a cluster to its hub, with simulated containers."""
 
 import json
+import os
 import re
 import time
 import unittest
@@ -165,17 +166,33 @@ class Commands(SharedNode):
         self.assertNotIn("warning", self.connect("--role", "operator", "--namespace", "shop").stderr)
         self.assertRegex(self.connect().stderr, r"(?s)now a viewer.*--namespace shop")
 
-    def test_a_deploy_keeps_the_replicas_and_needs_replace_to_remove_a_secret_or_volume(self):
+    def test_a_deploy_keeps_what_it_cannot_describe_and_names_what_it_removes(self):
         self.connect("--role", "operator")
         self.one.cli("deploy", "many", "--image", "nginx:1", "--replicas", "2")
         self.succeeds("deploy", {"name": "many", "image": "nginx:2"})
         self.assertEqual(self.one.api("GET", "/v1/apps/many")["replicas"]["desired"], 2)
         self.one.cli("secret", "set", "key", stdin="value")
+        main = {"name": "main", "image": "nginx:1", "user": "1234", "environment": {"OLD": "hunter2"}}
         self.one.cli("deploy", "db", "--image", "nginx:1", "--volume", "data:/data", "--secret", "key")
-        app = {"name": "db", "image": "nginx:2"}
-        self.fails("would remove the mount at `/data`, the secret `key`", "deploy", app)
-        self.assertEqual(self.one.api("GET", "/v1/apps/db")["release"], 1)
-        self.succeeds("deploy", app | {"replace": True})
+        stored = self.one.api("GET", "/v1/apps/db")["services"][0]["spec"]
+        main |= {key: stored[key] for key in ("mounts", "secrets")}
+        self.one.api("PUT", "/v1/apps/db", {"services": [main]})
+
+        def spec():
+            (service,) = eventually(lambda: (all := self.one.api("GET", "/v1/apps/db")["services"])[1:] == [] and all)
+            return service["spec"]
+
+        before, app = spec(), {"name": "db", "image": "nginx:2", "environment": {"NEW": "1"}}
+        plan = self.succeeds("plan", app | {"of": "deploy", "replace": True})
+        self.assertRegex(plan, r"(?s)^loss: .*/data.*\nservice `main` is changed")
+        self.assertEqual(spec(), before)
+        output = self.succeeds("deploy", app)
+        self.assertRegex(output, "^loss: .*OLD")
+        self.assertNotIn("hunter2", plan + output)
+        kept = {key: before[key] for key in ("name", "user", "mounts", "secrets")}
+        self.assertEqual(spec(), spec() | kept | {"image": "nginx:2", "environment": {"NEW": "1"}})
+        self.assertRegex(self.succeeds("deploy", app | {"replace": True}), r"(?s)^loss: .*/data.*user")
+        self.assertEqual((spec()["name"], spec().get("user")), ("main", None))
 
     def test_a_command_that_is_delivered_again_runs_once(self):
         self.connect("--role", "operator")
@@ -261,8 +278,8 @@ class RealHub(NodeTest):
         hub.cli("logs", "web", *every)
         nodes["a"].cli("deploy", "web", "--image", "nginx:1", "--volume", "data:/data")
         again = ("deploy", "web", "--image", "nginx:1", "--cluster", "a")
-        self.assertIn("--replace", hub.cli(*again, code=9).stderr)
-        hub.cli(*again, "--replace")
+        self.assertNotIn("loss:", hub.cli(*again).stderr)
+        self.assertRegex(hub.cli(*again, "--replace").stderr, "a: loss: .*/data")
         hub.cli("deploy", "web", "--image", "nginx:2", *every, "--", "missing", code=9)
         self.assertEqual(nodes["b"].api("GET", "/v1/apps/web")["image"], "nginx:1")
         self.assertEqual([row["what"] for row in audit(nodes["b"], "web")], ["put", "scale"])
@@ -275,6 +292,38 @@ class RealHub(NodeTest):
         self.assertEqual([node.http("GET", "/v1/apps/web")[0] for node in nodes.values()], [404, 404])
         nodes["a"].cli("fleet", "disconnect")
         self.assertEqual(hub.states(), {"a": "disconnected", "b": "connected"})
+
+    def test_a_project_is_planned_deployed_and_rolled_back_and_leaves_no_secret_on_the_hub(self):
+        hub, node = self.enterContext(Hub()), self.node(*QUICK)
+        connect(node, hub.url, hub.token(), "--role", "operator", name="a")
+        (folder := node.directory / "shop").mkdir()
+        (folder / "key").write_text("a file")
+        web = {"image": "nginx:1", "restart": "always", "secrets": ["key"], "environment": {"A": "${WORD}"}}
+        project = {"services": {"web": web, "cache": {"image": "redis:7"}}, "secrets": {"key": {"file": "key"}}}
+        deploy = ("deploy", "shop", "--file", folder, "--env", "WORD=hunter2", "--cluster", "a")
+
+        def services():
+            return {service["name"]: service["spec"] for service in node.api("GET", "/v1/apps/shop")["services"]}
+
+        (folder / "compose.yaml").write_text(json.dumps(project))
+        hub.cli(*deploy)
+        self.assertEqual(services()["web"]["environment"], {"A": "hunter2"})
+        del project["services"]["cache"]
+        (folder / "compose.yaml").write_text(json.dumps(project))
+        self.assertRegex(hub.cli(*deploy, "--dry-run").stdout, "^a: loss: .*`cache`")
+        self.assertEqual(services().keys(), {"cache", "web"})
+        self.assertRegex(hub.cli(*deploy).stderr, "a: loss: .*`cache`")
+        eventually(lambda: services().keys() == {"web"})
+        hub.cli("rollback", "shop", "--cluster", "a")
+        self.assertEqual(services().keys(), {"cache", "web"})
+        stored = b"".join(file.read_bytes() for file in (hub.directory / "hub").glob("fleet.db*"))
+        self.assertIn(b"default/shop", stored)
+        self.assertNotRegex(stored, rb'hunter2|"archive"')
+
+        (folder / "key").unlink()
+        self.assertIn("key", hub.cli(*deploy, "--dry-run", code=9).stderr)
+        (folder / "large").write_bytes(os.urandom(800 << 10))
+        self.assertIn("700 KiB", hub.cli(*deploy, code=2).stderr)
 
     def test_a_new_leader_finishes_the_deploy_of_one_that_was_killed(self):
         plane, cluster = self.enterContext(ControlPlane()), self.cluster(3, "--min-healthy", "2s")

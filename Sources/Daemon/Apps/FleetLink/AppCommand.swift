@@ -4,9 +4,10 @@ internal import BaseText
 internal import FleetProtocol
 internal import FoundationEssentials
 internal import HTTPAPI
+internal import HTTPTypes
 internal import Model
 
-/// A `deploy`, `scale` or `delete`: its request, and the state in which it has ended.
+/// A command that changes an app, or its plan: its request, and the state in which it has ended.
 struct AppCommand: Sendable {
     enum Progress: Sendable {
         case ended(CommandResult)
@@ -18,21 +19,41 @@ struct AppCommand: Sendable {
     let type: CommandType
     let key: ObjectKey
     private(set) var call: LocalCall
+    /// The body of a `project`.
+    private(set) var archive: [UInt8]?
     private let replicas: Int?
 
-    /// - Parameter namespace: for a payload that names none.
-    init(_ offer: Offer, namespace: String) throws(Problem) {
+    /// - Parameters:
+    ///   - namespace: for a payload that names none.
+    ///   - deployed: the app, if it exists. Only a `deploy` depends on it.
+    init(_ offer: Offer, namespace: String, deployed: AppView? = nil) throws(Problem) {
         let payload: AppPayload = try offer.decoded(AppPayload.self)
         let key = ObjectKey(
             namespace: payload.namespace.flatMap { $0.isEmpty ? nil : $0 } ?? namespace, name: payload.name)
         try Validation.name(key.name, kind: "app")
         try Validation.name(key.namespace, kind: "namespace")
         let (path, query): (String, String) = ("/v1/apps/\(key.name)", "?namespace=\(key.namespace)")
-        switch CommandType(rawValue: offer.type) {
+        let isPlan: Bool = offer.type == CommandType.plan.rawValue
+        switch isPlan ? try offer.decoded(PlanPayload.self).planned() : CommandType(rawValue: offer.type) {
         case .deploy:
-            let body = PutAppRequest(services: [try offer.decoded(DeployPayload.self).makeService()])
+            var body: PutAppRequest = try Self.request(try offer.decoded(DeployPayload.self), deployed)
+            body.strict = isPlan ? true : nil
             type = .deploy
-            call = LocalCall("PUT", path + query, body: try Self.bytes(body))
+            call = LocalCall(
+                isPlan ? "POST" : "PUT", path + (isPlan ? "/plan" : "") + query, body: try Self.bytes(body))
+        case .project:
+            let project: ProjectPayload = try offer.decoded(ProjectPayload.self)
+            var options: [String] = isPlan ? ["dry_run=true"] : []
+            options += (project.profiles ?? []).map { "profile=\(percentEncoded($0))" }
+            options += (project.variables ?? [:]).map { "env=\(percentEncoded("\($0.key)=\($0.value)"))" }.sorted()
+            type = .project
+            call = LocalCall("PUT", (["\(path)/project\(query)"] + options).joined(separator: "&"))
+            call.headers[.contentType] = "application/x-tar"
+            archive = try project.archiveBytes()
+        case .rollback:
+            type = .rollback
+            call = LocalCall(
+                "POST", "\(path)/rollback\(query)", body: try Self.bytes(RollbackRequest(to: payload.release)))
         case .scale:
             guard let replicas = payload.replicas else {
                 throw Problem(.badRequest, "invalid payload: `replicas` is required")
@@ -49,34 +70,31 @@ struct AppCommand: Sendable {
         replicas = payload.replicas
     }
 
-    /// Makes a deploy keep the number of replicas of an existing app, unless the payload has one.
-    /// - Throws: if the deploy would remove something that a payload cannot describe, and `replace` is not set.
-    mutating func adapt(_ offer: Offer, to app: AppView) throws(Problem) {
-        guard app.status != .deleting else { return }
-        let payload: DeployPayload = try offer.decoded(DeployPayload.self)
-        let name: String = key.name
-        let main: ServiceView? = app.services.first { $0.name == name } ?? app.services.first
-        var lost: [String] = app.services.filter { $0.name != main?.name }.map { "the service `\($0.name)`" }
-        if let spec = main?.spec {
-            lost += spec.mounts.map { "the mount at `\($0.target)`" }
-            lost += (spec.secrets ?? []).map { "the secret `\($0.name)`" }
-            lost += (spec.configs ?? []).map { "the config `\($0.name)`" }
-        }
-        guard lost.isEmpty || payload.replace == true else {
-            throw Problem(
-                .conflict, "\(subject) would remove \(lost.joined(separator: ", "))",
-                hint: "to keep them, update the app on the cluster; to remove them, deploy with --replace")
-        }
+    /// An existing service keeps its name, because routes, volumes and other services refer to it.
+    private static func request(_ payload: DeployPayload, _ app: AppView?) throws(Problem) -> PutAppRequest {
         var service: ServiceSpec = try payload.makeService()
-        service.replicas = payload.replicas ?? main?.spec.replicas ?? 1
-        call = LocalCall(
-            "PUT", "/v1/apps/\(name)?namespace=\(key.namespace)",
-            body: try Self.bytes(PutAppRequest(services: [service])))
+        guard let app, app.status != .deleting else { return PutAppRequest(services: [service]) }
+        let main: ServiceSpec? =
+            (app.services.count == 1 ? app.services.first : app.services.first { $0.name == app.name })?.spec
+        if payload.replace == true {
+            (service.name, service.replicas) = (main?.name ?? service.name, payload.replicas ?? main?.replicas ?? 1)
+            return PutAppRequest(services: [service])
+        }
+        guard let main else {
+            throw Problem(
+                .conflict, "app `\(app.name)` has several services, and none has the app's name",
+                hint: "deploy its project with --file, or replace all its services with --replace")
+        }
+        var request: PutAppRequest = PutAppRequest(services: [])
+        request.patches = [ServicePatch(service: main.name, fields: try payload.patch(for: main))]
+        return request
     }
 
-    var subject: String { "the \(type.rawValue) of `\(key)`" }
+    var subject: String { "the \(type == .project ? "deploy" : type.rawValue) of `\(key)`" }
 
-    func progress(of rollout: RolloutView) -> Progress {
+    func progress(of operation: OperationView) -> Progress {
+        let rollout: RolloutView = operation.rollout
+        let failures: [String] = (operation.failures ?? []).map(\.message)
         let cause: String = rollout.reason?.message ?? "reason unknown"
         var result: CommandResult
         switch rollout.state {
@@ -84,7 +102,12 @@ struct AppCommand: Sendable {
             let wait: String = (rollout.waitsFor ?? rollout.reason).map { "; \($0.message)" } ?? ""
             return .waiting("\(rollout.updated) of \(rollout.total) tasks are updated\(wait)")
         case .running: result = .failure("\(subject) is paused" + (rollout.reason.map { ": \($0.message)" } ?? ""))
-        case .succeeded: result = .success("deployed release \(rollout.release) of app `\(key)`")
+        case .succeeded where !failures.isEmpty:
+            result = .failure("\(subject) failed: \(failures.joined(separator: "; "))")
+        case .succeeded:
+            let lines: [String] =
+                ["deployed release \(rollout.release) of app `\(key)`"] + PlanLines.of(operation.warnings)
+            result = .success(lines.joined(separator: "\n"))
         case .failed: result = .failure("\(subject) failed: \(cause)")
         case .rolledBack: result = .failure("\(subject) failed and was rolled back: \(cause)")
         case .superseded: result = .failure("\(subject) was superseded by a newer change")
@@ -103,14 +126,19 @@ struct AppCommand: Sendable {
             // An app that is not being deleted is a new one with the same name.
             return app.status == .deleting ? .waiting(state) : progress(of: nil as AppView?)
         }
-        if type == .deploy, let rollout = app.rollout, rollout.state == .running { return .rollingOut(rollout.id) }
+        if type != .scale {
+            // The request has changed nothing.
+            if let rollout = app.rollout, rollout.state == .running { return .rollingOut(rollout.id) }
+            return .ended(
+                app.status == .failed ? .failure("\(subject) failed: \(state)") : .success("app `\(key)` is up to date")
+            )
+        }
         let service: ServiceView? = app.services.first { $0.name == key.name } ?? app.services.first
         let counts: ReplicaCounts = service?.replicas ?? app.replicas
         let isStopped: Bool = app.status == .stopped || service?.stopped == true
         guard isStopped || counts.ready >= counts.expected else {
             return app.status == .failed ? .ended(.failure("\(subject) failed: \(state)")) : .waiting(state)
         }
-        if type == .deploy { return .ended(.success("app `\(key)` is up to date")) }
         guard counts.desired == replicas else { return .ended(.failure("\(subject) was superseded by a newer change")) }
         let note: String = isStopped ? "; it is stopped" : ""
         return .ended(.success("scaled app `\(key)` to \(plural(counts.desired, "replica"))\(note)"))

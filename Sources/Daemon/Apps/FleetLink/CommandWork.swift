@@ -6,7 +6,9 @@ internal import DaemonSupport
 internal import FleetProtocol
 internal import FoundationEssentials
 internal import HTTPAPI
+internal import HTTPTypes
 internal import Model
+internal import NIOCore
 internal import Replication
 internal import Store
 
@@ -19,6 +21,7 @@ struct CommandWork: Sendable {
     let api: LocalAPI
     var caller: Caller
     let status: StatusReader
+    let dataDirectory: String
     /// Replaces the API's hint for a viewer, which cannot name the link's settings.
     var operatorHint: String?
 
@@ -34,11 +37,14 @@ struct CommandWork: Sendable {
                 return .failure("the status is larger than 1 MiB; use the status that the cluster reports")
             case .command: return try await logs(JSONValue(parsing: offer.payload) ?? .null)
             case .request: return try await request(offer)
+            case .plan:
+                let plan: AppPlanView = try await send(offer, key: nil).json(AppPlanView.self)
+                return .success(PlanLines.of(plan).joined(separator: "\n"))
             default:
                 let known: String = CommandType.allCases.map(\.rawValue).joined(separator: ", ")
                 return .failure("unknown command type \(Validation.shown(offer.type)); the types are \(known)")
             }
-        } catch let problem as Problem { return .failure(problem) } catch {
+        } catch let problem as Problem { return .failure(explained(problem)) } catch {
             // A hub may offer a command only once, so every error needs a result.
             try Task.checkCancellation()
             return .failure(failureText(error))
@@ -50,27 +56,46 @@ struct CommandWork: Sendable {
     /// - Throws: a transient `Problem`, after which the change may or may not have been made.
     func change(_ offer: Offer, key: String?, until deadline: Int64) async throws -> CommandResult {
         let outcome: Result<Applied.Effect, Problem>
+        var notes: [String] = []
         do {
             if offer.type == CommandType.request.rawValue { return try await request(offer) }
-            var command: AppCommand = try AppCommand(offer, namespace: defaultNamespace)
-            // A caller who may not deploy gets the API's denial, which is audited.
-            if command.type == .deploy, caller.role != .viewer,
-                command.key.namespace == caller.namespace ?? command.key.namespace
-            {
-                let path: String = "/v1/apps/\(command.key.name)?namespace=\(command.key.namespace)"
-                let current: LocalReply = await api.call(LocalCall("GET", path), as: caller)
-                if current.status != 404 { try command.adapt(offer, to: try current.json(AppView.self)) }
-            }
-            let call: LocalCall = command.call
-            let reply: LocalReply = await NodeBackend.$writeKey.withValue(key) { await api.call(call, as: caller) }
+            let reply: LocalReply = try await send(offer, key: key)
             try reply.check()
+            // The reply to a `delete` has no body.
+            if let app = try? reply.json(AppView.self) { notes = PlanLines.of(app.losses) + PlanLines.of(app.warnings) }
+            let remarks: [Substring] = (reply.headers[.hivemindWarning] ?? "").split(separator: ",")
+            notes += remarks.compactMap { percentDecoded($0) }.map { "warning: \($0)" }
             let operation: Substring? = reply.location?.split(separator: "/").last
             outcome = .success(operation.map { .rollout(id: String($0), created: false) } ?? .changed)
         } catch let problem as Problem where !problem.isTransient { outcome = .failure(explained(problem)) }
-        return try await follow(offer, outcome, until: deadline)
+        var result: CommandResult = try await follow(offer, outcome, until: deadline)
+        if !notes.isEmpty { result.output = (notes + [result.output].compactMap { $0 }).joined(separator: "\n") }
+        return result
     }
 
-    /// Waits for the end of a deploy, a scale or a delete whose request had this outcome.
+    /// Sends the request of a command that changes or plans an app.
+    private func send(_ offer: Offer, key: String?) async throws -> LocalReply {
+        var command: AppCommand = try AppCommand(offer, namespace: defaultNamespace)
+        // For another namespace, the deploy itself is denied and audited.
+        if command.type == .deploy, command.key.namespace == caller.namespace ?? command.key.namespace {
+            let path: String = "/v1/apps/\(command.key.name)?namespace=\(command.key.namespace)"
+            let current: LocalReply = await api.call(LocalCall("GET", path), as: caller)
+            if current.status != 404 {
+                command = try AppCommand(offer, namespace: defaultNamespace, deployed: try current.json(AppView.self))
+            }
+        }
+        func call(archive: String?) async -> LocalReply {
+            var call: LocalCall = command.call
+            call.archive = archive
+            return await NodeBackend.$writeKey.withValue(key) { await api.call(call, as: caller) }
+        }
+        var rest: ByteBuffer? = command.archive.map { ByteBuffer(bytes: $0) }
+        guard rest != nil else { return await call(archive: nil) }
+        return try await api.withUpload(
+            of: caller, in: dataDirectory, declaredBytes: nil, next: { rest.take() }, call)
+    }
+
+    /// Waits for the end of a change whose request had this outcome.
     func follow(_ offer: Offer, _ outcome: Result<Applied.Effect, Problem>, until deadline: Int64) async throws
         -> CommandResult
     {
@@ -80,6 +105,10 @@ struct CommandWork: Sendable {
             command = try AppCommand(offer, namespace: defaultNamespace)
             if case .failure(let problem) = outcome, problem.code == .notFound, command.type == .delete {
                 return .success("app `\(command.key)` does not exist")
+            }
+            if case .failure(let problem) = outcome, problem.code == .preconditionFailed {
+                // The deploy has met a concurrent change, and an earlier leader may have repeated it with another key.
+                return .failure("the command was interrupted, so its outcome is unknown; it was not run again")
             }
             if case .rollout(let id, _) = try outcome.get() { operation = id }
         } catch { return .failure(error) }
@@ -107,7 +136,7 @@ struct CommandWork: Sendable {
     private func progress(of command: AppCommand, operation: String?) async throws -> AppCommand.Progress {
         if let operation {
             let view: OperationView = try await get("/v1/operations/\(operation)", command.key).json(OperationView.self)
-            return command.progress(of: view.rollout)
+            return command.progress(of: view)
         }
         let reply: LocalReply = await get("/v1/apps/\(command.key.name)", command.key)
         return command.progress(of: reply.status == 404 ? nil : try reply.json(AppView.self))

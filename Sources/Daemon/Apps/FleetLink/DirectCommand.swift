@@ -13,7 +13,8 @@ package enum DirectCommand {
         async -> CommandResult
     {
         let work = CommandWork(
-            api: api, caller: caller, status: StatusReader(backend: backend, namespace: caller.namespace))
+            api: api, caller: caller, status: StatusReader(backend: backend, namespace: caller.namespace),
+            dataDirectory: backend.membership.dataDirectory)
         let json: JSONValue = ["id": "direct", "type": .text(type), "payload": payload ?? .null]
         guard let offer = Offer(json, namespace: caller.namespace ?? ObjectKey.defaultNamespace, hubNow: Clock.now())
         else { return .failure("invalid command") }

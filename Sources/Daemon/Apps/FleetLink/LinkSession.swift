@@ -43,7 +43,9 @@ final class LinkSession: Sendable {
         self.status = status
         runner = CommandRunner(
             backend: backend, hub: hub, records: records,
-            work: CommandWork(api: api, caller: hub.link.caller, status: status, operatorHint: hub.link.operatorHint))
+            work: CommandWork(
+                api: api, caller: hub.link.caller, status: status, dataDirectory: backend.membership.dataDirectory,
+                operatorHint: hub.link.operatorHint))
     }
 
     /// Returns when its task is cancelled, or when the link is replaced or deleted.

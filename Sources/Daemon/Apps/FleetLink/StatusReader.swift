@@ -49,6 +49,7 @@ struct StatusReader: Sendable {
             "node_count": .integer(Int64(nodes.count)), "nodes_ready": .integer(Int64(ready)),
             "cpu_capacity": .text(capacity.cpu ?? ""), "memory_capacity": .text(capacity.memory ?? ""),
         ]
+        fields[CommandType.metadataKey] = .array(CommandType.allCases.map { .text($0.rawValue) })
         if let role { fields["role"] = .text(role.rawValue) }
         if let usage { (fields["cpu_usage"], fields["memory_usage"]) = (.real(usage.cpu), .real(usage.memory)) }
         return .object(fields)

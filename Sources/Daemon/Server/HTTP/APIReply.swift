@@ -63,7 +63,7 @@ extension HTTPField.Name {
     static let hivemindLeaderless = hivemind("Hivemind-Leaderless-Milliseconds")
     static let hivemindLimits = hivemind(CallerLimits.header)
     static let hivemindTokenRenew = hivemind("Hivemind-Token-Renew")
-    static let hivemindWarning = hivemind("Hivemind-Warning")
+    package static let hivemindWarning = hivemind("Hivemind-Warning")
     package static let lastEventID = hivemind("Last-Event-ID")
     static let requestID = hivemind("X-Request-Id")
     static let traceParent = hivemind("traceparent")

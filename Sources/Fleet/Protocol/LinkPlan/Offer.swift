@@ -51,7 +51,7 @@ package struct Offer: Hashable, Codable, Sendable {
         payload = body.jsonText
         if payload.utf8.count > Self.payloadBytesMax {
             (payload, self.fault) = ("{}", "the payload is larger than 1 MiB")
-        } else if ["deploy", "scale", "delete"].contains(type) {
+        } else if CommandType(rawValue: type)?.changesApp == true {
             let given: String = body["namespace"]?.text ?? ""
             lane = "\(given.isEmpty ? namespace : given)/\(body["name"]?.text ?? "")"
         } else if type == "request", body["method"]?.text?.uppercased() != "GET" {

@@ -34,8 +34,17 @@ package struct CommandRequest: Codable, Sendable {
             let app = try Self.app(deploy.name, deploy.namespace)
             _ = try deploy.makeService()
             return app
-        case .scale, .delete:
+        case .project:
+            let project: ProjectPayload = try decodeBody(ProjectPayload.self, data)
+            _ = try project.archiveBytes()
+            return try Self.app(project.name, project.namespace)
+        case .plan:
+            var planned: CommandRequest = self
+            planned.type = try decodeBody(PlanPayload.self, data).planned().rawValue
+            try planned.validate()
+        case .scale, .delete, .rollback:
             let target = try decodeBody(AppPayload.self, data)
+            try requireRange(target.release, 1...1_000_000_000, "the release")
             if type == CommandType.scale.rawValue {
                 guard let replicas = target.replicas else { throw Problem(.invalidSpec, "`replicas` is missing") }
                 try Validation.replicas(replicas)
@@ -89,7 +98,8 @@ package struct FleetRolloutRequest: Codable, Sendable {
         try requireRange(parallel, 1...10_000, "the number of clusters in a stage")
         try requireRange(delaySeconds, 0...86_400, "the delay in seconds")
         guard let app = try command.validate() else {
-            throw Problem(.invalidSpec, "a rollout needs a `deploy`, `scale` or `delete` command")
+            throw Problem(
+                .invalidSpec, "a rollout needs a `deploy`, `project`, `rollback`, `scale` or `delete` command")
         }
         return app
     }

@@ -46,6 +46,10 @@ extension HubTransaction {
             VALUES (?1, ?2, ?3, ?4, 'connected', ?5, ?5)
             ON CONFLICT (id) DO UPDATE SET name = ?2, version = ?3, labels = ?4, state = 'connected', last_seen = ?5
             """, id, name, given(registration.version), JSON.encodeExact(labels), now.milliseconds)
+        // A command may follow before the first heartbeat.
+        if let metadata = registration.metadata, metadata[CommandType.metadataKey] != nil {
+            try run("UPDATE clusters SET metadata = ? WHERE id = ?", Data(metadata.jsonText.utf8), id)
+        }
         if bound == nil { try run("UPDATE tokens SET cluster = ? WHERE hash = ?", id, token.text) }
         // A new leader registers first. It must get the open commands without the pause between repeated offers.
         try run("UPDATE commands SET offered_at = NULL WHERE cluster = ? AND state = 'delivered'", id)

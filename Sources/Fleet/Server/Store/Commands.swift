@@ -12,10 +12,12 @@ extension HubTransaction {
     /// Counts the ended commands that belong to no rollout.
     private static let historyMax = 500
     private static let shortTextBytesMax = 4096
+    /// A cluster rejects a list of more than 32 MiB. It gets the later commands when the first have ended.
+    private static let offerBytesMax: Int = 16 << 20
 
     package func createCommand(_ request: CommandRequest, for reference: String) throws -> CommandView {
         try request.validate()
-        let (target, id) = (try recipient(reference), randomText(bytes: 12))
+        let (target, id) = (try recipient(reference, of: request.type), randomText(bytes: 12))
         try requireFewer(
             rows("SELECT count(*) FROM commands WHERE cluster = ? AND state IN ('queued', 'delivered')", target.id),
             than: Self.openCommandsMax, "open commands for a cluster", hint: "wait until they end or expire")
@@ -34,12 +36,22 @@ extension HubTransaction {
         return try command(id, of: target.id)
     }
 
-    func recipient(_ reference: String) throws -> AgentView {
+    func recipient(_ reference: String, of type: String) throws -> AgentView {
         let target = try cluster(reference)
         guard !target.revoked else {
             throw Problem(
                 .conflict, "the token of cluster \(Validation.shown(target.name)) was revoked",
                 hint: "connect it with a new token, or remove it with `hivemind-fleet rm`")
+        }
+        guard CommandType(rawValue: type)?.isOptional == true else { return target }
+        let metadata: JSONValue? = try rows("SELECT metadata FROM clusters WHERE id = ?", target.id).first?
+            .json("metadata")
+        guard metadata?[CommandType.metadataKey]?.array?.contains(.text(type)) == true else {
+            throw Problem(
+                .conflict,
+                "cluster \(Validation.shown(target.name)) (version \(target.version ?? "unknown")) does not support the "
+                    + "command `\(type)`",
+                hint: "upgrade it to 0.4.0 or later, and check with `hivemind-fleet ls` that it is connected")
         }
         return target
     }
@@ -60,12 +72,17 @@ extension HubTransaction {
 
     /// The commands that a cluster still has to answer, oldest first. They count as delivered from now on.
     package func offer(to cluster: String) throws -> (commands: [AgentCommand], hasNew: Bool) {
-        let open = try rows(
+        let all: [Row] = try rows(
             """
             SELECT c.id, c.type, c.created_at, expires_at, offered_at, coalesce(c.payload, r.payload) AS payload
             FROM commands c INDEXED BY commands_of_cluster LEFT JOIN rollouts r ON r.id = c.rollout
             WHERE cluster = ? AND c.state IN ('queued', 'delivered') AND expires_at > ? ORDER BY c.created_at, c.number
             """, cluster, now.milliseconds)
+        var bytes: Int = 0
+        let open: [Row] = all.filter { row in
+            bytes += (row["payload"] as Data?)?.count ?? 0
+            return bytes <= Self.offerBytesMax
+        }
         let new = open.filter { $0.time("offered_at") == nil }
         for row in new {
             try run(
@@ -125,11 +142,18 @@ extension HubTransaction {
     }
 
     func end(_ id: String, _ state: CommandState, error: String?) throws {
+        noteErased(try rows("SELECT type FROM commands WHERE id = ? AND payload IS NOT NULL", id))
         try run(
             "UPDATE commands SET state = ?, error = ?, ended_at = ?, payload = NULL WHERE id = ?", state.rawValue,
             error,
             now.milliseconds, id)
         changed.insert(.commandEnded(id))
+    }
+
+    /// - Parameter rows: have the `type` of each payload that the transaction erases.
+    func noteErased(_ rows: [Row]) {
+        let confidential: [String] = [CommandType.deploy, .project, .plan].map(\.rawValue)
+        if rows.contains(where: { confidential.contains($0["type"]) }) { hasErasedSecrets = true }
     }
 
     func commandView(_ row: Row) -> CommandView {

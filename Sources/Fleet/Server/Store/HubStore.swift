@@ -17,7 +17,7 @@ package final class HubStore: Sendable {
             queue = try DatabaseQueue(path: path, configuration: configuration)
             try queue.writeWithoutTransaction { db in
                 try Schema.migrate(db)
-                try db.execute(sql: "PRAGMA synchronous = NORMAL")
+                try db.execute(sql: "PRAGMA synchronous = NORMAL; PRAGMA secure_delete = ON")
             }
         } catch {
             let problem = error as? Problem
@@ -41,6 +41,8 @@ package final class HubStore: Sendable {
             if synced { try db.execute(sql: "PRAGMA synchronous = FULL") }
             let result = Result { try transaction.commit(body) }
             if synced { try db.execute(sql: "PRAGMA synchronous = NORMAL") }
+            // The write-ahead log still has the payload. If another program reads the file, later writes overwrite it.
+            if transaction.hasErasedSecrets { try? db.execute(sql: "PRAGMA wal_checkpoint(TRUNCATE)") }
             if case .success = result { waiters.wake(transaction.changed) }
             return try result.get()
         }
@@ -53,6 +55,7 @@ package final class HubTransaction {
     let now: Timestamp
     let heartbeatMilliseconds: Int64
     var changed: Set<Waiters.Key> = []
+    var hasErasedSecrets: Bool = false
 
     init(db: Database, now: Timestamp, heartbeatMilliseconds: Int64) {
         (self.db, self.now, self.heartbeatMilliseconds) = (db, now, heartbeatMilliseconds)

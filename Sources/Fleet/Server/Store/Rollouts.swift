@@ -19,7 +19,9 @@ extension HubTransaction {
     package func createRollout(_ request: FleetRolloutRequest) throws -> FleetRollout {
         let (app, id, command) = (try request.validate(), randomText(bytes: 6), request.command)
         var seen: Set<String> = []
-        let targets = try request.clusters.map(recipient).filter { seen.insert($0.id).inserted }
+        let targets = try request.clusters.map { try recipient($0, of: command.type) }.filter {
+            seen.insert($0.id).inserted
+        }
         guard !targets.isEmpty else { throw Problem(.invalidSpec, "a rollout needs at least one cluster") }
         try requireNoRollout(of: app, on: seen)
         try requireFewer(
@@ -86,6 +88,7 @@ extension HubTransaction {
         }
         try skipRest(of: id)
         try endRollout(id, .cancelled)
+        try erasePayloads()
         return try rollout(id)
     }
 
@@ -93,6 +96,18 @@ extension HubTransaction {
         for row in try rows("SELECT id, timeout_seconds, delay_seconds FROM rollouts WHERE state = 'running'") {
             while try advance(row["id"], timeoutSeconds: row["timeout_seconds"], delaySeconds: row["delay_seconds"]) {}
         }
+        try erasePayloads()
+    }
+
+    /// A payload can contain secrets, so the history does not keep it. A delivered command may still be offered again.
+    private func erasePayloads() throws {
+        let erased: [Row] = try rows(
+            """
+            UPDATE rollouts SET payload = NULL WHERE state != 'running' AND payload IS NOT NULL
+                AND NOT EXISTS (SELECT 1 FROM commands WHERE rollout = rollouts.id AND state = 'delivered')
+            RETURNING type
+            """)
+        noteErased(erased)
     }
 
     /// - Returns: whether another step may follow immediately.
