@@ -1,15 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """One Compose project, and the front ends through which it can be deployed."""
 
-import io
 import json
 import shutil
-import tarfile
 
 from git_servers import Repository
 from hubs import Hub, connect
 from nodes import NodeTest, eventually
 from projects import RARELY
+from uploads import archive, upload
 
 APP = "shop"
 PATH = f"/v1/apps/{APP}"
@@ -64,18 +63,8 @@ def texts(files):
     return {name: text if isinstance(text, str) else json.dumps(text, indent=1) for name, text in files.items()}
 
 
-def archive(files):
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w") as tar:
-        for name, text in texts(files).items():
-            member = tarfile.TarInfo(name)
-            member.size = len(text.encode())
-            tar.addfile(member, io.BytesIO(text.encode()))
-    return buffer.getvalue()
-
-
 def put(node, files, query=""):
-    return node.http("PUT", f"{PATH}/project{query}", archive(files), {"Content-Type": "application/x-tar"})
+    return upload(node, APP, archive(texts(files)), query)
 
 
 def finish(node):
@@ -112,7 +101,7 @@ def state(node):
 
 
 def flat(done):
-    return " ".join((done.stdout + done.stderr).split())
+    return " ".join((done.stderr + done.stdout).split())
 
 
 class Up:
@@ -155,7 +144,7 @@ class API(Up):
         return " ".join(loss["message"] for loss in view.get("losses", []))
 
     def plan(self, files):
-        status, plan = put(self.node, files, "?dry_run=true")
+        status, plan = put(self.node, files, "dry_run=true")
         assert status == 200, plan
         return self.losses(plan)
 
@@ -182,8 +171,8 @@ class WebUI(API):
     """The web UI shows a plan, and then deploys exactly that plan."""
 
     def send(self, files):
-        status, plan = put(self.node, files, "?dry_run=true")
-        return put(self.node, files, f"?plan={plan['id']}") if status == 200 else (status, plan)
+        status, plan = put(self.node, files, "dry_run=true")
+        return put(self.node, files, f"plan={plan['id']}") if status == 200 else (status, plan)
 
 
 class Git(Up):
@@ -273,7 +262,7 @@ class FrontsTest(NodeTest):
         document = smaller["compose.yaml"]
         document["services"] = {"web": document["services"]["web"]}
         del document["volumes"]
-        losses = put(node, smaller, "?dry_run=true")[1]["losses"]
+        losses = put(node, smaller, "dry_run=true")[1]["losses"]
         self.assertLessEqual({"service", "volume", "backup", "schedule", "route"}, {loss["kind"] for loss in losses})
         plan = front.plan(smaller)
         self.assertEqual(state(node), whole)

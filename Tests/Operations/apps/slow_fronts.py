@@ -7,8 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import databases
 from assembled_images import busybox_image
-from fronts import API, APP, PATH, FromHub, FrontsTest, Git, Up, WebUI, archive, finish, put, state
+from fronts import API, APP, PATH, FromHub, FrontsTest, Git, Up, WebUI, finish, put, state, texts
 from nodes import Cluster, eventually
+from uploads import archive
 
 
 class EveryFeature(FrontsTest):
@@ -53,15 +54,15 @@ class BadInput(FrontsTest):
         self.assertIn(state(self.one), list(self.states.values()))
 
     def test_a_stale_plan_changes_nothing(self):
-        plan = put(self.one, self.project("stale"), "?dry_run=true")[1]
+        plan = put(self.one, self.project("stale"), "dry_run=true")[1]
         API(self, self.one).deploy(self.project("second"))
-        status, problem = put(self.one, self.project("stale"), f"?plan={plan['id']}")
+        status, problem = put(self.one, self.project("stale"), f"plan={plan['id']}")
         self.assertIn(status, (409, 412), problem)
         self.assertIn("plan", problem["detail"])
         self.assertEqual(state(self.one), self.states["second"])
 
     def test_a_killed_client_deploys_nothing_or_everything(self):
-        release, body = self.release(), archive(self.project("cut"))
+        release, body = self.release(), archive(texts(self.project("cut")))
         with socket.socket(socket.AF_UNIX) as client:
             client.connect(str(self.one.socket))
             head = f"PUT {PATH}/project HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/x-tar\r\n"
