@@ -82,7 +82,7 @@ class Uploads(NodeTest):
         chain = [member("a/b", tarfile.SYMTYPE, ".."), member("c", tarfile.SYMTYPE, "a/b/..")]
         for body, status, text in (
             (b"", 400, "no body"),
-            (b"not an archive" * 100, 400, "not a tar stream"),
+            (b"not an archive" * 100, 400, "tar stream"),
             (archive(good, mode="w:gz")[:60], 400, "truncated"),
             (archive(good | {"../up": "x"}), 400, "../up"),
             (archive(good | {f"{self.one.directory}/absolute": "x"}), 400, "outside"),

@@ -96,7 +96,8 @@ struct CommitRun: Sendable {
         let secrets: [Secret] = Self.values(in: job.env)
         let deadline: Int64 = Clock.monotonic() + source.settings.deployTimeoutMilliseconds
         do {
-            success.warnings = try await release(job, by: deadline).map { oneLine(Secret.hide(secrets, in: $0), 400) }
+            let lines: [String] = try await release(job, by: deadline)
+            success.warnings = lines.flatMap { lastLines(3, of: Array($0.utf8), hiding: secrets) }
         } catch {
             try Task.checkCancellation()
             throw try await failure(error, of: commit, isLate: Clock.monotonic() >= deadline, hiding: secrets)
