@@ -145,6 +145,26 @@ struct ContextTests {
         }
     }
 
+    @Test(arguments: [("HIVEMIND_SOCKET", "/s", "local"), ("HIVEMIND_CONTEXT", "two", "two")])
+    func `a variable that overrides the chosen context is named`(variable: String, value: String, active: String)
+        async throws
+    {
+        try await withCluster { daemon, digest, environment, _ in
+            func run(_ words: String..., isSet: Bool = true) async -> RunResult {
+                let all = environment.merging(isSet ? [variable: value] : [:]) { $1 }
+                return await hivemind(
+                    ["context"] + words, daemon: daemon, options: .init(environment: all))
+            }
+            for name in ["one", "two"] {
+                #expect(await run("add", name, "--address", name, "--ca-digest", digest, "--token", token).status == 0)
+            }
+            let (used, listed, shown) = (await run("use", "one"), await run("ls"), await run("show"))
+            for result in [used, listed, shown] { #expect(result.err.contains("unset \(variable)"), "\(result)") }
+            #expect(listed.out.contains("*  \(active)") && shown.out == "\(active)\n", "\(listed) \(shown)")
+            #expect(await !run("use", "one", isSet: false).err.contains("warning"))
+        }
+    }
+
     @Test func `an explicit socket wins, then the flag, then the environment, then what was chosen`() async throws {
         try await withCluster { daemon, digest, environment, _ in
             for name in ["one", "two"] {

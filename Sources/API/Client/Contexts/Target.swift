@@ -21,6 +21,13 @@ public enum Target: Hashable, Sendable {
         return .context(try list.required(current))
     }
 
+    /// The environment variable that overrides `context use`, and the context that it selects.
+    /// - Returns: nil if none is set. A socket counts as the context `local`.
+    public static func override(in environment: Environment) -> (variable: String, context: String)? {
+        if environment("HIVEMIND_SOCKET")?.isEmpty == false { return ("HIVEMIND_SOCKET", Context.local) }
+        return environment("HIVEMIND_CONTEXT").flatMap { $0.isEmpty ? nil : ("HIVEMIND_CONTEXT", $0) }
+    }
+
     private static func named(_ name: String, environment: Environment) throws(CLIError) -> Target {
         if name == Context.local { return .socket(defaultSocket) }
         return .context(try ContextFile(environment: environment).read().required(name))

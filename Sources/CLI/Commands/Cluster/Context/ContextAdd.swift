@@ -38,10 +38,11 @@ struct ContextAdd: AsyncParsableCommand {
             list[name] = context
         }
         let list: SavedContexts = try file.read()
-        try output.show(json: Array(try JSON.encode(ContextView(context, list))), names: [name]) { _ in
+        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
             "context `\(name)` saved: \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`") on "
                 + "\(context.shownAddresses[0])\(list.current == name ? " (current context)" : "")\n"
         }
+        if list.current == name { list.warnOfOverride(output.terminal, isChosen: true) }
         output.next(list.current == name ? "status" : "context use \(name)")
     }
 }

@@ -17,10 +17,11 @@ struct ContextList: AsyncParsableCommand {
     private func show() throws {
         let output = try shown.result()
         let list = try ContextFile(output.terminal).read()
-        let views = list.contexts.map { ContextView($0, list) }
+        let views = list.contexts.map { ContextView($0, list, output.terminal) }
         struct Shown: Encodable { var items: [ContextView] }
         let local = [
-            Cell(list.current == nil ? "*" : ""), Cell(Context.local), Cell("this machine's socket"), Cell("-"),
+            Cell(list.active(output.terminal) == Context.local ? "*" : ""), Cell(Context.local),
+            Cell("this machine's socket"), Cell("-"),
             Cell("-"), Cell("-"),
         ]
         let rows: [[Cell]] = views.map { (view: ContextView) -> [Cell] in
@@ -36,6 +37,7 @@ struct ContextList: AsyncParsableCommand {
         try output.show(json: Array(try JSON.encode(Shown(items: views))), names: views.map(\.name)) {
             table.rendered($0)
         }
+        list.warnOfOverride(output.terminal)
         output.next("context use NAME", afterReading: true)
     }
 }

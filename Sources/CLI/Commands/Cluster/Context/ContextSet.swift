@@ -30,7 +30,10 @@ struct ContextSet: AsyncParsableCommand {
         let output: Output = try shown.result()
         let file: ContextFile = ContextFile(output.terminal)
         var list: SavedContexts = try file.read()
-        guard current == (name == nil), let name = name ?? list.current else {
+        guard current == (name == nil),
+            let name = name ?? Target.override(in: output.terminal.environment).flatMap({ list[$0.context]?.name })
+                ?? list.current
+        else {
             throw CLIError.usage("specify one saved context", hint: "run `hivemind context ls` to list them")
         }
         var context: Context = try list.required(name)
@@ -63,7 +66,7 @@ struct ContextSet: AsyncParsableCommand {
             saved[name] = context
             list = saved
         }
-        try output.show(json: Array(try JSON.encode(ContextView(context, list))), names: [name]) { _ in
+        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
             "context `\(name)` changed\n"
         }
     }

@@ -19,5 +19,7 @@ struct ContextShow: ParsableCommand {
             case .context(let context): context.name
             }
         try output.show(json: Array(try JSON.encode(["current": name])), names: [name]) { _ in "\(name)\n" }
+        // With a socket in the environment, an unreadable file of contexts does not matter.
+        (try? ContextFile(output.terminal).read())?.warnOfOverride(output.terminal)
     }
 }

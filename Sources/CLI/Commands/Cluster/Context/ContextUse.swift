@@ -22,12 +22,14 @@ struct ContextUse: AsyncParsableCommand {
 
     func run() async throws {
         let output = try shown.result()
-        try ContextFile(output.terminal).update { list in
+        let file: ContextFile = ContextFile(output.terminal)
+        try file.update { list in
             list.current = name == Context.local ? nil : try list.required(name).name
         }
         try output.show(json: Array(try JSON.encode(["current": name])), names: [name]) { _ in
             "switched to context `\(name)`\n"
         }
+        try file.read().warnOfOverride(output.terminal, isChosen: true)
         output.next("status")
     }
 }

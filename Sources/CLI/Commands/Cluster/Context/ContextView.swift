@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import Console
 internal import Model
 
 /// What may be shown of a context.
@@ -11,10 +12,10 @@ struct ContextView: Encodable {
     var token: String?
     var namespace: String?
 
-    init(_ context: Context, _ list: SavedContexts) {
+    init(_ context: Context, _ list: SavedContexts, _ terminal: Terminal) {
         (name, addresses, digest) = (context.name, context.shownAddresses, context.digest)
         namespace = context.namespace
-        isCurrent = list.current == context.name
+        isCurrent = list.active(terminal) == context.name
         token = context.token.flatMap { APIToken($0)?.id }
     }
 
@@ -30,4 +31,23 @@ struct ContextView: Encodable {
 
 extension Context {
     var shownAddresses: [String] { sshDestination.map { ["ssh://\($0)"] } ?? addresses }
+}
+
+extension SavedContexts {
+    /// The name of the context that commands use now.
+    func active(_ terminal: Terminal) -> String {
+        Target.override(in: terminal.environment)?.context ?? current ?? Context.local
+    }
+
+    /// Warns if an environment variable keeps commands from using the saved current context.
+    /// - Parameter isChosen: the user has just chosen it, so the warning is also for `local` and another socket.
+    func warnOfOverride(_ terminal: Terminal, isChosen: Bool = false) {
+        guard let (variable, context) = Target.override(in: terminal.environment) else { return }
+        let saved: String = current ?? Context.local, value: String = terminal.environment(variable) ?? ""
+        let isOtherSocket: Bool = variable == "HIVEMIND_SOCKET" && value != Target.defaultSocket
+        guard context != saved && (isChosen || current != nil) || isChosen && isOtherSocket else { return }
+        terminal.note(
+            "warning: \(variable) is set to `\(value.printable)` and overrides the context `\(saved)`; "
+                + "to use that context, run `unset \(variable)`")
+    }
 }

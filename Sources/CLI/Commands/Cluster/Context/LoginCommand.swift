@@ -43,13 +43,14 @@ package struct LoginCommand: AsyncParsableCommand {
             list.current = name
         }
         let list: SavedContexts = try file.read()
-        try output.show(json: Array(try JSON.encode(ContextView(context, list))), names: [name]) { _ in
+        try output.show(json: Array(try JSON.encode(ContextView(context, list, output.terminal))), names: [name]) { _ in
             "logged in to \(context.shownAddresses[0]) as \(who.role)\(who.name.isEmpty ? "" : " `\(who.name)`")\n"
         }
         if let session: Context.Session = context.session {
             let scope: String = who.namespace.map { "is limited to namespace `\($0)` and " } ?? ""
             output.note("the session \(scope)expires at \(session.expiresAt)")
         }
+        list.warnOfOverride(output.terminal, isChosen: true)
         output.next("status", "auth whoami")
     }
 }
