@@ -119,19 +119,12 @@ struct DeployTests {
         #expect(isSaid == (namespace == "b"), "\(result.err)")
     }
 
-    @Test(arguments: ["a.example.com", "a.example.com/api", "*.example.com"])
-    func `a domain of another namespace stops a deploy before it begins`(taken: String) async throws {
-        let route: WebRouteView = try Self.route(taken, app: "web", in: "b")
-        let identity = IdentityView(
-            kind: "socket", name: "root", token: nil, role: "admin", namespace: nil, expiresAt: nil, node: "alpha")
-        let daemon = FakeDaemon().on("GET /v1/routes", .ok(Sample.list(route))).on("GET /v1/whoami", .ok(identity))
-        let plain = await hivemind(
-            "app", "deploy", "web", "--image", "nginx", "--domain", "a.example.com", daemon: daemon)
-        let named = await hivemind(
-            "app", "deploy", "web", "--image", "nginx", "--domain", "a.example.com", "--namespace", "c", daemon: daemon)
-        #expect(plain.status == 7 && plain.err.contains("belongs to namespace `b`"), "\(plain.err)")
-        #expect(named.status == 7 && named.err.contains("belongs to namespace `b`"), "\(named.err)")
-        #expect(try daemon.written.isEmpty)
+    @Test func `a domain is part of the one request`() async throws {
+        let daemon = Self.daemon(Sample.rollout(.succeeded))
+        let words = ["app", "deploy", "web", "--image", "nginx", "--domain"]
+        #expect(await hivemind(words + ["not a domain"], daemon: daemon).status == 2)
+        #expect(await hivemind(words + ["a.example.com"], daemon: daemon).status == 0)
+        #expect(try daemon.written.map(\.domains) == [["a.example.com"]])
     }
 
     @Test func `blue-green and the command before a release go to the daemon, and what is kept is said`() async throws {

@@ -46,6 +46,15 @@ import Testing
         #expect(Set(daemon.log) == ["POST /v1/apps/web/plan"])
     }
 
+    @Test func `a plan starts with its grave losses`() {
+        var plan = Self.plan(Self.changed)
+        plan.losses = [
+            DeployLoss(.service, service: "db", name: "db", "the app loses its service `db`"),
+            DeployLoss(.setting, service: "web", name: "user", "`web` loses its user"),
+        ]
+        #expect(DeployPlan.text(plan, .plain).hasPrefix("warning: the app loses its service `db`\n\nSERVICE"))
+    }
+
     @Test func `what stops first says why, and what finds no node or image is named`() {
         var stopped = Self.changed
         stopped.interruption = .stoppedFirst
@@ -55,7 +64,7 @@ import Testing
         var lost = ServicePlanView(name: "db", action: .added, changes: [])
         lost.image = ImagePlanView(name: "db:1", reason: Reason(.imageNotFound, "nobody has `db:1`"))
         let gone = ServicePlanView(name: "old", action: .removed, changes: [])
-        let text = DeployPlan.text(Self.plan(lost, gone, stopped), [], .plain)
+        let text = DeployPlan.text(Self.plan(lost, gone, stopped), .plain)
         for words in [
             "service stops before its replacement starts: two must not write `/data`", "1 without a node",
             "web: no node has room",
@@ -64,7 +73,7 @@ import Testing
             #expect(text.contains(words), "\(text)")
         }
         let idle = ServicePlanView(name: "web", action: .unchanged, changes: [])
-        #expect(DeployPlan.text(Self.plan(idle), [], .plain).contains("nothing would change"))
+        #expect(DeployPlan.text(Self.plan(idle), .plain).contains("nothing would change"))
     }
 
     @Test func `a deploy with a plan asks whether it holds, and carries its id`() async throws {
@@ -103,7 +112,7 @@ import Testing
             .on("GET /v1/routes", .ok(ItemList<WebRouteView>(items: [], index: 1)))
         let file = directory.file("compose.yaml")
         let result = await hivemind("app", "plan", "-f", file, daemon: daemon)
-        #expect(result.status == 0 && result.out.contains("shop.example.com would route to web"), "\(result)")
+        #expect(result.status == 0 && result.out.contains("plan \(Self.id)"), "\(result)")
         #expect(!daemon.log.contains { $0.hasPrefix("PUT") })
         for more in [["--replicas", "3"], ["--image", "nginx"], ["--env", "A=1"], ["--domain", "a.example.com"]] {
             let both = await hivemind(["app", "plan", "-f", file] + more, daemon: daemon)

@@ -132,18 +132,15 @@ struct ServiceWordTests {
         }
     }
 
-    @Test func `a forced up replaces what is as the file says`() async throws {
+    @Test func `a forced up is one request`() async throws {
         try await inProject { directory, options in
             let app = try await deployed(options)
             let daemon = daemon(app)
-            for name in ["front", "db", "mail"] {
-                daemon.on("POST /v1/apps/web/restart?service=\(name)", .ok(app, status: 202, operation: "op1"))
-            }
             let result = await hivemind(
                 ["up", "--force-recreate", "--scale", "db=2"], daemon: daemon, options: options)
             #expect(result.status == 0, "\(result)")
-            let restarted = daemon.log.filter { $0.contains("/restart") }
-            #expect(restarted == ["front", "mail"].map { "POST /v1/apps/web/restart?service=\($0)" })
+            #expect(try daemon.written.map(\.recreate) == [["db", "front", "mail"]])
+            #expect(!daemon.log.contains { $0.contains("/restart") })
         }
     }
 

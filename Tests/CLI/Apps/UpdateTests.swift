@@ -198,43 +198,54 @@ struct UpdateTests {
     // MARK: Deploys
 
     @Test func `a deploy takes away what it does not name, and nothing that it names`() {
-        func losses(_ change: (inout ServiceSpec) -> Void) -> [Loss] {
+        func losses(_ change: (inout ServiceSpec) -> Void) -> [String] {
             var written = Self.full
             change(&written)
-            return Loss.all(from: [Self.full], to: [written])
+            return DeployLoss.between([Self.full], [written]).map { "\($0.kind): \($0.message)" }
         }
         #expect(losses { _ in } == [])
         #expect(
             losses {
                 $0.image = "nginx:1.28"; $0.imageDigest = nil; $0.replicas = 5; $0.environment["C"] = "3"
+                $0.user = "7"; $0.mounts[0].readOnly = true; $0.ports[0].hostPort = 8081
             } == [])
         #expect(losses { $0.ports[0].hostPort = nil } == [], "the daemon keeps the host port")
-        #expect(losses { $0.replicas = 1 } == [Loss(isGrave: true, text: "`web` scales down from 3 replicas to 1")])
-        #expect(losses { $0.ports.removeLast() } == [Loss(isGrave: true, text: "`web` loses port 8443:443/tcp")])
-        #expect(
-            losses { $0.mounts.removeFirst() } == [
-                Loss(isGrave: true, text: "`web` no longer mounts volume data on /data")
-            ])
-        #expect(
-            losses { $0.environment = [:] } == [
-                Loss(isGrave: false, text: "`web` loses the environment variables A, B")
-            ])
-        #expect(losses { $0.labels = [:] } == [Loss(isGrave: false, text: "`web` loses the label tier")])
-        #expect(losses { $0.resources.memoryBytes = nil } == [Loss(isGrave: false, text: "`web` loses its --memory")])
-        #expect(losses { $0.placement = nil } == [Loss(isGrave: false, text: "`web` loses its --constraint")])
-        #expect(losses { $0.health = nil } == [Loss(isGrave: false, text: "`web` loses its health check")])
-        #expect(losses { $0.command = nil } == [Loss(isGrave: false, text: "`web` loses its command")])
+        #expect(losses { $0.replicas = 1 } == ["replicas: `web` scales down from 3 replicas to 1"])
+        #expect(losses { $0.ports.removeLast() } == ["port: `web` loses port 8443:443/tcp"])
+        #expect(losses { $0.mounts.removeFirst() } == ["volume: `web` no longer mounts volume data on /data"])
+        #expect(losses { $0.mounts[0].source = .volume("new") } == losses { $0.mounts.removeFirst() })
+        #expect(losses { $0.environment = [:] } == ["setting: `web` loses the environment variables A, B"])
+        #expect(losses { $0.labels = [:] } == ["setting: `web` loses the label tier"])
+        #expect(losses { $0.resources.memoryBytes = nil } == ["setting: `web` loses its memory limit"])
+        #expect(losses { $0.placement = nil } == ["setting: `web` loses its placement constraints"])
+        #expect(losses { $0.health = nil } == ["setting: `web` loses its health check"])
+        #expect(losses { $0.command = nil } == ["setting: `web` loses its command"])
         let other = ServiceSpec(name: "db", image: "postgres")
         #expect(
-            Loss.all(from: [Self.full, other], to: [Self.full]) == [
-                Loss(isGrave: true, text: "the app loses its service `db`")
-            ])
+            DeployLoss.between([Self.full, other], [Self.full]).map(\.message) == ["the app loses its service `db`"])
         var global = other
         global.mode = .global
         #expect(
-            Loss.all(from: [global], to: [other]) == [
-                Loss(isGrave: true, text: "`db` changes from one replica on every node to 1 replica")
+            DeployLoss.between([global], [other]).map(\.message) == [
+                "`db` changes from one replica on every node to 1 replica"
             ])
+    }
+
+    @Test func `a declaration ends with its service, unless another service takes it over`() {
+        var old = Self.full, automation = ServiceAutomation()
+        automation.schedules = [DeclaredSchedule(name: "tidy", schedule: "0 3 * * *")]
+        automation.backups = [
+            DeclaredBackup(mount: "/data", rule: VolumeBackupRule(schedule: "0 4 * * *", directory: "/b"))
+        ]
+        automation.standbys = [DeclaredStandby(mount: "/data", everySeconds: 60, failover: .manual)]
+        automation.autoscale = AutoscaleRequest(min: 1, max: 3, cpuPercent: 70)
+        old.automation = automation
+        old.routes = [DeclaredRoute(address: "a.example", spec: WebRouteSpec(app: "web"))]
+        #expect(
+            DeployLoss.between([old], [Self.full]).map(\.kind) == [.backup, .standby, .schedule, .autoscaling, .route])
+        var renamed = old
+        renamed.name = "front"
+        #expect(DeployLoss.between([old], [renamed]).map(\.kind) == [.service, .volume, .volume, .autoscaling])
     }
 
     private static let short = [
@@ -263,20 +274,30 @@ struct UpdateTests {
             "a yes is about what was shown")
     }
 
-    @Test func `a deploy takes no replicas from a service that follows its use`() async throws {
+    @Test func `the daemon names the losses, and the flags excuse those that they ask for`() async throws {
         let there = ServiceSpec(name: "web", image: "x", replicas: 5)
-        for (max, warning) in [(10, nil), (4, "`web` scales down from 5 replicas to 4")] as [(Int, String?)] {
-            let rule = AutoscaleView(
-                app: ObjectKey(name: "web"), service: "web", AutoscaleRequest(min: 2, max: max, cpuPercent: 70),
-                replicas: 5)
-            let daemon = Self.daemon(Sample.app(of: there)).on(
-                "GET /v1/apps/web/autoscale", .ok(ItemList(items: [rule], index: 9)))
+        let fewer = DeployLoss.between([there], [ServiceSpec(name: "web", image: "x", replicas: 4)])
+        for (losses, flags, isAsked) in [([], [], false), (fewer, [], true), (fewer, ["--replicas", "4"], false)]
+            as [([DeployLoss], [String], Bool)]
+        {
+            var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
+            plan.losses = losses
+            let daemon = Self.daemon(Sample.app(of: there)).on("POST /v1/apps/web/plan", .ok(plan))
             let result = await hivemind(
-                "app", "deploy", "web", "--image", "y", daemon: daemon, options: .init(isTTY: true, answers: ["y"]))
-            #expect(result.status == 0, "\(result)")
-            #expect(result.err.contains("[y/N]") == (warning != nil), "\(result)")
-            if let warning { #expect(result.err.contains(warning), "\(result)") }
+                ["app", "deploy", "web", "--image", "y"] + flags, daemon: daemon,
+                options: .init(isTTY: true, answers: ["y"]))
+            #expect(result.status == 0 && result.err.contains("[y/N]") == isAsked, "\(result)")
+            #expect(result.err.contains("scales down from 5 replicas to 4") == isAsked, "\(result)")
         }
+    }
+
+    @Test func `a daemon of version 0.3.0 gets no request of which it would ignore a part`() async throws {
+        var plan = AppPlanView(id: "1", name: "web", namespace: "default", version: 41, services: [], warnings: nil)
+        plan.losses = nil
+        let daemon = Self.daemon(Sample.app(of: Self.full)).on("POST /v1/apps/web/plan", .ok(plan))
+        let result = await hivemind("app", "deploy", "web", "--image", "y", "--domain", "a.example.com", daemon: daemon)
+        #expect(result.status == 7 && result.err.contains("does not support routes"), "\(result)")
+        #expect(try daemon.written.isEmpty)
     }
 
     @Test func `nothing is asked when nothing is lost, or only settings`() async throws {
@@ -294,14 +315,12 @@ struct UpdateTests {
     @Test func `a volume that the image asks for is lost only by a deploy that gets none`() async throws {
         let mount = ImageVolumes.mounts(["/data"], for: ServiceSpec(name: "web", image: "x"), of: "web")
         let database = ServiceSpec(name: "web", image: "x", mounts: mount)
-        for (replicas, warning) in [
-            ("1", "keeps volume web-data on /data only if"), ("2", "no longer mounts volume web-data"),
-        ] {
+        for (replicas, warnings) in [("1", 0), ("2", 1)] {
             let result = await hivemind(
                 "app", "deploy", "web", "--image", "x", "--replicas", replicas,
                 daemon: Self.daemon(Sample.app(of: database)))
-            #expect(result.err.contains("warning: `web` \(warning)"), "\(result)")
-            #expect(result.err.ranges(of: "warning: `web`").count == 1, "\(result)")
+            #expect(
+                result.err.ranges(of: "warning: `web` no longer mounts volume web-data").count == warnings, "\(result)")
         }
     }
 
@@ -338,7 +357,7 @@ struct UpdateTests {
             func run(_ spec: ServiceSpec, _ options: FakeTerminal.Options) async -> (RunResult, changes: Int) {
                 let daemon = Self.daemon(Sample.app(of: spec)).on("POST /v1/apps/web/scale", .ok(Sample.app(of: spec)))
                 let result = await hivemind(words, daemon: daemon, options: options)
-                return (result, daemon.requests.filter { $0.method != "GET" }.count)
+                return (result, daemon.requests.filter { $0.method != "GET" && !$0.path.hasSuffix("/plan") }.count)
             }
             let (script, changes) = await run(one, .init())
             #expect(script.status == 0 && script.err.contains(text) && changes == 1, "\(script)")

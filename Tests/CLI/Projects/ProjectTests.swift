@@ -429,12 +429,11 @@ import Testing
         #expect(await changes().contains("nothing would change"), "the image asks for it then")
 
         // The same name, imported anew.
-        var running = spec, planned = ServicePlanView(name: spec.name, action: .changed, changes: [])
-        running.imageDigest = "sha256:a"
-        planned.image = ImagePlanView(name: spec.image, digest: "sha256:a")
-        #expect(UpCommand.newImages(of: [running], in: [planned]).isEmpty)
-        planned.image?.digest = "sha256:b"
-        #expect(UpCommand.newImages(of: [running], in: [planned]).map(\.to) == ["sha256:b"])
+        var (running, planned) = (spec, spec)
+        (running.imageDigest, planned.imageDigest) = ("sha256:a", "sha256:a")
+        #expect(try SpecChange.ofDeploy(from: [running], to: [planned]).isEmpty)
+        planned.imageDigest = "sha256:b"
+        #expect(try SpecChange.ofDeploy(from: [running], to: [planned]).map(\.to) == ["sha256:b"])
     }
 
     @Test func `a stale plan starts nothing beside a stopped service, and passes no dry run`() async throws {

@@ -184,7 +184,7 @@ import Testing
         ])
         let left = try removals.applied(to: service)
         #expect(left.secrets == nil && left.configs == nil)
-        let losses = Loss.all(from: [service], to: [left]).map(\.text)
+        let losses = DeployLoss.between([service], [left]).map(\.message)
         #expect(losses.contains("`web` loses the secret b in environment variable B"), "\(losses)")
     }
 }

@@ -202,6 +202,28 @@ class Declarations(NodeTest):
         self.assertNotIn(command, self.one.cli("cron", "ls").stderr + str(self.one.json("why", "news")))
         news.cli("down")
 
+    def test_losses_come_first_and_a_forced_up_is_one_release(self):
+        # The volume's name, `mall-web-data`, is the one that an image's volume would get.
+        mall = Project(self.one, "mall", volumes=["web-data:/data"], restart="always")
+        mall.file["volumes"] = {"web-data": {}}
+        mall.file["services"]["side"] = {"image": "web:1", "restart": "always"}
+        self.assertNotIn("image declares", mall.up().stderr)
+        tasks = mall.tasks()
+        mall.up("--force-recreate")
+        self.assertEqual((mall.get()["release"], set(tasks) & set(mall.tasks())), (2, set()))
+
+        del mall.web["volumes"]
+        losses = [
+            "warning: the app loses its service `side`",
+            "warning: `web` no longer mounts volume mall-web-data on /data",
+        ]
+        del mall.file["services"]["side"]
+        self.assertEqual(mall.up("web", "--dry-run").stdout.splitlines()[0], losses[1])
+        self.assertEqual(mall.up("--dry-run").stdout.splitlines()[:2], losses)
+        self.assertEqual(mall.cli("app", "plan").stdout.splitlines()[:2], losses)
+        self.assertEqual(mall.up().stderr.splitlines()[:2], losses)
+        mall.cli("down")
+
     def test_a_rejected_declaration_deploys_nothing(self):
         def token(*flags):
             made = self.one.json("auth", "token", "create", "--role", "operator", *flags)

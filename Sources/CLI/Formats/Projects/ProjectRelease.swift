@@ -41,16 +41,10 @@ package struct ProjectRelease: Sendable {
         let rest: [ServiceSpec] = ground.present.filter { service in
             !own.contains(service.name) && (!chosen.names.isEmpty || others.contains(service.name))
         }
-        services += rest
-        if !chosen.names.isEmpty {
-            // No service waits for one that was left out and has never run.
-            let all: Set<String> = Set(services.map(\.name))
-            for index in services.indices {
-                let needed = services[index].dependsOn?.filter { all.contains($0.service) } ?? []
-                services[index].dependsOn = needed.isEmpty ? nil : needed
-            }
-        }
         var request: PutAppRequest = PutAppRequest(services: services)
+        let keep: [String] = chosen.names.isEmpty ? others.sorted() : [PutAppRequest.allServices]
+        request.keep = keep.isEmpty ? nil : keep
+        if recreates, !ground.present.isEmpty { request.recreate = own.sorted() }
         request.pull = plan.pull.mapValues { pull ?? $0 }
         request.volumes = plan.volumeClaims
         let files: [AppFile] = plan.files.map {

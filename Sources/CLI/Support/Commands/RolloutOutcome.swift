@@ -18,8 +18,6 @@ package struct RolloutOutcome: Sendable {
     package var namedMounts: [String: Set<String>]
     /// The deploy writes a secret or a config, so it changes something even without a new release.
     package var changesFiles: Bool = false
-    /// A failed declaration is only a warning, also for a deploy.
-    package var toleratesDeclarations: Bool = false
 
     package init(
         client: Client, output: Output, app: String, verb: String, isWayBack: Bool = false,
@@ -95,7 +93,7 @@ package struct RolloutOutcome: Sendable {
             return output.next("app start \(app)")
         }
         if tellRest(view.value) { return }
-        let isStrict: Bool = verb == "deploy" && !toleratesDeclarations
+        let isStrict: Bool = verb == "deploy"
         if let ended, ended.notes != nil {
             try report(ended, isStrict: isStrict)
         } else if view.value.services.contains(where: { $0.spec.automation != nil }) {

@@ -5,7 +5,6 @@ package import ArgumentParser
 package import CommandSupport
 package import Console
 internal import Model
-internal import NetworkCommands
 package import Parse
 
 package struct AppDeploy: AsyncParsableCommand {
@@ -91,37 +90,46 @@ package struct AppDeploy: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let timeout = try wait.deadline()
-        let routes = try DeployedRoutes(domain, app: name)
+        let domains: [String]? = try Self.domains(domain)
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
-        try await routes.check(client)
-        let request = PutAppRequest(services: [spec], given: try routes.given())
-        if !dryRun { try await routes.checkPorts(client, of: [spec]) { request } }
-        var planned = DeployPlan(app: name, request: request)
-        // A daemon that knows no plans refuses here, and not by deploying all the same.
-        if let plan { _ = try await planned.ask(client, holding: plan) }
-        if dryRun {
-            planned.routes = try await routes.due(client).map(\.route)
-            return try await planned.show(client, output, next: "app deploy \(name) …")
-        }
-        let current = try await CurrentApp.find(name, client)
-        let headers = try DeployReview(
-            app: name, spec: try await current?.keepingScale(spec, client) ?? spec,
-            change: ServiceChange(service, made: spec), current: current
-        ).settle(terminal, yes: yes || plan != nil)
+        var request = PutAppRequest(services: [spec], canary: canary)
+        request.domains = domains
+        let planned = DeployPlan(app: name, request: request)
+        if dryRun { return try await planned.strict.show(client, output, holding: plan, next: "app deploy \(name) …") }
+        var review = DeployReview(
+            app: name, request: request, change: ServiceChange(service, made: spec),
+            current: try await CurrentApp.find(name, client))
+        let login = LoginHandover(client: client, terminal: terminal), isConfirmed = yes || plan != nil
+        // An older daemon would ignore the plan's ID and the domains, so it must refuse here.
+        let checked: AppPlanView? =
+            plan != nil || domains != nil || review.needsPlan(terminal, yes: isConfirmed)
+            ? try await planned.check(client, holding: plan, login: login, timeout: timeout) : nil
+        let headers = try review.settle(checked, terminal, yes: isConfirmed)
         let answer: Answer<AppView>
         do {
-            answer = try await LoginHandover(client: client, terminal: terminal).retrying { [plan] in
+            answer = try await login.retrying { [plan, request] in
                 try await client.call(
-                    AppAPI.put, name, query: [("plan", plan)],
-                    body: plan == nil ? PutAppRequest(services: [spec], canary: canary) : request, headers: headers,
-                    timeout: timeout)
+                    AppAPI.put, name, query: [("plan", plan)], body: request, headers: headers, timeout: timeout)
             }
         } catch let error as CLIError {
             throw await ImageProblem.deployError(error, app: name, client: client)
         }
-        let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        try review.report(answer.value, terminal)
+        var outcome = RolloutOutcome(client: client, output: output, app: name, verb: "deploy")
+        outcome.namedMounts = [name: Set(spec.mounts.map(\.target))]
         if canary != nil, domain.isEmpty { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)
+    }
+
+    /// The values of `--domain`, for `PutAppRequest.domains`.
+    static func domains(_ texts: [String]) throws(CLIError) -> [String]? {
+        do throws(Problem) {
+            for text in texts { _ = try WebAddress(text) }
+        } catch {
+            throw CLIError.usage(
+                "invalid --domain: \(error.detail)", hint: error.hint ?? "use a domain such as shop.example.com")
+        }
+        return texts.isEmpty ? nil : texts
     }
 
     /// Does what `hivemind up` does with the same flags.

@@ -6,7 +6,6 @@ internal import CommandSupport
 internal import Compose
 internal import Console
 internal import Model
-internal import NetworkCommands
 internal import Parse
 internal import Projects
 
@@ -75,12 +74,11 @@ struct AppPlan: AsyncParsableCommand {
             return try await planProject(client, output)
         }
         let name = try app.required()
-        let routes = try DeployedRoutes(domain, app: name)
+        let domains: [String]? = try AppDeploy.domains(domain)
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
-        try await routes.check(client)
-        let request = PutAppRequest(services: [spec], given: try routes.given())
-        let plan = DeployPlan(app: name, request: request, routes: try await routes.due(client).map(\.route))
-        try await plan.show(client, output, next: "app deploy \(name) …")
+        var request = PutAppRequest(services: [spec])
+        request.domains = domains
+        try await DeployPlan(app: name, request: request).show(client, output, next: "app deploy \(name) …")
     }
 
     private func planProject(_ client: Client, _ output: Output) async throws {
@@ -89,12 +87,8 @@ struct AppPlan: AsyncParsableCommand {
             directory: nil)
         let deploy = try await ProjectDeploy(
             try source.load(output.terminal), client, isSocket: try global.isSocket(output.terminal))
-        try deploy.plan.refuse()
-        let routes = DeployedRoutes(deploy.plan)
-        try await routes.check(client)
-        let plan = DeployPlan(
-            app: deploy.plan.app, request: try await deploy.request(client),
-            routes: try await routes.due(client).map(\.route))
+        try deploy.release.check()
+        let plan = DeployPlan(app: deploy.plan.app, request: try await deploy.request(client))
         let isPlain =
             file.isEmpty && service.envFile.isEmpty && profile.isEmpty && projectName == nil
             && app.name == nil && app.nameOption == nil

@@ -51,6 +51,7 @@ package struct AppRollback: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let name = try await AppWords.app(word, client)
         let answer = try await client.call(AppAPI.rollback, name, body: RollbackRequest(to: to))
+        terminal.warn(of: (answer.value.losses ?? []).filter(\.isGrave))
         if answer.operation != nil { await Self.tell(of: name, client, output) }
         for gap in answer.value.warnings ?? [] where gap.code == .rolledBack {
             output.note("warning: \(gap.message.printable)")

@@ -74,11 +74,14 @@ struct AppUpdate: AsyncParsableCommand {
         }
         if dryRun {
             try update.refuseShare()
-            let (_, _, services) = try await changed(change, name, client)
-            let plan = DeployPlan(app: name, request: PutAppRequest(services: services))
-            return try await plan.show(client, output, next: nil)
+            let (app, index, services) = try await changed(change, name, client)
+            var plan = DeployPlan(app: name, request: PutAppRequest(services: services))
+            plan.isExactSize = services[index].resources != app.services[index].resources
+            return try await plan.strict.show(client, output, next: nil)
         }
         let answer = try await write(change, canary, to: name, client, terminal, timeout: try wait.deadline())
+        // The flags name the replicas and settings that they change.
+        terminal.warn(of: (answer.value.losses ?? []).filter { $0.isGrave && $0.kind != .replicas })
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "update")
         if canary != nil { await outcome.tellUnjudgedCanary(answer.value) }
         try await outcome.finish(answer, wait: wait, started: started)

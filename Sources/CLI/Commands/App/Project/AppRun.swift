@@ -125,9 +125,9 @@ struct AppRun: AsyncParsableCommand {
                     + "`hivemind run`"
             )
         }
-        try plan.refuse("nothing was run")
+        let chosen: ChosenServices = try ChosenServices([service], takesDependencies: false, scale: [])
+        try ProjectRelease(project, on: ground, chosen: chosen).check("nothing was run")
         let spec = try spec(from: given, of: plan.app, command: command, terminal)
-        try await plan.checkVolumes(client)
         let needs = RunNeeds(service: given.name, project: project, plan: whole)
         var isUp = current != nil
         if !noDeps, try await start(needs, current, source, client, terminal) { isUp = true }

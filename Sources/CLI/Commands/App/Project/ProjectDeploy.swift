@@ -6,20 +6,19 @@ internal import Compose
 internal import Console
 internal import FeatureAPI
 internal import Model
-internal import NetworkCommands
 internal import Projects
 
-/// What `hivemind up` sends for a project to the cluster as it is now.
+/// Reads what the translation of a project needs to know of the cluster, and completes its request for the API.
 struct ProjectDeploy: Sendable {
     let project: Project
-    let plan: ProjectPlan
-    /// With those that stay as they are.
-    let services: [ServiceSpec]
-    /// Names of services that are there and not what this is about: of other profiles, or not chosen.
-    let kept: Set<String>
+    let release: ProjectRelease
     let current: CurrentApp?
-    /// By service: when its registry is asked.
-    let policies: [String: PullPolicy]
+    /// Without files, which `FileUploads` adds.
+    let base: PutAppRequest
+    /// Set if `base` was merged here with this version of the app.
+    let mergedVersion: UInt64?
+
+    var plan: ProjectPlan { release.plan }
 
     init(
         _ project: Project, _ client: Client, isSocket: Bool, chosen: ChosenServices = ChosenServices(),
@@ -29,61 +28,44 @@ struct ProjectDeploy: Sendable {
         let current = try await CurrentApp.find(ObjectName.make(project.name), client)
         var ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: isSocket, present: current)
         ground.renewsAnonymousVolumes = renewsAnonymousVolumes
-        var plan = try chosen.plan(ProjectPlan(project, on: ground), of: project)
-        if let current, !recreates { try await plan.keepUnchangedOldForms(of: current, project: project.name, client) }
-        self.plan = plan
-        policies = plan.pull.mapValues { pull ?? $0 }
-        var services = plan.services
-        for index in services.indices { services[index].labels[OriginLabel.compose] = project.name }
-        // What another profile has brought up goes on, as with Docker.
-        let others = Set(project.leftOut.map { ObjectName.make($0) })
-        let mine = Set(services.map(\.name))
-        let rest = (current?.services ?? []).filter { service in
-            !mine.contains(service.name) && (!chosen.names.isEmpty || others.contains(service.name))
-        }
-        services += rest
-        if !chosen.names.isEmpty {
-            // The others are written back as they are.
-            try current?.checkThatAllIsKnown()
-            // What was left out and never ran is waited for by nobody.
-            let there = Set(services.map(\.name))
-            for index in services.indices {
-                let needed = services[index].dependsOn?.filter { there.contains($0.service) } ?? []
-                services[index].dependsOn = needed.isEmpty ? nil : needed
+        for name in ProjectRelease.comparedConfigs(of: project, on: ground) {
+            do { ground.configs[name] = try await client.call(ConfigAPI.get, name).value.data } catch let error
+                as CLIError
+                where error.exit == .notFound
+            {
+                continue
             }
         }
-        kept = Set(rest.map(\.name))
-        self.services = services
-        self.current = current
+        let release = try ProjectRelease(project, on: ground, chosen: chosen, pull: pull, recreates: recreates)
+        var base: PutAppRequest = release.request
+        base.files = nil
+        mergedVersion = try await base.mergeForOlderCluster(over: current, of: release.plan.app, client)
+        (self.release, self.base, self.current) = (release, base, current)
     }
 
     /// Services that are stopped and are to stay so: a release starts all of an app.
-    var resting: [String] { kept.intersection(current?.stopped ?? []).sorted() }
+    var resting: [String] { release.kept.intersection(current?.stopped ?? []).sorted() }
 
-    /// For a plan: also what is made before the deploy, and after it.
-    /// - Parameter builds: the images that are built first; nil for those that are missing.
+    /// The request for a plan, which also describes the images that are built before the deploy.
+    /// - Parameter builds: nil for the images that are missing.
     func request(_ client: Client, builds: [ImageBuild]? = nil) async throws -> PutAppRequest {
-        var given = try DeployedRoutes(plan).given()
+        var request: PutAppRequest = base
+        request.given = [:]
         let open = if let builds { builds } else { try await plan.openBuilds(client, all: false) }
-        for image in open { given["image/\(image.image)"] = "built" }
-        var request = PutAppRequest(services: services, given: given)
-        request.pull = policies
-        request.volumes = plan.volumeClaims
+        for image in open { request.given?["image/\(image.image)"] = "built" }
         try await FileUploads(files: plan.files).describe(in: &request, client)
         return request
     }
 
-    /// Finds every refusal of the deploy before anything is built or written. A dry run and the real one share it.
-    /// - Parameter id: of an earlier plan that must still hold.
-    /// - Returns: nil if the daemon is too old to make plans.
-    func check(
-        _ request: PutAppRequest, holding id: String?, _ client: Client, login: LoginHandover?, timeout: Duration
-    ) async throws -> AppPlanView? {
-        try await plan.checkVolumes(client)
-        let routes = DeployedRoutes(plan)
-        try await routes.check(client)
-        try await routes.checkPorts(client, of: services) { request }
-        return try await DeployPlan(app: plan.app, request: request)
-            .check(client, holding: id, login: login, timeout: timeout)
+    /// The daemon's losses and changes, or an estimate if it has given none.
+    func outcome(of planned: AppPlanView?) throws -> (losses: [DeployLoss], changes: [SpecChange]) {
+        let estimate = try DeployEstimate(base, of: plan.app, over: current, plan: planned)
+        guard let planned else { return (estimate.losses, estimate.changes) }
+        // The daemon hides the values of environment variables, which `up --dry-run -o json` shows.
+        let changes: [SpecChange] = (planned.changes ?? planned.services.flatMap(\.changes)).map { change in
+            guard change.isOfEnvironment else { return change }
+            return estimate.changes.first { ($0.service, $0.field) == (change.service, change.field) } ?? change
+        }
+        return (planned.losses ?? estimate.losses, changes)
     }
 }

@@ -11,22 +11,6 @@ internal import Projects
 
 /// What has to be there before services of a project run.
 extension ProjectPlan {
-    /// - Parameter outcome: what the refusal means: `nothing was deployed`.
-    /// - Throws: `CLIError` of wrong use with every key that cannot be.
-    func refuse(_ outcome: String = "nothing was deployed") throws(CLIError) {
-        guard !refused.isEmpty else { return }
-        let lines = refused.prefix(20).map { String(UpCommand.text($0).dropFirst("note: ".count)) }
-        let isUnset = refused.allSatisfy { $0.remedy == .setVariable }
-        let needsImport = refused.allSatisfy { $0.remedy == .importVolume }
-        let other =
-            needsImport
-            ? "run the `volume import` command above; the Compose file does not need to change"
-            : "edit the Compose file, or add an override file: -f compose.yaml -f override.yaml"
-        throw .usage(
-            "\(outcome): \(lines.joined(separator: "\n"))",
-            hint: isUnset ? "set the environment variable in the shell or in the .env file" : other)
-    }
-
     /// Images that would be made now: all, or those the node lacks.
     func openBuilds(_ client: Client, all: Bool) async throws -> [ImageBuild] {
         guard !all, !builds.isEmpty else { return builds }
@@ -42,20 +26,6 @@ extension ProjectPlan {
             terminal.note("building \(image.image.printable)")
             _ = try await image.run(client, terminal)
         }
-    }
-
-    /// - Throws: `notFound` for an external volume that nobody has made.
-    func checkVolumes(_ client: Client) async throws {
-        guard !externalVolumes.isEmpty else { return }
-        let there = try await client.call(VolumeAPI.list)
-        let names = there.value.items.map(\.name)
-        guard
-            let missing = externalVolumes.first(where: { name in
-                !names.contains { ReplicaVolumes.stands(name, for: $0) }
-            })
-        else { return }
-        throw CLIError(
-            .notFound, "external volume `\(missing)` does not exist", hint: "hivemind volume create \(missing)")
     }
 
     /// Paths that are mounted and not there, as Docker does it.

@@ -33,7 +33,7 @@ struct ModelServeDiff: AsyncParsableCommand {
         for index in shown.services.indices {
             shown.services[index].changes.removeAll { $0.field == "label \(ServedModelLabel.key)" }
         }
-        try output.show(json: answer.body, names: [shown.id]) { DeployPlan.text(shown, [], $0) }
+        try output.show(json: answer.body, names: [shown.id]) { DeployPlan.text(shown, $0) }
         for warning in shown.warnings ?? [] { output.note("warning: \(warning.message.printable)") }
     }
 }

@@ -56,35 +56,20 @@ package struct CurrentApp: Sendable {
         }
     }
 
-    /// A deploy says what runs, and not how many of a service that follows its use.
-    /// - Returns: the spec with the replicas that it would come to have.
-    package func keepingScale(_ spec: ServiceSpec, _ client: Client) async throws -> ServiceSpec {
-        // Fewer ones alone are worth the question.
-        guard let present = services.first(where: { $0.name == spec.name }), !present.isGlobal, !spec.isGlobal,
-            spec.replicas < present.replicas
-        else { return spec }
-        var rules: [AutoscaleView] = []
-        do {
-            let answer = try await client.call(AppAPI.getAutoscale, name)
-            rules = answer.value.items
-        } catch let error as CLIError where error.exit == .notFound {}  // An older daemon has none.
-        guard let rule = rules.first(where: { $0.service == spec.name }) else { return spec }
-        var kept = spec
-        kept.replicas = min(max(present.replicas, rule.min), rule.max)
-        return kept
-    }
-
     /// Whether a mount is of a volume that the service's image asked for.
     package func isOfImage(_ mount: MountSpec, _ service: String) -> Bool {
         ImageVolumes.made(mount, service: service, app: name, formerly: formerNames)
     }
 
-    /// Volumes that are named as if an image had asked for them. Only `VolumeView.anonymous` tells whether one has.
+    /// Volumes that an image asked for and that still have their generated name. Only `VolumeView.anonymous` tells
+    /// whether one was also created for the image.
     package var imageVolumes: [String] {
         services.flatMap { service in
             service.mounts.compactMap { mount -> String? in
                 guard case .volume(let name) = mount.source, isOfImage(mount, service.name) else { return nil }
-                return name
+                var unmarked: MountSpec = mount
+                unmarked.fromImage = nil
+                return isOfImage(unmarked, service.name) ? name : nil
             }
         }
     }

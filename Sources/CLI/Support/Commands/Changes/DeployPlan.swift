@@ -3,24 +3,35 @@ package import APIClient
 package import APIModel
 package import Console
 package import Model
-package import Projects
 
 /// What a deploy would do: asked of the daemon, and shown.
 package struct DeployPlan: Sendable {
     package let app: String
-    package let request: PutAppRequest
-    /// Domains that would lead to it.
-    package var routes: [ProjectRoute]
+    package private(set) var request: PutAppRequest
+    /// As `exact_size` of the deploy.
+    package var isExactSize: Bool = false
 
-    package init(app: String, request: PutAppRequest, routes: [ProjectRoute] = []) {
+    package init(app: String, request: PutAppRequest) {
         self.app = app
         self.request = request
-        self.routes = routes
     }
 
     /// - Parameter id: of an earlier plan; the daemon refuses when that does not hold any more.
-    package func ask(_ client: Client, holding id: String? = nil) async throws -> Answer<AppPlanView> {
-        try await client.call(AppAPI.plan, app, query: [("plan", id)], body: request)
+    package func ask(_ client: Client, holding id: String? = nil, timeout: Duration = .seconds(60)) async throws
+        -> Answer<AppPlanView>
+    {
+        let query: [(String, String?)] = [("plan", id), ("exact_size", isExactSize ? "true" : nil)]
+        let answer: Answer<AppPlanView> = try await client.call(
+            AppAPI.plan, app, query: query, body: request, timeout: timeout)
+        if answer.value.losses == nil { try request.rejectForOlderDaemon() }
+        return answer
+    }
+
+    /// The same plan, but a missing image or too little capacity is an error, as in the deploy.
+    package var strict: DeployPlan {
+        var plan: DeployPlan = self
+        plan.request.strict = true
+        return plan
     }
 
     /// Fails as the deploy would fail, and changes nothing.
@@ -29,10 +40,8 @@ package struct DeployPlan: Sendable {
     package func check(
         _ client: Client, holding id: String? = nil, login: LoginHandover?, timeout: Duration
     ) async throws -> AppPlanView? {
-        var strict = request
-        strict.strict = true
-        let ask: @Sendable () async throws -> Answer<AppPlanView> = { [app, strict] in
-            try await client.call(AppAPI.plan, app, query: [("plan", id)], body: strict, timeout: timeout)
+        let ask: @Sendable () async throws -> Answer<AppPlanView> = { [strict] in
+            try await strict.ask(client, holding: id, timeout: timeout)
         }
         do {
             guard let login else { return try await ask().value }
@@ -41,26 +50,41 @@ package struct DeployPlan: Sendable {
             // Released wording: daemons up to version 0.2.0 send no cause.
             let isUnknownPath = error.cause == .unknownPath || error.message.hasPrefix("there is nothing at ")
             // Only a daemon without the route for plans answers like this.
-            if id == nil, error.exit == .notFound, isUnknownPath { return nil }
-            throw await ImageProblem.deployError(error, app: app, client: client)
+            guard id == nil, error.exit == .notFound, isUnknownPath else {
+                throw await ImageProblem.deployError(error, app: app, client: client)
+            }
+            if request.newerFeature != nil, await client.featureLevel() ?? .newest < .level7 {
+                try request.rejectForOlderDaemon()
+            }
+            return nil
         }
     }
 
     /// - Parameter command: does it, without `hivemind` and the plan's id; nil for a verb that takes none.
-    package func show(_ client: Client, _ output: Output, next command: String?) async throws {
-        let answer = try await ask(client)
+    package func show(_ client: Client, _ output: Output, holding id: String? = nil, next command: String?) async throws
+    {
+        let answer = try await ask(client, holding: id)
         let plan = answer.value
-        try output.show(json: answer.body, names: [plan.id]) { Self.text(plan, routes, $0) }
+        try output.show(json: answer.body, names: [plan.id]) { Self.text(plan, $0) }
         for warning in plan.warnings ?? [] { output.note("warning: \(warning.message.printable)") }
         if let command { output.next("\(command) --plan \(plan.id)") }
     }
 
     // MARK: - For people
 
-    package static func text(_ plan: AppPlanView, _ routes: [ProjectRoute], _ style: Style) -> String {
+    /// The first lines of every plan. The table of changes shows the lesser losses.
+    package static func text(_ losses: [DeployLoss]) -> String {
+        let lines: [String] = losses.filter(\.isGrave).map { "warning: \($0.message.printable)\n" }
+        return lines.isEmpty ? "" : lines.joined() + "\n"
+    }
+
+    package static func text(_ plan: AppPlanView, _ style: Style) -> String {
         let isIdle = plan.services.allSatisfy { $0.action == .unchanged && $0.nodes.allSatisfy { $0.starts == 0 } }
         var text = ""
-        if isIdle, routes.isEmpty {
+        // Such as new credentials for a backup, which no service reads.
+        let others: [SpecChange] = (plan.changes ?? []).filter { isIdle || $0.field.hasPrefix("route ") }
+            .filter { change in !plan.services.contains { $0.changes.contains(change) } }
+        if isIdle, others.isEmpty {
             text = "app `\(plan.name)` is up to date: nothing would change\n"
         } else {
             text = Table(
@@ -72,16 +96,14 @@ package struct DeployPlan: Sendable {
                     ]
                 }
             ).rendered(style)
-            let rows = plan.services.flatMap(fields)
+            let rows = plan.services.flatMap(fields) + others.map(row)
             if !rows.isEmpty {
                 text += "\n" + Table(["SERVICE", "FIELD", "IS", "WOULD BE"], rows).rendered(style)
             }
         }
-        let lines =
-            plan.services.compactMap(missing)
-            + routes.map { "\($0.address) would route to \($0.spec.service ?? plan.name)" }
+        let lines = plan.services.compactMap(missing)
         if !lines.isEmpty { text += "\n" + lines.map { "\($0.printable)\n" }.joined() }
-        return text + "\nplan \(plan.id)\n"
+        return Self.text(plan.losses ?? []) + text + "\nplan \(plan.id)\n"
     }
 
     private static func paint(_ action: ServicePlanView.Action) -> Paint {
@@ -132,19 +154,30 @@ package struct DeployPlan: Sendable {
 
     /// Of a new service what others notice; all the rest is in the JSON.
     private static func fields(_ service: ServicePlanView) -> [[Cell]] {
-        let told = ["image", "replicas", "port ", "volume "]
+        let told = ["image", "replicas", "port ", "route ", "volume "]
         return service.changes.filter { change in
             switch service.action {
             case .removed: false
             case .added: told.contains { change.field == $0 || $0.hasSuffix(" ") && change.field.hasPrefix($0) }
             case .changed, .restarted, .unchanged: true
             }
-        }.map { [Cell(service.name), Cell($0.field), Cell($0.from, .bad), Cell($0.to, .good)] }
+        }.map(row)
+    }
+
+    private static func row(_ change: SpecChange) -> [Cell] {
+        [Cell(change.service), Cell(change.field), Cell(change.from, .bad), Cell(change.to, .good)]
     }
 
     private static func missing(_ service: ServicePlanView) -> String? {
         if let reason = service.image?.reason { return "\(service.name): \(reason.message)" }
         guard service.unplaced > 0, let reason = service.reason else { return nil }
         return "\(service.name): \(reason.message)"
+    }
+}
+
+extension Terminal {
+    /// Prints the losses of a deploy that have not been printed yet.
+    package func warn(of losses: [DeployLoss], besides shown: [DeployLoss] = []) {
+        for loss in losses where !shown.contains(loss) { note("warning: \(loss.message.printable)") }
     }
 }

@@ -1,49 +1,67 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIClient
+package import APIModel
 internal import BaseText
 package import Console
-package import Model
+internal import Model
 
-/// What a deploy would do to the app that is there, said before it happens.
+/// Shows what `app deploy` removes from the app that is there, and asks before it on a terminal.
 package struct DeployReview: Sendable {
-    package let app: String
-    package let losses: [Loss]
-    private let writes: SharedWrites
+    private let app: String
+    private let request: PutAppRequest
     private let current: CurrentApp?
+    private let writes: SharedWrites
+    /// The losses that the flags ask for, such as fewer replicas: an update with the same flags has them too.
+    private let intended: [DeployLoss]
+    /// Nil until they have been shown.
+    private var shown: [DeployLoss]?
 
-    /// - Parameter change: made of the same flags as `spec`.
-    package init(app: String, spec: ServiceSpec, change: ServiceChange, current: CurrentApp?) {
+    /// - Parameter change: made of the same flags as the only service of `request`.
+    package init(app: String, request: PutAppRequest, change: ServiceChange, current: CurrentApp?) {
         self.app = app
+        self.request = request
         self.current = current
-        let services = current?.services ?? []
-        let there = services.first { $0.name == spec.name }
-        var written = ServiceChange.normalised(spec)
-        // The daemon mounts them again where the image declares a volume, unless the deploy is one that gets none. Whether it
-        // does is not known here, and one mounted by hand may have the same name.
-        let declared = there?.mounts.filter { current?.isOfImage($0, spec.name) == true } ?? []
-        let again = ImageVolumes.mounts(declared.map(\.target), for: written, of: app, kept: declared)
-        written.mounts += again
-        losses =
-            Loss.all(from: services.map { $0.name == spec.name ? change.applied(to: $0) : $0 }, to: [written])
-            + again.map {
-                Loss(
-                    isGrave: false,
-                    text: "`\(spec.name)` keeps \(Format.mount($0)) only if its image declares a volume there")
-            }
-        writes = SharedWrites(from: there, to: written)
+        let spec: ServiceSpec = request.services[0]
+        let there: ServiceSpec? = current?.services.first { $0.name == spec.name }
+        intended = there.map { DeployLoss.between([$0], [change.applied(to: $0)]) } ?? []
+        writes = SharedWrites(from: there, to: ServiceChange.normalised(spec))
     }
+
+    /// Whether `settle` needs a plan. Without a question, the answer of the deploy names the losses soon enough.
+    package func needsPlan(_ terminal: Terminal, yes: Bool) -> Bool { current != nil && !yes && terminal.canAsk }
 
     /// Warns, and asks on a terminal about what is grave.
     /// - Returns: headers for the write: a yes is about the app as it was shown.
     /// - Throws: `CLIError` after a no.
-    package func settle(_ terminal: Terminal, yes: Bool) throws(CLIError) -> [String: String] {
-        for loss in losses { terminal.note("warning: \(loss.text.printable)") }
-        if !losses.isEmpty { terminal.note("hint: \(way(terminal).printable)") }
-        let isAsking = losses.contains(where: \.isGrave) && !yes && terminal.canAsk
+    package mutating func settle(_ plan: AppPlanView?, _ terminal: Terminal, yes: Bool) throws -> [String: String] {
+        var isAsking: Bool = false
+        if needsPlan(terminal, yes: yes) {
+            let losses: [DeployLoss] =
+                try plan?.losses ?? DeployEstimate(request, of: app, over: current, plan: plan).losses
+            show(losses, terminal)
+            shown = losses
+            isAsking = losses.contains { $0.isGrave && !isIntended($0) }
+        }
         try terminal.warn(of: writes, before: "deploy `\(app)` anyway", yes: yes || isAsking)
         guard isAsking, let current else { return [:] }
         try terminal.confirm("deploy `\(app)` anyway", yes: false)
-        return ["If-Match": "\"\(current.version)\""]
+        return ["If-Match": "\"\(plan?.version ?? current.version)\""]
+    }
+
+    /// Prints the losses of the accepted deploy that `settle` has not shown.
+    package func report(_ answer: AppView, _ terminal: Terminal) throws {
+        guard answer.losses != nil || shown == nil else { return }
+        let losses: [DeployLoss] = try answer.losses ?? DeployEstimate(request, of: app, over: current).losses
+        show(losses.filter { shown?.contains($0) != true }, terminal)
+    }
+
+    private func isIntended(_ loss: DeployLoss) -> Bool {
+        intended.contains { ($0.kind, $0.service, $0.name) == (loss.kind, loss.service, loss.name) }
+    }
+
+    /// A volume that is unmounted is named even if a flag replaces it.
+    private func show(_ losses: [DeployLoss], _ terminal: Terminal) {
+        terminal.warn(of: losses.filter { $0.kind == .volume || !isIntended($0) })
+        if !losses.allSatisfy(isIntended) { terminal.note("hint: \(way(terminal).printable)") }
     }
 
     /// The command that keeps what would be lost.

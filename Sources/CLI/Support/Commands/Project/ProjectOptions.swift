@@ -152,9 +152,14 @@ extension ProjectPlan.Ground {
             && (mounts.contains { $0.kind == .bind } || project.volumes.contains { !$0.driverOptions.isEmpty })
         ground.level = await client.featureLevel() ?? .newest
         if hasPaths { ground.copiesFiles = ground.level >= .level6 }
-        if hasPaths || mounts.contains(where: { $0.kind == .volume && $0.source == nil }) {
-            let namespace = client.namespace ?? ObjectKey.defaultNamespace
+        let hasAnonymous: Bool = mounts.contains { $0.kind == .volume && $0.source == nil }
+        if hasPaths || hasAnonymous || project.volumes.contains(where: \.isExternal) {
             let volumes = try await client.call(VolumeAPI.list).value.items
+            var namespace: String = client.namespace ?? ObjectKey.defaultNamespace
+            // A token may be limited to a namespace that the command does not name.
+            if client.namespace == nil, volumes.contains(where: { $0.namespace != namespace }) {
+                namespace = try await client.call(TokenAPI.whoAmI).value.namespace ?? namespace
+            }
             ground.volumes = Set(volumes.filter { $0.namespace == namespace }.map(\.name))
         }
         return ground

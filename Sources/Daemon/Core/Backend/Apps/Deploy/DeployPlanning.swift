@@ -32,9 +32,14 @@ extension Deployer {
         if !outlook.changedFiles.isEmpty { view.changedFiles = outlook.changedFiles.map(\.description) }
         let release: [ServiceSpec] = outlook.picture.services.filter { !$0.removed }.map(\.deployed)
         view.losses = try await losses(of: deploy, release: release)
-        view.changes =
-            try SpecChange.ofDeploy(from: deploy.present, to: release).map(PlannedServices.masked)
-            + Self.contents(of: deploy, outlook)
+        var changes: [SpecChange] = try SpecChange.ofDeploy(from: deploy.present, to: release).map(
+            PlannedServices.masked)
+        changes += Self.contents(of: deploy, outlook)
+        changes += try await routesOutsideRelease(of: deploy)
+        changes += view.services.filter { $0.action == .restarted }.map {
+            SpecChange(service: $0.name, field: "tasks", from: nil, to: "replaced")
+        }
+        view.changes = changes
         return view
     }
 
@@ -43,6 +48,7 @@ extension Deployer {
         for file in deploy.request.files ?? [] where file.shared != true && given["\(file.key)"] == nil {
             given["\(file.key)"] = file.data.map { PutAppRequest.mark(of: $0.bytes) }
         }
+        if let domains = deploy.request.domains { given["domains"] = domains.sorted().joined(separator: ",") }
         if let names = deploy.command.recreate { given["recreate"] = names.joined(separator: ",") }
         return try outlook.facts(
             asked: deploy.asked, given, chosen: deploy.command.spec, salt: backend.identity.clusterID)
@@ -79,6 +85,22 @@ extension Deployer {
         return Set(written + outlook.changedFiles).sorted().map {
             SpecChange(service: "-", field: "\($0.kind.rawValue) \($0.name)", from: nil, to: "new content")
         }
+    }
+
+    /// Below feature level 7, routes are not part of the services.
+    private func routesOutsideRelease(of deploy: PreparedDeploy) async throws -> [SpecChange] {
+        var changes: [SpecChange] = []
+        for case .putWebRoute(let route) in deploy.routes.changes {
+            let known: WebRouteSpec? = try await backend.state.read { try $0.webRoute(route.address)?.spec }
+            guard known != route.spec else { continue }
+            func target(_ spec: WebRouteSpec) -> String { "\(spec.app)/\(spec.service ?? spec.app)" }
+            changes.append(
+                SpecChange(
+                    service: route.spec.service ?? route.spec.app, field: "route \(route.address)",
+                    from: known.map(target),
+                    to: target(route.spec)))
+        }
+        return changes
     }
 
     /// The images by name, each with the nodes that have it.
