@@ -141,6 +141,9 @@ struct MountMapping: Sendable {
             return nil
         }
         if let absent = ground.absent { return bind(mount, source, without: absent) }
+        if let folder = ground.uploaded, !"\(source)/".hasBytePrefix("\(folder)/") {
+            return bind(mount, source, without: folder)
+        }
         let kind = ground.files.kind(source)
         if ground.isThisMachine || Self.isCommon(source) {
             if kind == .missing {

@@ -13,6 +13,8 @@ package struct ProjectPlan: Sendable {
         package var files: LocalFiles
         /// The project's directory, where it came without what is in it.
         package var absent: String?
+        /// The directory of an uploaded archive. A mount outside it is a path of the nodes.
+        package var uploaded: String?
         /// Services of the app's present release: what they have on volumes is not to be lost.
         package var present: [ServiceSpec]
         /// Earlier names of the app.

@@ -89,9 +89,11 @@ struct ProjectFolder: Sendable {
 
     func checkMounts(of project: Project, running: [ServiceSpec]) throws(CLIError) {
         for volume in project.volumes where ["none", "bind"].contains(volume.driverOptions["type"] ?? "none") {
-            if let device = volume.driverOptions["device"] {
-                try requireInside(PathText.absolute(device, from: project.directory), "volume `\(volume.name)`")
-            }
+            guard let device = volume.driverOptions["device"] else { continue }
+            // `${PWD}/..` starts with the root, and is a relative path.
+            let isAbsolute: Bool = device.hasBytePrefix("/") && !device.hasBytePrefix(ConfinedFiles.root)
+            if job.origin == .archive, isAbsolute, mayMountFromNode(device) { continue }
+            try requireInside(PathText.absolute(device, from: project.directory), "volume `\(volume.name)`")
         }
         for service in project.services {
             let mounts: [MountSpec] = running.first { $0.name == ObjectName.make(service.name) }?.mounts ?? []
@@ -112,9 +114,10 @@ struct ProjectFolder: Sendable {
         }
     }
 
-    /// Everyone who can push writes a commit, so it gets fewer of the node's paths than the caller of an upload.
-    private func mayMountFromNode(_ path: String) -> Bool {
-        job.origin == .commit ? Self.timeZoneFiles.contains(path) : MountMapping.isCommon(PathText.clean(path))
+    /// Everyone who can push writes a commit. For an upload, the deploy checks its caller's permission to mount the path.
+    func mayMountFromNode(_ path: String) -> Bool {
+        job.origin == .commit
+            ? Self.timeZoneFiles.contains(path) : !"\(PathText.clean(path))/".hasBytePrefix("\(ConfinedFiles.root)/")
     }
 
     /// - Returns: the path on the node.

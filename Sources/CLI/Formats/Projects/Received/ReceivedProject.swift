@@ -49,6 +49,7 @@ package enum ReceivedProject {
         let folder: ProjectFolder = try ProjectFolder(job)
         var project: Project = try load(folder.request, folder.files, job)
         try folder.checkMounts(of: project, running: job.cluster.services)
+        if job.origin == .archive { try checkRelativeMounts(of: project, in: folder, job) }
         if job.guardsVariables { try folder.checkVariables(of: project, running: job.cluster.services) }
         if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
         let bare: ProjectPlan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: folder.files))
@@ -66,11 +67,53 @@ package enum ReceivedProject {
         return result
     }
 
+    /// Both `../data` and `/data` resolve to `/data` at the folder's usual place, so this loads it again at a deep one.
+    private static func checkRelativeMounts(of project: Project, in folder: ProjectFolder, _ job: ProjectJob)
+        throws(CLIError)
+    {
+        func sources(_ service: Project.Service) -> [String] {
+            service.mounts.filter { $0.kind == .bind }.compactMap(\.source).map(PathText.clean)
+        }
+        guard project.services.flatMap(sources).contains(where: folder.mayMountFromNode) else { return }
+        let above: String = String(loneDirectory.dropLast(ConfinedFiles.root.count))
+        @Sendable func usual(_ path: String) -> String {
+            "\(path)/".hasBytePrefix("\(loneDirectory)/")
+                ? String(decoding: path.utf8.dropFirst(above.utf8.count), as: UTF8.self) : "/"
+        }
+        let inner: FileAccess = folder.files.access
+        let access: FileAccess = FileAccess(
+            kind: { inner.kind(usual($0)) },
+            read: { (path: String) throws(FileAccess.Failure) -> [UInt8] in try inner.read(usual(path)) })
+        var request: ComposeRequest = folder.request
+        (request.currentDirectory, request.files) = (above + request.currentDirectory, request.files.map { above + $0 })
+        for service in try load(request, LocalFiles(access: access, list: { _, _ in nil }), job).services {
+            for path in sources(service) where !folder.mayMountFromNode(path) && usual(path) == "/" {
+                throw .usage(
+                    "a bind mount of service `\(service.name)` uses `\(path)`, which is outside the archive",
+                    hint: "add the files to the archive, or use a named volume or an absolute path of the nodes")
+            }
+        }
+    }
+
+    /// The projects `my_shop` and `my-shop` both have the app name `my-shop`. Another spelling than that of
+    /// `hivemind up` would restart every task, and `up` would then reject the app as another project's.
+    private static func projectName(_ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob) -> String {
+        func fits(_ name: String) -> Bool { name.replacingBytes("_", with: "-") == job.app.name }
+        guard job.app.name.containsBytes("-") else { return job.app.name }
+        if let deployed = job.cluster.services.compactMap({ $0.labels[OriginLabel.compose] }).first(where: fits) {
+            return deployed
+        }
+        // The load that follows reports the faults of the file.
+        guard let own: String = try? request.load(files.access).name, fits(own) else { return job.app.name }
+        return own
+    }
+
     private static func load(_ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob) throws(CLIError)
         -> Project
     {
         var request: ComposeRequest = request
-        (request.projectName, request.profiles) = (job.app.name, job.profiles)
+        request.profiles = job.profiles
+        request.projectName = projectName(request, files, job)
         do { return try request.load(files.access) } catch { throw .faults(error) }
     }
 
@@ -80,6 +123,7 @@ package enum ReceivedProject {
         (ground.formerNames, ground.volumes) = (job.cluster.formerNames, job.cluster.volumes)
         (ground.copiesFiles, ground.configs) = (job.cluster.level >= .level6, job.cluster.configs)
         ground.level = job.cluster.level
+        if job.origin == .archive { ground.uploaded = ConfinedFiles.root }
         return ground
     }
 
