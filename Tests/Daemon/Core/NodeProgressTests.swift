@@ -35,4 +35,13 @@ import Testing
         let down = status(.silent, .down, hasOldTasks: true)
         #expect(down.waitsFor == nil && down.warnings.count == 1)
     }
+
+    @Test func aNodeConfirmsEachChangeOnlyOnce() {
+        let checks = ReleaseChecks(), (a, b) = (NodeID("a"), NodeID("b"))
+        checks.confirm(7, by: [a])
+        #expect(checks.confirm(7, by: [b]) == [a, b])
+        #expect(checks.confirm(8).isEmpty)
+        for index in UInt64(9)...300 { checks.confirm(index, by: [a]) }
+        #expect(checks.confirm(7).isEmpty)
+    }
 }

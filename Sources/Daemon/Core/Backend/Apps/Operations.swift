@@ -30,6 +30,21 @@ final class ReleaseChecks: Sendable {
     /// By operation. Only below feature level 7.
     let lateRoutes = Mutex<[String: ReleaseStatus]>([:])
     let openPorts = Mutex<Set<TaskPort>>([])
+    private static let indexesMax: Int = 256
+    /// By the index of an app's last change.
+    private let serving = Mutex<[UInt64: Set<NodeID>]>([:])
+
+    /// A node never returns to an older state. Polls therefore ask only the other nodes, and an operation that has
+    /// ended does not run again when a node fails afterwards.
+    /// - Returns: all nodes that have confirmed the index.
+    @discardableResult
+    func confirm(_ index: UInt64, by nodes: [NodeID] = []) -> Set<NodeID> {
+        serving.withLock { all in
+            if all[index] == nil, all.count >= Self.indexesMax, let oldest = all.keys.min() { all[oldest] = nil }
+            all[index, default: []].formUnion(nodes)
+            return all[index] ?? []
+        }
+    }
 }
 
 /// Asks a node whether a release is in effect there. Nodes before 0.4.0 reject these calls.
@@ -176,10 +191,9 @@ extension NodeBackend {
             return (try view.nodes(), try view.lastChange(of: app), Set(old.map(\.node)))
         }
         var replies: [NodeID: NodeProgress.Reply] = [:]
-        for (node, answer) in await calls.answers(
-            to: ReleaseCall.servesState(index), of: nodes.filter { $0.liveness != .down || $0.id == identity.id },
-            deadline: .seconds(2))
-        {
+        for id in releaseChecks.confirm(index) { replies[id] = .current }
+        let open: [NodeRow] = nodes.filter { replies[$0.id] == nil && ($0.liveness != .down || $0.id == identity.id) }
+        for (node, answer) in await calls.answers(to: ReleaseCall.servesState(index), of: open, deadline: .seconds(2)) {
             switch answer {
             case .success(let answer): replies[node.id] = answer.isServing == true ? .current : .behind
             // An older node does not know the call. The end of its old tasks shows that it has followed.
@@ -188,6 +202,7 @@ extension NodeBackend {
             case .failure: break
             }
         }
+        releaseChecks.confirm(index, by: replies.filter { $0.value == .current }.map(\.key))
         let progress: [NodeProgress] = nodes.map {
             NodeProgress(
                 name: $0.name, liveness: $0.liveness, reply: replies[$0.id] ?? .silent,
