@@ -14,7 +14,7 @@ package enum CommandType: String, Codable, Sendable, CaseIterable {
     /// Only a cluster that lists such a type gets it.
     package var isOptional: Bool { [.project, .rollback, .plan].contains(self) }
     package var changesApp: Bool { [.deploy, .scale, .delete, .project, .rollback].contains(self) }
-    package var hasPlan: Bool { [.deploy, .project].contains(self) }
+    package var hasPlan: Bool { [.deploy, .project, .rollback].contains(self) }
 }
 
 /// The payload of `deploy`: a new app with one service, or new settings for the main service of an existing app.
@@ -140,7 +140,7 @@ package struct PlanPayload: Codable, Sendable {
 
     /// - Throws: for a type that has no plan.
     package func planned() throws(Problem) -> CommandType {
-        guard of.hasPlan else { throw Problem(.invalidSpec, "`of` must be `deploy` or `project`") }
+        guard of.hasPlan else { throw Problem(.invalidSpec, "`of` must be `deploy`, `project` or `rollback`") }
         return of
     }
 }

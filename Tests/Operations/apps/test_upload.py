@@ -75,6 +75,23 @@ class Uploads(NodeTest):
         self.assertEqual(upload(self.one, "wiki", one, f"env=TAG=2&plan={plan['id']}")[0], 202)
         self.assertEqual(specs(settled(self.one, "wiki"))["web"]["image"], "web:2")
 
+        self.assertEqual(upload(self.one, "wiki", both, "env=TAG=2&profile=more", env)[0], 202)
+        release = settled(self.one, "wiki")["release"]
+        plan = self.one.api("POST", "/v1/apps/wiki/rollback?dry_run=true")
+        self.assertEqual((plan["dry_run"], plan["losses"][0]["name"]), (True, "other"))
+        self.assertIn("loses its service `other`", self.one.cli("app", "rollback", "wiki", "--dry-run").stderr)
+        self.assertEqual(self.one.api("GET", "/v1/apps/wiki")["release"], release)
+
+    def test_a_file_and_an_archive_give_the_same_host_path_and_project_name(self):
+        (data := self.one.directory / "host-data").mkdir()
+        files = compose(volumes=[f"{data}:/data"], top={"name": "my_shop"})
+        self.assertEqual(upload(self.one, "my-shop", archive(files))[0], 202)
+        web = specs(settled(self.one, "my-shop"))["web"]
+        self.assertEqual((web["mounts"][0]["type"], web["mounts"][0]["source"]), ("bind", str(data)))
+        self.assertIn("my_shop", web["labels"].values())
+        self.assertEqual(upload(self.one, "my-shop", files["compose.yaml"])[0], 200)
+        self.assertEqual(upload(self.one, "my-shop", archive(compose(volumes=[f"{data}:/data"])))[0], 200)
+
     def test_bad_input_gets_a_clear_error_and_changes_nothing(self):
         outside = self.one.directory / "outside.env"
         outside.write_text("A=private\n")
@@ -94,7 +111,8 @@ class Uploads(NodeTest):
             (archive({"README": "", "docs/compose.yaml": ""}), 422, "no Compose file"),
             (archive(compose(env_file="absent.env")), 422, "`absent.env` does not exist"),
             (archive(compose(env_file=str(outside))), 422, "outside the archive"),
-            (archive(compose(volumes=["../data:/data"])), 422, "outside the archive"),
+            (archive(compose(volumes=["../data:/data"])), 422, "`../data`, which is outside the archive"),
+            (archive(compose(volumes=["${PWD}/../data:/data"])), 422, "outside the archive"),
             (archive(compose(build="..")), 422, "outside the archive"),
             (compose(env_file="web.env")["compose.yaml"], 422, "only the Compose file was uploaded"),
             (compose(volumes=["../data:/data"])["compose.yaml"], 422, "outside the project"),
@@ -117,6 +135,7 @@ class Uploads(NodeTest):
         self.assertEqual(status(compose(), "role=viewer"), 403)
         self.assertEqual(status(compose(), team, "namespace=default"), 403)
         self.assertEqual(status(compose(privileged=True), team), 403)
+        self.assertEqual(status(compose(volumes=[f"{self.one.directory}:/data"]), team), 403)
         self.assertEqual(status(FILES, f"{team}; without=secret"), 403)
         self.assertEqual(status(FILES, team), 202)
         settled(self.one, "team", "team")

@@ -316,6 +316,8 @@ class RealHub(NodeTest):
         eventually(lambda: services().keys() == {"web"})
         hub.cli("rollback", "shop", "--cluster", "a")
         self.assertEqual(services().keys(), {"cache", "web"})
+        self.assertRegex(hub.cli("rollback", "shop", "--cluster", "a", "--dry-run").stdout, "^a: loss: .*`cache`")
+        self.assertEqual(services().keys(), {"cache", "web"})
         stored = b"".join(file.read_bytes() for file in (hub.directory / "hub").glob("fleet.db*"))
         self.assertIn(b"default/shop", stored)
         self.assertNotRegex(stored, rb'hunter2|"archive"')

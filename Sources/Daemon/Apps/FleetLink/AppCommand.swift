@@ -53,7 +53,8 @@ struct AppCommand: Sendable {
         case .rollback:
             type = .rollback
             call = LocalCall(
-                "POST", "\(path)/rollback\(query)", body: try Self.bytes(RollbackRequest(to: payload.release)))
+                "POST", "\(path)/rollback\(query)\(isPlan ? "&dry_run=true" : "")",
+                body: try Self.bytes(RollbackRequest(to: payload.release)))
         case .scale:
             guard let replicas = payload.replicas else {
                 throw Problem(.badRequest, "invalid payload: `replicas` is required")

@@ -38,8 +38,12 @@ struct CommandWork: Sendable {
             case .command: return try await logs(JSONValue(parsing: offer.payload) ?? .null)
             case .request: return try await request(offer)
             case .plan:
-                let plan: AppPlanView = try await send(offer, key: nil).json(AppPlanView.self)
-                return .success(PlanLines.of(plan).joined(separator: "\n"))
+                let reply: LocalReply = try await send(offer, key: nil)
+                let lines: [String] =
+                    try offer.decoded(PlanPayload.self).planned() == .rollback
+                    ? PlanLines.of(try reply.json(PlanLines.Rollback.self))
+                    : PlanLines.of(try reply.json(AppPlanView.self))
+                return .success(lines.joined(separator: "\n"))
             default:
                 let known: String = CommandType.allCases.map(\.rawValue).joined(separator: ", ")
                 return .failure("unknown command type \(Validation.shown(offer.type)); the types are \(known)")

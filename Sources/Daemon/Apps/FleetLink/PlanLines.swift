@@ -4,6 +4,17 @@ internal import Model
 
 /// A plan as text for the hub. The hub stores it, so it names changed fields but not their values, which may be secrets.
 enum PlanLines {
+    /// The answer to the dry run of a rollback.
+    struct Rollback: Decodable, Sendable {
+        var losses: [DeployLoss]?
+        var changes: [DryRunView.Item]
+    }
+
+    static func of(_ rollback: Rollback) -> [String] {
+        let steps: [String] = rollback.changes.map { "\($0.kind) `\($0.name)` is \($0.change)" }
+        return of(rollback.losses) + (steps.isEmpty ? ["no service would change"] : steps)
+    }
+
     static func of(_ plan: AppPlanView) -> [String] {
         let changed: [String] = plan.services.filter { $0.action != .unchanged }.map { service in
             let fields: [String] = service.changes.map { change in

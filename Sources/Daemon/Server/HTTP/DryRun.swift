@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIModel
 internal import HTTPTypes
 package import Model
 
@@ -7,10 +8,19 @@ package struct DryRun: Sendable {
     /// Thrown by the write, so that nothing that follows it is done.
     package struct Ended: Error {
         var changes: [DryRunView.Item]
+        /// Set by a rollback.
+        package var losses: [DeployLoss]?
 
         package init(changes: [DryRunView.Item]) {
             self.changes = changes
         }
+    }
+
+    /// A `DryRunView` with the losses.
+    private struct Reply: Encodable {
+        let dryRun: Bool = true
+        var losses: [DeployLoss]?
+        var changes: [DryRunView.Item] = []
     }
 
     /// Whether a route accepts `?dry_run=true`.
@@ -53,13 +63,14 @@ package struct DryRun: Sendable {
 
     package func answer(_ route: Route, _ request: APIRequest) async throws -> APIReply {
         if route.dryRun == .handled { return try await route.handler(request) }
-        var changes: [DryRunView.Item] = []
+        var reply: Reply = Reply()
         do {
             // One that comes to its end found nothing to write.
             _ = try await Self.$current.withValue(self) { try await route.handler(request) }
         } catch let ended as Ended {
-            changes = ended.changes.filter { item in item.namespace.map { request.isVisible($0) } ?? true }
+            reply.losses = ended.losses
+            reply.changes = ended.changes.filter { item in item.namespace.map { request.isVisible($0) } ?? true }
         }
-        return try .json(DryRunView(changes: changes))
+        return try .json(reply)
     }
 }

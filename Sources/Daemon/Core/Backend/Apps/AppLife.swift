@@ -82,13 +82,20 @@ extension NodeBackend {
             try $0.services(of: key).filter { !$0.removed }.map(\.spec)
         }
         // A rollback keeps the number of replicas.
-        let losses: [DeployLoss] = DeployLoss.between(present, target.services).filter { $0.kind != .replicas }
-        // The answer to a dry run has no app.
+        let losses: [DeployLoss] = try await Deployer(self).losses(of: key, from: present, to: target.services)
+            .filter { $0.kind != .replicas }
+        // Clients print these warnings before the changes of a dry run.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
         try await checkRoutes(restoring: AppSpec(key: key, services: target.services))
-        let (index, effect) = try await write(
-            .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
-        var result = try await written(key, index, effect)
+        var result: Written<AppView>
+        do {
+            let (index, effect) = try await write(
+                .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
+            result = try await written(key, index, effect)
+        } catch var ended as DryRun.Ended {
+            ended.losses = losses
+            throw ended
+        }
         result.value.losses = losses
         let gaps = try await rollbackWarnings(target, among: releases, of: key)
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }

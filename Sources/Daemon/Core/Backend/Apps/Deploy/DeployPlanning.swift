@@ -56,17 +56,21 @@ extension Deployer {
 
     /// - Parameter release: the services after the deploy.
     func losses(of deploy: PreparedDeploy, release: [ServiceSpec]) async throws -> [DeployLoss] {
-        var losses: [DeployLoss] = DeployLoss.between(deploy.present, release)
-        guard deploy.present.map(\.name).sorted() != release.map(\.name).sorted() else { return losses }
+        try await losses(of: deploy.asked.key, from: deploy.present, to: release)
+    }
+
+    func losses(of key: ObjectKey, from present: [ServiceSpec], to release: [ServiceSpec]) async throws -> [DeployLoss]
+    {
+        var losses: [DeployLoss] = DeployLoss.between(present, release)
+        guard present.map(\.name).sorted() != release.map(\.name).sorted() else { return losses }
         // A route that was added by hand stays, but may lose the service that it points to.
-        let key: ObjectKey = deploy.asked.key
         func rows(_ specs: [ServiceSpec]) -> [ServiceRow] {
             specs.map { ServiceRow(app: key, name: $0.name, replicas: $0.replicas, generation: 0, spec: $0) }
         }
-        let declared: Set<String> = Set((deploy.present + release).flatMap { $0.routes ?? [] }.map(\.address))
+        let declared: Set<String> = Set((present + release).flatMap { $0.routes ?? [] }.map(\.address))
         for route in try await backend.state.read({ try $0.webRoutes(namespace: key.namespace) })
         where route.app == key && route.spec.redirect == nil && !declared.contains("\(route.address)") {
-            guard let old = WebPlan.service(named: route.spec.service, of: key.name, rows(deploy.present)),
+            guard let old = WebPlan.service(named: route.spec.service, of: key.name, rows(present)),
                 WebPlan.service(named: route.spec.service, of: key.name, rows(release)) == nil
             else { continue }
             let text: String = "the route \(route.address) no longer points to `\(old.name)` and stops answering"
