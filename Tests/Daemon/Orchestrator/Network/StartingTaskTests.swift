@@ -42,6 +42,11 @@ import Testing
         #expect(made.balancing.services[0].endpoints.isEmpty && made.names.clients[0].own == nil)
     }
 
+    @Test func `a scheduled run does not take the name of a service in the app that it calls`() throws {
+        let client = try tables([task(1)]) { $0.labels[RunOf.key] = "shop/web" }.names.clients[0]
+        #expect(client.app.name == "shop" && client.own == nil)
+    }
+
     @Test func `a readiness probe keeps all traffic away`() throws {
         let made = try tables([task(1)]) { $0.health = HealthCheck(.tcp(port: 80), separate: SeparateProbes()) }
         #expect(made.balancing.services[0].endpoints.isEmpty)

@@ -25,7 +25,8 @@ enum StartingTasks {
     static func ownNames(
         of service: ServiceRow, among tasks: [TaskRow], silent: [NodeID: NodeRow.Liveness]
     ) -> [TaskID: OwnNames] {
-        guard followsDocker(service.spec) else { return [:] }
+        // A scheduled or one-off run resolves names in another app, where a service may have the run's name.
+        guard followsDocker(service.spec), RunOf(service.spec) == nil else { return [:] }
         let aliases: [String] = service.spec.aliases ?? []
         let living: [TaskRow] = tasks.filter { isLiving($0, silent) }
         // The two sides of a blue-green rollout do not see each other.
