@@ -11,7 +11,8 @@ import Testing
 /// What mounts of Compose files become.
 @Suite struct ProjectVolumeTests {
     private static func plan(
-        _ text: String, files: [String: String] = [:], isThisMachine: Bool = false, present: [ServiceSpec] = []
+        _ text: String, files: [String: String] = [:], isThisMachine: Bool = false, present: [ServiceSpec] = [],
+        existing: Set<String> = []
     ) throws -> ProjectPlan {
         let directory = try TemporaryDirectory("volumes")
         defer { directory.remove() }
@@ -24,12 +25,26 @@ import Testing
         try directory.write(text, to: "compose.yaml")
         let project = try ComposeRequest(environment: [:], currentDirectory: directory.path)
             .load(LocalFiles.real.access)
-        return ProjectPlan(
-            project, on: ProjectPlan.Ground(isThisMachine: isThisMachine, files: .real, present: present))
+        var ground = ProjectPlan.Ground(isThisMachine: isThisMachine, files: .real, present: present)
+        ground.volumes = existing
+        return ProjectPlan(project, on: ground)
     }
 
     private static func sources(_ plan: ProjectPlan) -> [MountSpec.Source] {
         plan.services.flatMap { $0.mounts.map(\.source) }
+    }
+
+    @Test func `volumes with similar names keep the volumes that hold their data`() throws {
+        let both = "name: p\nservices: {a: {image: a, volumes: ['a-b:/1', 'a_b:/2']}}\nvolumes: {a-b: {}, a_b: {}}\n"
+        let alone = "name: p\nservices: {a: {image: a, volumes: ['a_b:/2']}}\nvolumes: {a_b: {}}\n"
+        func volume(_ text: String, existing: Set<String>) throws -> String? {
+            try Self.plan(text, existing: existing).services.first?.volume(at: "/2")
+        }
+        let separate = try #require(try volume(both, existing: []))
+        #expect(separate.hasPrefix("p-a-b-"))
+        // Version 0.3.0 gave both the same volume.
+        #expect(try volume(both, existing: ["p-a-b"]) == "p-a-b")
+        for text in [both, alone] { #expect(try volume(text, existing: ["p-a-b", separate]) == separate) }
     }
 
     @Test func `paths that are called alike have volumes of their own, and what runs keeps its data`() throws {

@@ -93,30 +93,39 @@ struct ProjectVolumes: Sendable {
         if volume.isExternal { external.append(volume.nameHere) } else { own.append(volume.nameHere) }
     }
 
-    /// Docker keeps `a_b` and `a-b` apart, but both become `a-b` here. All but the first get a hash, unless they are deployed.
+    /// Docker keeps `a_b` and `a-b` apart, but both become `a-b` here. All but the first get a hash.
+    /// A volume that already holds data keeps its name, with or without the hash.
     private mutating func separateSimilarNames(
         in project: Project, services: [String: String], on ground: ProjectPlan.Ground
     ) {
         var first: [String: Project.Volume] = [:]
         for volume in project.volumes.sorted(by: { $0.realName < $1.realName }) where !volume.isExternal {
             guard let name = names[volume.name], !ReplicaVolumes.isOwn(name) else { continue }
+            let separate: String = ObjectName.make(volume.realName, besides: [name])
+            if ground.volumes.contains(separate) {
+                if first[name] == nil, let index = own.firstIndex(of: name) { own.remove(at: index) }
+                names[volume.name] = separate
+                own.append(separate)
+                continue
+            }
             guard let other = first[name], other.realName != volume.realName else {
                 first[name] = volume
                 continue
             }
-            let isDeployed: Bool = project.services.contains { service in
+            let isMounted: Bool = project.services.contains { service in
                 let deployed: ServiceSpec? = ground.present.first { $0.name == services[service.name] }
                 return service.mounts.contains {
                     $0.source == volume.name && deployed?.volume(at: PathText.clean($0.target)) == name
                 }
             }
-            let separate: String = ObjectName.make(volume.realName, besides: [name])
+            // After `down`, no release shows which of the two has used the volume.
+            let isShared: Bool = isMounted || ground.present.isEmpty && ground.volumes.contains(name)
             let message: String =
-                isDeployed
+                isShared
                 ? "shares the volume `\(name)` with `\(other.name)`; to separate them, set another `name`"
                 : "the volume is named `\(separate)`, because `\(other.name)` has the name `\(name)`"
             findings.append(KeyFinding(.changed, nil, "volumes.\(volume.name)", message, at: volume.place))
-            guard !isDeployed else { continue }
+            guard !isShared else { continue }
             names[volume.name] = separate
             own.append(separate)
         }
