@@ -153,7 +153,14 @@ extension ProjectPlan.Ground {
         ground.level = await client.featureLevel() ?? .newest
         if hasPaths { ground.copiesFiles = ground.level >= .level6 }
         let hasAnonymous: Bool = mounts.contains { $0.kind == .volume && $0.source == nil }
-        if hasPaths || hasAnonymous || project.volumes.contains(where: \.isExternal) {
+        // The existing volumes decide whether `a_b` keeps the name that separates it from `a-b`.
+        let mounted: Set<MountSpec.Source> = Set(ground.present.flatMap(\.mounts).map(\.source))
+        let hasSimilar: Bool =
+            Set(project.volumes.map(\.nameHere)).count < project.volumes.count
+            || project.volumes.contains {
+                mounted.contains(.volume(ObjectName.make($0.realName, besides: [$0.nameHere])))
+            }
+        if hasPaths || hasAnonymous || hasSimilar || project.volumes.contains(where: \.isExternal) {
             let volumes = try await client.call(VolumeAPI.list).value.items
             var namespace: String = client.namespace ?? ObjectKey.defaultNamespace
             // A token may be limited to a namespace that the command does not name.
