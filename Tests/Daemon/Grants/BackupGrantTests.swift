@@ -53,6 +53,51 @@ import Testing
         }
     }
 
+    private static func schedule(
+        _ scene: WorkScene, by caller: Caller, before: String?, of volume: ObjectKey = volume
+    ) async throws -> CoreWork {
+        var rule = VolumeBackupRule(schedule: "@yearly", directory: place, bucket: teams)
+        rule.before = before
+        let change = PutVolumeBackup(
+            volume: volume, rule: rule, zoneRule: "UTC0", nextAt: Clock.now() + 86_400_000, place: place)
+        _ = try await request(by: caller) { try await scene.backend.write(.putVolumeBackup(change)) }
+        return CoreWork(volume, .backup(rule))
+    }
+
+    private static func limit(of work: CoreWork, _ scene: WorkScene) async throws -> String? {
+        try #require(try await scene.backend.state.read { try $0.get(StoredGrant.records, work.ownKey)?.value })
+            .namespace
+    }
+
+    @Test func `taking over a backup does not take over its earlier commands`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            let first = try await Self.schedule(scene, by: Self.team, before: "echo team")
+            let edited = try await Self.schedule(scene, by: .root, before: "echo admin")
+            #expect(try await Self.limit(of: edited, scene) == "team")
+            #expect(try await scene.takeOver("backup", "data", by: scene.admin) < 300)
+            #expect(try await Self.limit(of: edited, scene) == nil)
+            #expect(try await Self.limit(of: first, scene) == "team")
+        }
+    }
+
+    @Test func `a rename of a volume does not widen the grant that its new name has`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            let earlier = try await Self.schedule(scene, by: Self.team, before: nil)
+            var other = ServiceSpec(name: "other", image: "web:1")
+            other.mounts = [MountSpec(source: .volume("new"), target: "/data")]
+            try await scene.deploy(other, by: scene.admin)
+            _ = try await Self.schedule(scene, by: .root, before: nil, of: WorkScene.key("new"))
+            let rename = Change.renameVolume(RenameVolume(volume: WorkScene.key("new"), name: "data"))
+            let problem = await #expect(throws: Problem.self) {
+                try await Self.request(by: .root) { try await scene.backend.write(rename) }
+            }
+            #expect(problem?.detail.contains("more permissions") == true)
+            #expect(try await Self.limit(of: earlier, scene) == "team")
+        }
+    }
+
     @Test func `an admin inherits a team's endpoint only for data that the team could send there`() async throws {
         try await WorkScene.run { scene in
             try await Self.prepare(scene)

@@ -35,6 +35,20 @@ import Testing
         }
     }
 
+    @Test func `a team cannot delete or replace a privileged schedule`() async throws {
+        try await WorkScene.run { scene in
+            func body(_ mounts: [MountSpec]) throws -> String {
+                let job = JobSpec(service: ServiceSpec(name: "report", image: "report:1", mounts: mounts))
+                return #"{"schedule":"@yearly","spec":\#(String(decoding: try JSON.encode(job), as: UTF8.self))}"#
+            }
+            let host = MountSpec(source: .bind("/tmp"), target: "/host")
+            try await scene.send(scene.admin, "PUT", "/v1/crons/report", try body([host]))
+            #expect(try await scene.team.send("PUT", "/v1/crons/report", try body([])).status == 403)
+            #expect(try await scene.team.send("DELETE", "/v1/crons/report").status == 403)
+            try await scene.send(scene.admin, "DELETE", "/v1/crons/report")
+        }
+    }
+
     @Test func `an admin's edit and a rename keep the grant of a command`() async throws {
         try await WorkScene.run { scene in
             try await scene.deploy(WorkScene.web(), by: scene.team)

@@ -115,7 +115,9 @@ struct Workloads: Sendable {
         case .changeApp(let app): try judge(changing: app)
         case .replaceAutoscaler(let app): if commanded.contains(app) { try judge(changing: app) }
         case .putSchedule(let key): try judge(changing: key, isSchedule: true)
-        case .delete(let key, let isSchedule): try judge(deleting: key, isSchedule: isSchedule)
+        // A deleted schedule fails in silence, and its name would be free for the caller's own.
+        case .delete(let key, isSchedule: true): try judge(changing: key, isSchedule: true)
+        case .delete(let key, isSchedule: false): try judge(deleting: key)
         case .runCommand(let app):
             try judge("run a command in app `\(app.name)`") { $0.key == app && !$0.isSchedule }
         case .runJob(let name):
@@ -178,9 +180,9 @@ struct Workloads: Sendable {
     }
 
     /// Its volumes would stay, and nothing would show any more whose data they hold.
-    private func judge(deleting key: ObjectKey, isSchedule: Bool) throws(Problem) {
+    private func judge(deleting key: ObjectKey) throws(Problem) {
         try judge("delete `\(key.name)`, which has volumes") {
-            $0.key == key && $0.isSchedule == isSchedule && !$0.spec.volumeNames.isEmpty
+            $0.key == key && !$0.isSchedule && !$0.spec.volumeNames.isEmpty
         }
     }
 

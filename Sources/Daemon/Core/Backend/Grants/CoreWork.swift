@@ -86,8 +86,13 @@ package struct CoreWork: Sendable {
         switch content {
         case .schedule(let job): kind.grantKey(of: key, content: (job.entrypoint ?? []) + (job.command ?? []))
         case .autoscale(_, let command), .hook(let command, _): kind.grantKey(of: key, content: command)
-        case .backup(let rule): kind.grantKey(of: key, content: [rule.directory])
+        case .backup(let rule): kind.grantKey(of: key, content: [rule.directory, rule.before ?? "", rule.after ?? ""])
         }
+    }
+
+    /// Whether both back up the same volume to the same target, perhaps with other commands.
+    func isSameBackup(as other: CoreWork) -> Bool {
+        kind == .backup && other.kind == .backup && key == other.key && part == other.part
     }
 
     /// One declaration, and so one grant, covers the backups of the volumes of all replicas.

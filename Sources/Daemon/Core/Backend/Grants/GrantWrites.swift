@@ -13,6 +13,9 @@ extension NodeBackend {
         }
         if case .rename = impact.work {
             try await requireRoomForGrants(in: namespace)
+            if case .renameVolume(let volume, let name) = impact.access {
+                try await state.read { try $0.protectGrants(fromRenaming: volume, to: name) }
+            }
             return []
         }
         guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return [] }
@@ -48,12 +51,20 @@ extension Grants {
         guard let own = try grant(of: context.caller, in: view) else { return [] }
         let cache = WorkloadCache(view)
         var used: Set<ObjectPart>?
+        var backups: [CoreWork]?
         func isInUse(_ key: ObjectPart) throws -> Bool {
             if case .release = impact.deployment { return true }
             let keys =
                 try used ?? Set(CoreWork.all(in: view, namespace: impact.namespace).map { try $0.grantKey(in: view) })
             used = keys
             return keys.contains(key)
+        }
+        /// An edit of one command of a backup gives it a new key, but keeps the rest of what its author chose.
+        func versions(of work: CoreWork) throws -> [CoreWork] {
+            guard work.kind == .backup else { return [work] }
+            let all = try backups ?? CoreWork.all(in: view, namespace: impact.namespace).filter { $0.kind == .backup }
+            backups = all
+            return [work] + all.filter { $0.isSameBackup(as: work) }
         }
         var found: [ObjectPart: StoredGrant] = [:]
         for work in try impact.storedWork(in: view) {
@@ -65,13 +76,16 @@ extension Grants {
             // A deploy changes the workloads too, so only the use of its work can be judged against them.
             if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
             if context.caller.isRestricted { try item.judge(context.caller) }
-            if let old = item.work.grant, own.exceeds(old), try isInUse(try work.grantKey(in: view)) {
+            for record in try versions(of: work).map({ try $0.grantKey(in: view) }) {
+                guard let old = try view.get(StoredGrant.records, record)?.value, own.exceeds(old), try isInUse(record)
+                else { continue }
                 // Each may have a permission that the other lacks, and the work is now that of both.
                 chosen = old
                 chosen.namespace = old.namespace ?? own.namespace
                 let added = (own.without ?? []).filter { old.without?.contains($0) != true }
                 if !added.isEmpty { chosen.without = (old.without ?? []) + added }
                 try keep(chosen, for: item, context, in: view)
+                break
             }
             found[key] = chosen
         }
@@ -89,6 +103,20 @@ extension Grants {
 }
 
 extension StateView {
+    /// A rename copies the volume's grants over those of the new name, which a rollback may still use.
+    fileprivate func protectGrants(fromRenaming volume: ObjectKey, to name: String) throws {
+        let target = ObjectKey(namespace: volume.namespace, name: name)
+        for key in try keys(StoredGrant.records, prefix: ObjectPart.prefix(target) + WorkKind.backup.rawValue + "/") {
+            guard let kept = try get(StoredGrant.records, key)?.value,
+                try get(StoredGrant.records, ObjectPart(volume, key.part))?.value.exceeds(kept) == true
+            else { continue }
+            throw Problem(
+                .conflict,
+                "cannot rename volume `\(volume)`: backups that `\(kept.name)` set for an earlier volume `\(name)` would get more permissions",
+                hint: "choose another name")
+        }
+    }
+
     /// A declared schedule belongs to its app, so everyone who may deploy the app may change it.
     fileprivate func permit(_ own: StoredGrant, changingBackupsOf volume: ObjectKey, to place: String?) throws {
         for rule in try volumeBackups(of: volume).map(\.rule)
