@@ -13,13 +13,13 @@ def member(name, kind, target=""):
     return info
 
 
-def archive(files, *members, mode="w"):
+def archive(files, *members, mode="w", bits=0o644):
     """A tar archive of texts by name, and of members without content."""
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode=mode) as tar:
         for name, text in files.items():
             info = tarfile.TarInfo(name)
-            info.size = len(text.encode())
+            info.size, info.mode = len(text.encode()), bits
             tar.addfile(info, io.BytesIO(text.encode()))
         for info in members:
             tar.addfile(info)

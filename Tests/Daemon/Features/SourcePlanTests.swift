@@ -21,7 +21,7 @@ import Testing
         ("https://git.test/shop", "git@other.test:lib.git", "git@other.test:lib.git"),
         ("https://git.test/shop", "../../other.test/lib", ""), ("https://git.test/shop", "/srv/lib.git", ""),
         ("https://git.test/shop", "file:///srv/lib.git", ""), ("https://git.test/shop", "--upload-pack=x", ""),
-        ("https://git.test/shop", "ext::sh -c id", ""),
+        ("https://git.test/shop", "ext::sh -c id", ""), ("https://git.test/shop", "http://other.test/lib", ""),
     ])
     func `the URL of a submodule is resolved or rejected`(parent: String, written: String, expected: String) throws {
         let url: GitURL = try GitURL(parent)

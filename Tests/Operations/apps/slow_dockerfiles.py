@@ -4,7 +4,7 @@
 import subprocess
 
 from assembled_images import tar
-from docker_clients import CACHE, docker
+from docker_clients import CACHE, Engine, docker
 from dockerfiles import DockerfileTest
 from git_servers import Repository
 from nodes import eventually, free_port, run
@@ -64,6 +64,18 @@ class Dockerfiles(DockerfileTest):
                 finally:
                     client.kill()
             eventually(lambda: not steps(), "the end of the step")
+
+    def test_a_limited_socket_builds_for_its_namespace(self):
+        mount = f"{self.one.docker_socket}:/var/run/docker.sock"
+        docker(self.one, "run", "-d", "--name", "runner", "-v", mount, "base:1", "sleep", "600")
+        self.addCleanup(docker, self.one, "rm", "-f", "runner")
+        limited = Engine.inside(int(docker(self.one, "inspect", "-f", "{{.State.Pid}}", "runner").stdout))
+        context = tar({"Dockerfile": b"FROM scratch\nCOPY note /", "note": b"text"})
+        status, log = limited.http("POST", "/build?t=limited:1", context)
+        self.assertEqual(status, 200, log)
+        self.assertIn("Successfully tagged limited:1", str(log))
+        images = self.one.api("GET", "/v1/images")["items"]
+        self.assertEqual([image.get("namespace") for image in images if "limited:1" in image["name"]], ["default"])
 
     def test_an_archive_must_describe_a_build_inside_it(self):
         for members in ({"Dockerfile": b"FROM base:1"}, {"hivemind-build.json": b'{"image": "a", "context": "/etc"}'}):

@@ -4,8 +4,9 @@
 import subprocess
 
 from builds import BuildTest
+from git_servers import compose
 from nodes import eventually, run
-from uploads import settled, upload
+from uploads import archive, settled, upload
 
 
 class UploadedBuilds(BuildTest):
@@ -46,4 +47,13 @@ class UploadedBuilds(BuildTest):
         status, problem = self.send()
         self.assertEqual(status, 422, problem)
         self.assertIn("the2cause", problem["detail"])
+
+        # Only the owner can read the files of this context, and the step prints its secret.
+        build = {"context": ".", "secrets": ["token"]}
+        files = compose(build=build, top={"secrets": {"token": {"file": "token"}}}) | {"token": "unguessable\n"}
+        files["Dockerfile"] = "FROM base:1\nRUN --mount=type=secret,id=token cat /run/secrets/token && false\n"
+        status, problem = upload(self.node, "shop", archive(files, bits=0o600), "", {"Hivemind-Limits": self.limits})
+        self.assertEqual(status, 422, problem)
+        self.assertIn("<redacted>", problem["detail"])
+        self.assertNotIn("unguessable", problem["detail"])
         self.assertEqual(run("find", self.node.data / "projects", "-mindepth", "1").stdout, "")

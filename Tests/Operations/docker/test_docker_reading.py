@@ -292,7 +292,8 @@ class Containers(NodeTest):
         self.assertEqual(writer.http("POST", "/volumes/create", {"Name": "scratch"})[0], 201)
         self.assertEqual(writer.http("DELETE", "/volumes/scratch")[0], 204)
         self.assertEqual(writer.http("DELETE", "/volumes/theirs.other")[0], 404)
-        self.assertEqual(writer.http("POST", "/build", b"context")[0], 403)
+        for path in ["/images/create?fromSrc=-", "/grpc"]:
+            self.assertEqual(writer.http("POST", path, b"files")[0], 403)
         eventually(lambda: "shop/writer" in self.one.cli("audit", "export").stdout)
 
     def test_the_mounted_socket_survives_restarts_of_the_daemon(self):

@@ -12,7 +12,6 @@ RUNNER = "Core/Support/Runner/"
 # The files and folders that may start a program themselves, by their path below Sources/Daemon.
 EXCEPTIONS = {
     "Apps/Builds/BuildDirectory.swift": "only an administrator chooses a builder of the node, or imports through Docker",
-    "Apps/Builds/BuildInputs.swift": "`tar` packs a context that its front end has already limited",
     "Apps/Builds/BuilderImage.swift": "it assembles an image from the node's own packages",
     "Apps/Projects/ScratchDirectories.swift": "`rm` deletes what a run has left",
     "Data/Databases/Operator/ToolsImage.swift": "it assembles an image from the node's own packages",

@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
+internal import HTTPAPI
 internal import Model
-internal import Programs
 
 /// Puts the contexts, the Dockerfile and the secrets of a build into its job.
 struct BuildInputs {
+    /// The deadline of the build ends the wait for a slot.
+    private static let runner: Runner = Runner(of: "build contexts", slots: 4, perShare: 2, patience: nil)
+    private static let packLimits: RunLimits = RunLimits(
+        time: .seconds(600), memoryBytes: 512 << 20, diskBytes: 64 << 30, outputBytes: 1 << 20, processes: 2)
+
     let request: BuildRequest
     let steps: BuildSteps
-    /// A path for temporary archives.
+    /// A path for a temporary directory.
     let scratch: String
     /// The flags that tell Buildah where the inputs are.
     private(set) var flags: [String] = []
@@ -54,14 +60,29 @@ struct BuildInputs {
         }
         guard ImageBuild.isDirectory(context) else { return context }
         guard case .directory = request.source else { return "/work/in/\(context)" }
-        let pack: ProgramStart = ProgramStart(
-            "/bin/sh", ["-c", #"exec tar -C "$0" -cf "$1" ."#, context, scratch],
-            environment: ["PATH": BuildDirectory.searchPath])
-        if let fault = await BuildDirectory.fault(of: pack) {
-            throw Problem(.badRequest, "cannot read the build context: \(fault)")
-        }
-        try await steps.require(["unpack", path], to: "unpack the context", input: .file(scratch))
+        let archive: String = "\(scratch)/context.tar"
+        defer { unlink(archive) }
+        try await pack(context, to: archive)
+        try await steps.require(["unpack", path], to: "unpack the context", input: .file(archive))
         return path
+    }
+
+    private func pack(_ context: String, to archive: String) async throws {
+        try ensureDirectory(scratch, mode: 0o700)
+        var job: RunnerJob = RunnerJob(
+            ["tar", "--numeric-owner", "-C", context, "-cf", archive, "."], in: scratch, limits: Self.packLimits)
+        job.visiblePaths.append(context)
+        job.isTrusted = request.fileShare == nil
+        let outcome: RunOutcome
+        do {
+            outcome = try await Self.runner.run(job, for: request.fileShare ?? request.caller.share)
+        } catch let error as RunLimitError {
+            throw Problem(
+                error.limit == .freeSpace ? .noSpace : .badRequest, error.message(about: "packing the build context"))
+        }
+        guard outcome.status != 0 else { return }
+        let reason: String = String(decoding: outcome.log.prefix { $0 != 10 }.prefix(300), as: UTF8.self)
+        throw Problem(.badRequest, "cannot read the build context: \(reason)")
     }
 
     private mutating func placeDockerfile() async throws {

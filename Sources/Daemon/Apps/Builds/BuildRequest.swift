@@ -32,6 +32,8 @@ package struct BuildRequest: Sendable {
     /// The memory that a step must get. If it is nil, the job takes as much of `ceiling` as the quota allows.
     package var memoryBytes: Int64?
     package var ceiling: Resources = Resources()
+    /// The share of the runner whose user can read a directory source. Nil reads it as root, for an administrator's files.
+    package var fileShare: String?
 
     /// A build whose files are in a directory of this node.
     package init(

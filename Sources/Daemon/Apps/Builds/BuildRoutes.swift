@@ -41,21 +41,19 @@ package enum BuildRoutes {
         }
         // A Dockerfile runs any program, as a job does.
         try Authorization.judge(caller, .write, .job, namespace: namespace)
+        let slot: CallerPool.Slot = try await builder.accept(caller)
         let directory: BuildDirectory = try BuildDirectory(builder.configuration)
         let archive: String = "\(directory.path)/upload.tar"
         try FileManager.default.moveItem(atPath: upload, toPath: archive)
         let described: ImageBuild = try await Thread.value { Result { try description(in: archive) } }.get()
-        // The cache holds base images and layers. Only administrators may see those of each other.
-        let isTrusted: Bool = caller.role == .admin && !caller.isRestricted
-        let identity: String = "\(caller.kind) \(caller.token ?? caller.name) \(caller.without)"
         var build: BuildRequest = try BuildRequest(
             described, from: .archive(archive), caller: caller, namespace: namespace,
-            cacheKey: isTrusted ? Builder.sharedCacheKey : "api\(String(StableHash.of(identity.utf8), radix: 36))",
+            cacheKey: Builder.cacheKey(for: caller),
             deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
         build.owner = owner
         request.audit(name: described.names.joined(separator: ", "), namespace: owner ?? "")
         try await builder.checkNames(of: build)
-        return BuildStream(builder: builder, request: build, directory: directory)
+        return BuildStream(builder: builder, request: build, directory: directory, slot: slot)
     }
 
     /// Blocks.
@@ -73,7 +71,7 @@ package enum BuildRoutes {
         }
         var bytes: [UInt8] = [UInt8](repeating: 0, count: first.content.count)
         guard pread(file, &bytes, first.content.count, off_t(first.content.lowerBound)) == first.content.count,
-            let build = try? JSON.decode(ImageBuild.self, from: Data(bytes))
+            let build = try? JSON.decodeForeign(ImageBuild.self, from: bytes)
         else {
             throw Problem(
                 .badRequest, "`\(name)` does not describe a build", hint: #"for example: {"image": "shop:1"}"#)
@@ -88,10 +86,12 @@ private struct BuildStream: BodySource {
     let request: BuildRequest
     /// Holds the upload.
     let directory: BuildDirectory
+    let slot: CallerPool.Slot
     var contentType: String { "application/x-ndjson" }
     var isEndless: Bool { false }
 
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
+        defer { slot.release() }
         let send: @Sendable (BuildEvent) async throws -> Void = {
             try await writer.write(ByteBuffer(bytes: try JSON.encode($0) + [10]))
         }

@@ -7,14 +7,12 @@ package import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
-internal import HTTPAPI
+package import HTTPAPI
 package import Model
 internal import Programs
 
 /// Builds an image from a context and imports it on this node. Every build of the daemon passes here.
 package struct Builder: Sendable {
-    /// The cache of the Docker socket and of administrators.
-    package static let sharedCacheKey: String = "docker"
     /// For a build that a client waits for.
     package static let timeLimitMilliseconds: Int64 = 7_200_000
     static let simulated: Problem = Problem(.conflict, "a node with the simulated runtime cannot build images")
@@ -26,6 +24,7 @@ package struct Builder: Sendable {
     package let configuration: DaemonConfiguration
     private let image: BuilderImage = BuilderImage()
     private let slots: CallerPool = CallerPool(of: "image builds", capacity: 4)
+    private let accepted: CallerPool = CallerPool(of: "running and waiting image builds", capacity: 16)
 
     /// Also deletes the files of builds that a crash interrupted.
     package init(backend: NodeBackend, configuration: DaemonConfiguration) {
@@ -43,6 +42,20 @@ package struct Builder: Sendable {
         }
         guard let base = resolved(directory), let real = resolved(path) else { return nil }
         return "\(real)/".hasBytePrefix("\(base)/") ? real : nil
+    }
+
+    /// The cache for a build that a client starts. It holds base images and layers, so only administrators share one.
+    package static func cacheKey(for caller: Caller) -> String {
+        if caller.role == .admin, !caller.isRestricted { return "docker" }
+        // Each task has another token, and would leave a cache of its own.
+        let name: String = caller.kind == .task ? "" : caller.token ?? caller.name
+        let identity: String = "\(caller.kind) \(name) \(caller.without.map(\.rawValue).sorted())"
+        return "api\(String(StableHash.of(identity.utf8), radix: 36))"
+    }
+
+    /// Limits the builds that keep their upload and description on this node. Hold the slot until the build ends.
+    package func accept(_ caller: Caller) async throws -> CallerPool.Slot {
+        try await accepted.take(for: caller, within: .seconds(900))
     }
 
     var runsContainers: Bool { backend.effects.runtime is ContainerdRuntime }
@@ -96,7 +109,7 @@ package struct Builder: Sendable {
         let archive: String = "\(directory.path)/archive.tar"
         if !request.build.ssh.isEmpty { try await log("warning: a build on the cluster has no SSH agent or keys\n") }
         try await BuildRun(backend: backend, request: request, digest: digest, log: log).perform { steps in
-            try await run(try await BuildInputs(request, to: steps, scratch: archive), log: log)
+            try await run(try await BuildInputs(request, to: steps, scratch: "\(directory.path)/pack"), log: log)
             let file: ArchiveFile = try ArchiveFile(archive, leaving: Self.freeBytesMin)
             try await steps.require(["save"], to: "save the image") { try file.append($0) }
         }
@@ -129,7 +142,7 @@ package struct Builder: Sendable {
             let action: String = "load base image `\(base.name)`"
             var config: [UInt8] = []
             try await steps.require(["receive"], to: action, input: .image(base.archive)) {
-                if config.count < 8 << 20 { config += $0 }
+                if config.count < 1 << 20 { config += $0 }
             }
             let completed: String = ImageHistory.completed(String(decoding: config, as: UTF8.self)) ?? ""
             try await steps.require(["load", cached], to: action, input: .bytes(Array(completed.utf8)))

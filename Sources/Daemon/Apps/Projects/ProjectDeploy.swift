@@ -45,6 +45,8 @@ package struct ProjectDeploy: Sendable {
     private let builder: Builder
     private let job: ProjectJob
     private let caller: Caller
+    /// Its user owns the unpacked files. An administrator's share differs on each call, so it is kept.
+    private let share: String
     private let cacheKey: String
     private let deadline: Int64
 
@@ -55,7 +57,7 @@ package struct ProjectDeploy: Sendable {
         _ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, cacheKey: String, deadline: Int64
     ) {
         (self.job, self.caller, self.backend, self.builder) = (job, caller, backend, builder)
-        (self.cacheKey, self.deadline) = (cacheKey, deadline)
+        (self.share, self.cacheKey, self.deadline) = (caller.share, cacheKey, deadline)
     }
 
     /// Changes nothing and builds nothing.
@@ -94,7 +96,7 @@ package struct ProjectDeploy: Sendable {
     }
 
     private func translate(_ job: ProjectJob) async throws -> ProjectTranslation {
-        do { return try await ProjectTranslator.translate(job, for: caller.share) } catch let problem as Problem {
+        do { return try await ProjectTranslator.translate(job, for: share) } catch let problem as Problem {
             throw Failure(problem: problem)
         }
     }
@@ -145,7 +147,7 @@ package struct ProjectDeploy: Sendable {
             var request: BuildRequest = try BuildRequest(
                 image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: cacheKey,
                 deadline: deadline)
-            (request.basePull, request.memoryBytes) = (.always, buildMemoryBytes)
+            (request.basePull, request.memoryBytes, request.fileShare) = (.always, buildMemoryBytes, share)
             request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
             try await builder.build(request) { text in
                 let count: Int = log.state.withLock { state in
@@ -159,7 +161,13 @@ package struct ProjectDeploy: Sendable {
             if problem.cause == .buildFailed, !image.isRemote, let file: String = image.file {
                 problem.detail = "`\(file.dropFirst(job.folder.count + 1))`: \(problem.detail)"
             }
-            throw Failure(problem: problem, buildLog: log.state.withLock { $0.tail })
+            // Viewers can read the log of a git source, and a hub stores the errors of its deploys.
+            let secrets: [Secret] = image.secrets.values.map { value in
+                Secret(String(decoding: value.bytes.reversed().drop { $0 <= 32 }.reversed(), as: UTF8.self))
+            }
+            problem.detail = Secret.hide(secrets, in: problem.detail)
+            let tail: String = String(decoding: log.state.withLock { $0.tail }, as: UTF8.self)
+            throw Failure(problem: problem, buildLog: Array(Secret.hide(secrets, in: tail).utf8))
         }
     }
 }

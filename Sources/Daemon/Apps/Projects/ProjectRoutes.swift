@@ -54,7 +54,7 @@ package enum ProjectRoutes {
         let newest: Int? = try await backend.state.read { [app = job.app] in try $0.releases(of: app).first?.number }
         job.revision = "after release \(newest ?? 0)"
         // Callers with the same limits trust each other's layers.
-        let trust: String = "\(request.caller.namespace ?? "") \(request.caller.without)"
+        let trust: String = "\(request.caller.namespace ?? "") \(request.caller.without.map(\.rawValue).sorted())"
         var deploy: ProjectDeploy = ProjectDeploy(
             job, as: request.caller, backend: backend, builder: builder,
             cacheKey: "upload\(String(StableHash.of(trust.utf8), radix: 36))",

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Builds
+internal import DaemonSupport
 internal import FeatureAPI
 internal import Glibc
 internal import HTTPAPI
@@ -20,6 +21,8 @@ struct CommitCheckout: Sendable {
     private(set) var notes: [String] = []
     private var used: (files: Int, bytes: Int) = (0, 0)
     private var submodules: Int = 0
+    /// Each download has its own limit, but those of all submodules add up to a day.
+    private let deadline: Int64 = Clock.monotonic() + 20 * 60_000
 
     init(source: Source, store: SourceStore, owner: Caller, directory: String) {
         (self.source, self.store, self.owner, self.directory) = (source, store, owner, directory)
@@ -47,6 +50,11 @@ struct CommitCheckout: Sendable {
                 throw SourceFailure(
                     "the commit has more than \(Self.submodulesMax) submodules, or nests them more than \(Self.depthMax) deep",
                     hint: "set `update = none` in .gitmodules for those that the deploy does not need", permanent: true)
+            }
+            guard Clock.monotonic() < deadline else {
+                throw SourceFailure(
+                    "the checkout of the submodules took more than 20 minutes",
+                    hint: "set `update = none` in .gitmodules for those that the deploy does not need")
             }
             // Git may run as another user for each repository, and owns only the directory's own entries.
             let tree: String = "\(directory)/tree-\(submodules)"

@@ -46,5 +46,23 @@ struct Workspace: Sendable {
         where !kept.contains(name) && (name.contains("_git") || !name.contains("_")) {
             await ScratchDirectories.remove("\(caches)/\(name)")
         }
+        var ages: [String: Int] = [:]
+        for name in ScratchDirectories.names(in: caches) {
+            // Each build sets the mode of its cache.
+            var info = stat()
+            if lstat("\(caches)/\(name)", &info) == 0 { ages[name] = time(nil) - info.st_ctim.tv_sec }
+        }
+        for name in Self.staleClientCaches(idleSeconds: ages) { await ScratchDirectories.remove("\(caches)/\(name)") }
+    }
+
+    /// Each token has its own cache, and no record shows when its last build was. A namespace keeps the four newest for
+    /// two weeks, and every cache that a running build may use.
+    static func staleClientCaches(idleSeconds: [String: Int]) -> [String] {
+        let own: [(key: String, value: Int)] = idleSeconds.filter {
+            $0.key.contains("_api") || $0.key.contains("_upload")
+        }.sorted { $0.value < $1.value }
+        return Dictionary(grouping: own) { $0.key.prefix { $0 != "_" } }.values.flatMap { caches in
+            caches.enumerated().filter { $1.value > ($0 < 4 ? 14 * 86_400 : 3 * 3_600) }.map(\.element.key)
+        }.sorted()
     }
 }

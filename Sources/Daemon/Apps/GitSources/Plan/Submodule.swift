@@ -52,6 +52,12 @@ extension GitURL {
                 .forbidden, "a repository on a server may not have a submodule on the node's file system",
                 hint: "use an https or a relative URL in .gitmodules")
         }
+        // Whoever can push chooses this address, and git's errors quote the answers of servers that only the node can reach.
+        guard url.scheme != .http || ![.https, .ssh].contains(root.scheme) else {
+            throw Problem(
+                .forbidden, "a repository that is read through https or ssh may not have a submodule on plain http",
+                hint: "use an https or a relative URL in .gitmodules")
+        }
         // Developers write ssh addresses, while a source often has a token for the same server.
         guard url.scheme == .ssh, [.https, .http].contains(root.scheme), url.host == root.host else { return url }
         return try GitURL("\(root.origin)/\(url.parts.path.drop { $0 == "/" })")

@@ -60,7 +60,8 @@ final class BuildKitRoutes: Sendable {
     }
 
     private func upgrade(_ request: DockerRequest, _ converse: @escaping DockerReply.Producer) throws -> DockerReply {
-        try BuildDirectory.requireAdmin(request)
+        // The daemon itself holds the calls and the files of these connections, and they have no shares.
+        try BuildDirectory.requireAdmin(request, to: "use BuildKit", hint: "set DOCKER_BUILDKIT=0")
         guard request.header("Upgrade") == "h2c" else { throw DockerError(400, "the request must upgrade to h2c") }
         var reply: DockerReply = .hijack(isTerminal: true, converse)
         reply.headers = ["Upgrade": "h2c"]

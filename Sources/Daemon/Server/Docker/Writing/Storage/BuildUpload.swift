@@ -11,14 +11,16 @@ extension BuildDirectory {
     /// The request's body.
     var upload: String { "\(path)/upload.tar" }
 
-    /// Stores the body of a build or an import. The node's root unpacks it, so a limited socket cannot send one.
-    static func receiving(_ request: DockerRequest, _ configuration: DaemonConfiguration, hasBody: Bool = true)
-        async throws -> BuildDirectory
-    {
+    /// Stores the body of a build or an import.
+    /// - Parameter unpacksOnNode: the node's root will unpack it, so a limited socket cannot send it.
+    static func receiving(
+        _ request: DockerRequest, _ configuration: DaemonConfiguration, hasBody: Bool = true, unpacksOnNode: Bool = true
+    ) async throws -> BuildDirectory {
         try await request.audited(
             "build", .image, ObjectKey(namespace: request.namespace, name: request.query("t") ?? "")
         ) {
-            try requireAdmin(request)
+            guard unpacksOnNode else { return }
+            try requireAdmin(request, to: "import images", hint: "use `docker load`, or pull the image from a registry")
         }
         let directory: BuildDirectory = try BuildDirectory(configuration)
         guard hasBody else { return directory }
@@ -26,12 +28,9 @@ extension BuildDirectory {
         return directory
     }
 
-    static func requireAdmin(_ request: DockerRequest) throws {
+    static func requireAdmin(_ request: DockerRequest, to action: String, hint: String) throws {
         guard request.caller.role == .admin else {
-            throw Problem(
-                .forbidden,
-                "a limited Docker socket cannot build or import images, because the node unpacks their files as root",
-                hint: "use `docker load`, or pull the image from a registry")
+            throw Problem(.forbidden, "a limited Docker socket cannot \(action)", hint: hint)
         }
     }
 }
@@ -40,6 +39,7 @@ extension BuildRequest {
     init(_ build: ImageBuild, from source: Source, for request: DockerRequest) throws {
         try self.init(
             build, from: source, caller: request.caller, namespace: request.namespace,
-            cacheKey: Builder.sharedCacheKey, deadline: Clock.monotonic() + Builder.timeLimitMilliseconds)
+            cacheKey: Builder.cacheKey(for: request.caller), deadline: Clock.monotonic() + Builder.timeLimitMilliseconds
+        )
     }
 }

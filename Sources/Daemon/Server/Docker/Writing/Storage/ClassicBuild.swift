@@ -11,7 +11,7 @@ internal import Glibc
 internal import HTTPAPI
 internal import Model
 
-/// `POST /build`: unpacks the context and passes it to the builder.
+/// `POST /build`: passes the context to the builder.
 struct ClassicBuild: Sendable {
     /// Parameters that the builder has no option for.
     private static let unused: [String] = [
@@ -40,10 +40,15 @@ struct ClassicBuild: Sendable {
         let hasNetwork: Bool = request.query("networkmode") != "none"
         let warnings: [String] = (Self.unused + (hasNetwork ? ["networkmode"] : [])).filter(isSet)
         var described: ImageBuild = try Self.options(of: request, names: names)
+        let slot: CallerPool.Slot = try await builder.accept(request.caller)
+        let isAdmin: Bool = request.caller.role == .admin
         let directory: BuildDirectory = try await BuildDirectory.receiving(
-            request, configuration, hasBody: !isSet("remote"))
+            request, configuration, hasBody: !isSet("remote"), unpacksOnNode: isAdmin)
         if let remote = request.query("remote"), isSet("remote") {
+            guard !ImageBuild.isDirectory(remote) else { throw DockerError(400, "`remote` must be a git URL") }
             (described.context, described.file) = (remote, file)
+        } else if !isAdmin {
+            (described.context, described.file) = (".", file)
         } else {
             let context: String = "\(directory.path)/context"
             described.context = context
@@ -51,9 +56,12 @@ struct ClassicBuild: Sendable {
                 Result { try Self.unpack(directory.upload, to: context, finding: file) }
             }.get()
         }
-        let build: BuildRequest = try BuildRequest(described, from: .directory(directory.path), for: request)
+        // Only the job unpacks the context of a limited socket.
+        let source: BuildRequest.Source =
+            isAdmin || described.isRemote ? .directory(directory.path) : .archive(directory.upload)
+        let build: BuildRequest = try BuildRequest(described, from: source, for: request)
         return .stream { output in
-            defer { withExtendedLifetime(directory) {} }
+            defer { withExtendedLifetime(directory) { slot.release() } }
             let show: BuildLog = { text in
                 if !request.flag("q") { try await output.write(json: ["stream": .text(text)]) }
             }

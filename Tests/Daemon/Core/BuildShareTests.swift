@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import FeatureAPI
+import HTTPAPI
+import Model
+import Testing
+
+@testable import Builds
+@testable import GitSources
+@testable import ProjectDeploys
+
+/// What the projects and builds of one caller can leave on a node.
+struct BuildShareTests {
+    @Test func `only the files of a project may be large`() throws {
+        var service = ServiceSpec(name: "web", image: "web:1")
+        #expect(try !ProjectTranslator.answer(ProjectTranslation(request: PutAppRequest(services: [service]))).isEmpty)
+        service.environment = ["A": String(repeating: "a", count: 5 << 20)]
+        let large = ProjectTranslation(request: PutAppRequest(services: [service]))
+        #expect(throws: Problem.self) { try ProjectTranslator.answer(large) }
+    }
+
+    @Test func `the tasks of a namespace share a cache that is not that of the admins`() {
+        let keys = ["a", "b"].map {
+            Builder.cacheKey(for: Caller(kind: .task, name: $0, token: $0, role: .operator, namespace: "team"))
+        }
+        #expect(keys[0] == keys[1] && keys[0] != Builder.cacheKey(for: .root))
+    }
+
+    @Test func `a namespace keeps its newest caches and those that may be in use`() {
+        let (hour, month) = (3_600, 30 * 86_400)
+        var idle = ["b_upload1": month, "b_api1": 9 * hour, "b_docker": month, "b_git1": month, "a_apiold": 4 * hour]
+        for number in 1...5 { idle["a_api\(number)"] = number }
+        #expect(Workspace.staleClientCaches(idleSeconds: idle) == ["a_apiold", "b_upload1"])
+    }
+}
