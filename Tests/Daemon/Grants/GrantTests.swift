@@ -157,7 +157,7 @@ import Testing
             try await scene.deploy(service, by: scene.admin)
             service.mounts = []
             let spec = AppSpec(key: WorkScene.key("web"), services: [service])
-            _ = try await scene.backend.putApp(spec, .none, canary: .replicas(1), pull: [:])
+            _ = try await scene.backend.putApp(spec, .none, canary: "1", pull: [:])
             #expect(try await scene.team.send("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#).status == 403)
         }
     }
