@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import FeatureAPI
 import FoundationEssentials
 import Glibc
 import Model
@@ -8,7 +9,6 @@ import Testing
 import struct TestSupport.TemporaryDirectory
 
 @testable import Archive
-@testable import Builds
 @testable import Console
 @testable import ContainerRuntime
 @testable import DockerWriting
