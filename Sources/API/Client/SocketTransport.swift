@@ -19,17 +19,23 @@ public struct SocketTransport: Transport {
     public func send(_ request: APIRequest) async throws -> APIReply {
         do {
             guard case .file = request.body else { return try await exchange(request).reply() }
-            // libcurl streams files and pipes. The time to load it does not matter for an upload.
-            var http = httpRequest(request, base: "http://hivemind")
-            http.unixSocket = socket
-            return APIReply(try await uploader.send(http))
+            return APIReply(try await uploader.send(upload(request)))
         } catch let error as HTTPError {
             throw describe(error, request)
         }
     }
 
     public func lines(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
-        stream(request) { try await $0.nextLine() }
+        guard case .file = request.body else { return stream(request) { try await $0.nextLine() } }
+        let lines: LineIterator = LineIterator(uploader.lines(upload(request)).makeAsyncIterator())
+        return AsyncThrowingStream {
+            do { return try await lines.next() } catch let error as HTTPError {
+                if error.code == .status, let response = error.response {
+                    throw RefusedReply(reply: APIReply(response))
+                }
+                throw describe(error, request)
+            }
+        }
     }
 
     public func pieces(_ request: APIRequest) -> AsyncThrowingStream<[UInt8], any Error> {
@@ -43,6 +49,13 @@ public struct SocketTransport: Transport {
         return AsyncThrowingStream {
             do { return try await next(exchange) } catch let error as HTTPError { throw describe(error, request) }
         }
+    }
+
+    /// libcurl streams files and pipes. The time to load it does not matter for an upload.
+    private func upload(_ request: APIRequest) -> HTTPRequest {
+        var http = httpRequest(request, base: "http://hivemind")
+        http.unixSocket = socket
+        return http
     }
 
     private func exchange(_ request: APIRequest) -> SocketExchange {
