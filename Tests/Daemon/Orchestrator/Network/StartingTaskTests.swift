@@ -16,6 +16,7 @@ import Testing
         _ tasks: [TaskRow], _ edit: (inout ServiceSpec) -> Void = { _ in }
     ) -> (names: NameTable, balancing: BalancingTable) {
         var (tasks, spec) = (tasks, ServiceSpec(name: "x", image: "x:1"))
+        spec.labels["com.docker.compose.project"] = "x"
         edit(&spec)
         for index in tasks.indices { tasks[index].spec = spec }
         let service = ServiceRow(
@@ -40,6 +41,13 @@ import Testing
     func `databases and Kubernetes workloads keep the meaning of their names`(label: String) throws {
         let made = try tables([task(1)]) { $0.labels[label] = "postgres" }
         #expect(made.balancing.services[0].endpoints.isEmpty && made.names.clients[0].own == nil)
+    }
+
+    @Test func `only a Compose service gets other DNS answers than its virtual IP and its ready tasks`() throws {
+        let compose = try tables([task(1)]).names, plain = try tables([task(1)]) { $0.labels = [:] }
+        #expect(compose.clients[0].own != nil && compose.services[0].endpoints.map(\.value) == [1])
+        #expect(plain.names.clients[0].own == nil && plain.names.services[0].endpoints.isEmpty)
+        #expect(plain.balancing.services[0].endpoints.map(\.value) == [1])
     }
 
     @Test func `a scheduled run does not take the name of a service in the app that it calls`() throws {

@@ -25,6 +25,8 @@ enum StartingTasks {
     static func ownNames(
         of service: ServiceRow, among tasks: [TaskRow], silent: [NodeID: NodeRow.Liveness]
     ) -> [TaskID: OwnNames] {
+        // Other apps keep the released answer, which is the virtual IP.
+        guard service.spec.labels["com.docker.compose.project"] != nil else { return [:] }
         // A scheduled or one-off run resolves names in another app, where a service may have the run's name.
         guard followsDocker(service.spec), RunOf(service.spec) == nil else { return [:] }
         let aliases: [String] = service.spec.aliases ?? []

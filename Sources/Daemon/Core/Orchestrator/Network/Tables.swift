@@ -122,11 +122,13 @@ public enum Tables {
                 ?? (endpoints[key] ?? []).sorted()
             let starting: [IPv4Address] =
                 ready.isEmpty && assigned == nil ? StartingTasks.endpoints(of: service, among: own, silent: silent) : []
+            // Only for Compose services does DNS list tasks that are not ready.
+            let listed: [IPv4Address] = starting.isEmpty || own.allSatisfy { ownNames[$0.id] == nil } ? ready : starting
             let siblings = perApp[service.app] ?? []
             let isDefault = service.name == service.app.name || (siblings.count == 1 && !service.removed)
             var name = NamedService(
                 app: service.app, service: service.name, isAppDefault: isDefault,
-                vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: ready + starting,
+                vip: service.spec.endpointMode == .vip ? service.vip : nil, endpoints: listed,
                 aliases: service.removed ? [] : service.spec.aliases ?? [], ports: listening(service.spec))
             name.replicas = replicas(own, silent: silent)
             name.hosts = hosts(service.spec, name.replicas)
