@@ -53,7 +53,7 @@ extension Parsers {
 
     @Test func `the arguments of a Dockerfile are expanded by their whole names`() {
         let text: String = "ARG A=x AB=y\nARG TAG=1\nFROM $A/$AB:${TAG}b\nCOPY --from=$ABC a b"
-        #expect(Dockerfile.images(in: text, arguments: ["TAG": "2"]) == ["x/y:2b", "$ABC"])
+        #expect(Dockerfile.images(in: text, arguments: ["TAG": "2"]) == ["x/y:2b"])
     }
 
     @Test func `a schema compiles an item once, however its references spell the index`() throws {

@@ -262,7 +262,7 @@ import Testing
         #expect(
             modes == [
                 "/start": "555", "/etc/one.conf": nil, "/run.sh": "755", "/other": nil, "/run/secrets/key": "400",
-                "/run/secrets/of": nil,
+                "/run/secrets/of": "400",
             ])
         #expect(plan.refused.isEmpty, "\(plan.refused)")
     }

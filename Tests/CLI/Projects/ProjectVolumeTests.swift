@@ -91,6 +91,7 @@ import Testing
             volume("web-data", "default", usedBy: []), volume("web-more", "default", usedBy: []),
             volume("web-more", "blue", usedBy: ["web"]))
         let daemon = FakeDaemon().on("GET /v1/volumes", .ok(volumes)).on("DELETE /v1/volumes/web-more", .empty)
+            .on("GET /v1/whoami", .ok(IdentityView(kind: "token", name: "anna", token: "01", role: "admin")))
             .on(
                 "GET /v1/apps/web", .ok(Sample.app(of: ServiceSpec(name: "db", image: "a", mounts: mounts))),
                 .problem(Problem(.notFound, "it is gone"))

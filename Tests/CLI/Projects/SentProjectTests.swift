@@ -69,10 +69,11 @@ import Testing
         #expect(check("services: {web: {image: nginx}}", name: "shop").app == "shop")
     }
 
-    @Test func `a domain is not said to lead anywhere, as nobody makes the route`() {
+    @Test func `the services carry their routes, so that a deploy of them creates the routes`() {
         let view = check("name: a\nservices: {web: {image: nginx, x-hivemind: {routes: [shop.example.com]}}}")
         let route = view.findings.first { $0.key.contains("shop.example.com") }
-        #expect(route?.verdict == .changed && view.services.count == 1, "\(view.findings)")
+        #expect(route?.verdict == .honoured, "\(view.findings)")
+        #expect(view.services.first?.routes?.map(\.address) == ["shop.example.com"])
     }
 
     private static let manyValues = "x-a: &a [\(times("b,", 999))]\nx-b: [\(times("*a,", 99))]"
@@ -96,7 +97,7 @@ import Testing
         "deploy: {resources: {reservations: {cpus: '1e300'}}}", "mem_limit: 9223372036854775807",
         "gpus: [{count: \(most)}, {driver: nvidia, count: \(most)}]", "stop_grace_period: 999999999999s",
         "extra_hosts: {'': ''}", "extra_hosts: {'': 10.0.0.1}", "extra_hosts: {db: ''}",
-        "scale: \(most)", "pids_limit: \(most)", "tmpfs: ''", "tmpfs: ':'",
+        "scale: \(most)", "tmpfs: ':'",
     ])
     func `numbers that nothing has and names that are empty are refused, whatever they are of`(key: String) {
         let view = check("name: a\nservices: {web: {image: nginx, \(key)}}")

@@ -91,11 +91,11 @@ import Testing
         }
     }
 
-    @Test func `a plan rejects a deploy that the grant of its schedule does not allow`() async throws {
+    @Test func `a plan rejects a deploy that the grant of its hook does not allow`() async throws {
         try await withServer { server async throws in
-            var automation = ServiceAutomation()
-            automation.schedules = [DeclaredSchedule(name: "shop-tidy", schedule: "7 3 29 2 *")]
-            var request = PutAppRequest(services: [service("shop") { $0.automation = automation }])
+            var options = ContainerOptions()
+            options.postStartHooks = [LifecycleHook(command: ["exit", "0"])]
+            var request = PutAppRequest(services: [service("shop") { $0.options = options }])
             let limited = try await server.client("ci", without: [.secret])
             #expect(try await limited.send("PUT", "/v1/apps/shop", json: request).status == 202)
             request.services[0].secrets = [FileSpec(name: "key", target: "/key")]

@@ -74,7 +74,7 @@ import Testing
         spec.routes = try? JSON.decode([DeclaredRoute].self, from: Data(routes.utf8))
         spec.discovery = ServiceDiscovery(
             headless: ["a"], unready: ["b"], ports: [.init(name: "dns", port: 53, containerPort: 5353, protocol: .udp)])
-        spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true)]
+        spec.dependsOn = [ServiceDependency(service: "db", condition: .healthy, restart: true, required: false)]
         spec.networks = ["shop_back"]
         spec.confined = true
         spec.update = UpdateRules(

@@ -13,7 +13,8 @@ import Testing
     /// The text columns since level 7 that hold no prose. The digest has their exact bytes.
     private static let exactColumns: Set<String> = [
         "tasks.reason_cause", "tasks.reason_subject", "task_incidents.reason_cause", "feature_records.namespace",
-        "feature_records.owner",
+        "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
+        "declared_routes.path",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {

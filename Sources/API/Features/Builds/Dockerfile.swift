@@ -12,9 +12,9 @@ package enum Dockerfile {
         var values: [String: String] = arguments
         var (names, stages): (Set<String>, Set<String>) = ([], ["scratch"])
         func add(_ word: String) {
-            guard let name = expanded(word, values), !stages.contains(name.lowercased()), Int(name) == nil else {
-                return
-            }
+            guard let name = expanded(word, values), !name.isEmpty, !stages.contains(name.lowercased()),
+                Int(name) == nil
+            else { return }
             names.insert(name)
         }
         for words in instructions(in: text) {

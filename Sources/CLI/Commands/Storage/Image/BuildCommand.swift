@@ -12,8 +12,8 @@ package struct BuildCommand: AsyncParsableCommand {
         commandName: "build", abstract: "Build an image from a Dockerfile.",
         discussion: """
             The cluster builds the image, so this machine needs no builder. Every node can
-            use the result. To build on this machine instead, set HIVEMIND_BUILDER to docker,
-            podman or buildctl, or to `local` for the first builder that is installed.
+            use the result. To build on this machine instead, set HIVEMIND_BUILDER to
+            docker, podman or buildctl, or to `local` for the first installed builder.
 
             Examples:
               hivemind build -t shop:1.4 .
