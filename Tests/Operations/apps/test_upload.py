@@ -63,7 +63,7 @@ class Uploads(NodeTest):
         self.assertEqual(upload(self.one, "wiki", both, "env=TAG=1&profile=more", env)[0], 202)
         before = specs(view := settled(self.one, "wiki"))
         self.assertEqual((before["web"]["image"], before["other"]["environment"]), ("web:1", {"A": "from the header"}))
-        self.assertEqual(self.one.api("GET", "/v1/routes/a.test")["spec"]["app"], "wiki")
+        self.assertEqual(self.one.api("GET", "/v1/routes/a.test")["app"], "wiki")
 
         status, plan = upload(self.one, "wiki", one, "env=TAG=2&dry_run=true")
         self.assertEqual(status, 200, plan)
