@@ -33,6 +33,8 @@ package final class DeclarationController: Controller {
     package static let name: String = "declarations"
     /// For each kind in a namespace. An unreachable backup target takes a minute and must not delay other steps.
     private static let concurrentStepsMax: Int = 8
+    /// A node that restarts during a deploy, such as the previous leader, must not fail that deploy.
+    private static let nodeRestartWait: Duration = .seconds(30)
 
     private let backend: NodeBackend
     /// The steps that have not ended.
@@ -189,12 +191,15 @@ package final class DeclarationController: Controller {
     }
 
     /// A failed step is stored as the status of its declaration.
-    /// - Throws: if the cluster cannot take writes.
+    /// - Throws: if the cluster cannot take writes, or the step's node may be restarting.
     private func perform(_ work: PlannedStep, on id: DeclarationID, as leader: Authority) async throws {
         do { try await DeclaredObjects.perform(work.step, on: id, backend) } catch {
             let problem = error as? Problem
             let isRemoval = work.step == .remove
             if Task.isCancelled || problem?.code == .noLeader || problem?.code == .busy { throw error }
+            if problem?.cause == .nodeUnreachable, ContinuousClock.now - work.plannedAt < Self.nodeRestartWait {
+                throw error
+            }
             if isRemoval, problem?.code == .notFound { return }
             let text = "cannot \(isRemoval ? "remove" : "set up") \(id): \(problem?.detail ?? failureText(error))"
             let reason = Reason(.waiting, String(text.prefix(2000)), hint: problem?.hint)

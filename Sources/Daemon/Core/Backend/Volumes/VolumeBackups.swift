@@ -102,7 +102,8 @@ extension NodeBackend {
             }
             throw Problem(
                 .conflict, "node `\(node.name)`, which has volume `\(key)`, is not responding: \(failureText(error))",
-                hint: "hivemind why node \(node.name)")
+                hint: "hivemind why node \(node.name)"
+            ).because(.nodeUnreachable)
         }
         // It is there now; one that goes later is missed, and not made anew.
         rule.creates = nil
