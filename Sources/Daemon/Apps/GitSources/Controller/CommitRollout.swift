@@ -12,7 +12,7 @@ struct CommitRollout: Sendable {
     let app: ObjectKey
 
     /// - Parameter deadline: on the monotonic clock.
-    /// - Returns: the operation's warnings.
+    /// - Returns: the operation's failures, then its warnings.
     /// - Throws: a permanent `SourceFailure` unless the release runs.
     func follow(_ written: Written<AppView>, until deadline: Int64) async throws -> [String] {
         // A deploy that changed nothing ends with the rollout that is under way.
@@ -32,7 +32,7 @@ struct CommitRollout: Sendable {
             if let task: TaskID = operation.rollout.failedTask { failure.log = try? await log(of: task) }
             throw failure
         }
-        // The cluster retries a failed declaration, so it does not fail the commit.
+        // The commit's release runs, and the cluster retries the rest. A failed source would stay failed afterwards.
         return ((operation.failures ?? []) + (operation.warnings ?? [])).map(\.message)
     }
 

@@ -143,7 +143,8 @@ struct CommitRun: Sendable {
         let view: AppView = outcome.written.value
         let later: [String] = try await CommitRollout(backend: backend, app: app).follow(
             outcome.written, until: deadline)
-        let warnings: [String] = context.warnings + (view.warnings ?? []).map(\.message) + later
+        // The operation's failures come first, so that the limit does not drop them.
+        let warnings: [String] = later + context.warnings + (view.warnings ?? []).map(\.message)
         var seen: Set<String> = []
         return (view.losses ?? []).prefix(20).map(\.message)
             + (warnings + outcome.notes).filter { seen.insert($0).inserted }.prefix(10)
