@@ -199,7 +199,7 @@ class Simulated(HelmTest):
 
     def test_routes_are_part_of_the_apps(self):
         def targets():
-            return [route["spec"]["app"] for route in self.get("routes")["items"]]
+            return [route["app"] for route in self.get("routes")["items"]]
 
         apps = deployment("web") + deployment("api")
         chart(self.path, {"a.yaml": apps, "b.yaml": INGRESS})
