@@ -404,6 +404,21 @@ struct ImageStoreTests {
     }
 
     @Test
+    func `two writes of one blob at once both succeed`() async throws {
+        try await withLab { lab in
+            let bytes = [UInt8](repeating: 7, count: 8 << 20), content = lab.store.content
+            let blob = Descriptor(mediaType: MediaType.ociLayer, digest: Digest.of(bytes), size: Int64(bytes.count))
+            let labels = ["containerd.io/gc.root": "test"]
+            try await content.write(blob, labels: labels) { sink in
+                try await sink(Array(bytes.dropLast()))
+                try await content.write(bytes, as: blob, labels: labels)
+                try await sink([7])
+            }
+            #expect(try await content.read(blob.digest, at: blob.size - 1, count: 2) == [7])
+        }
+    }
+
+    @Test
     func `a layer that an archive leaves out is the node's own, and named when it has gone`() async throws {
         try await withLab { lab in
             let image = lab.image(["base"])

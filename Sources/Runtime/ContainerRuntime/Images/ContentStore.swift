@@ -7,6 +7,23 @@ internal import Model
 internal import SwiftProtobuf
 internal import Synchronization
 
+private let referencesInUse: Mutex<Set<String>> = Mutex([])
+
+/// Two images can share a layer. Their writes need different references, or each would abort the other.
+/// The second one does not wait for the first, whose registry may hang.
+private func claimReference(_ name: String) -> String {
+    referencesInUse.withLock { used in
+        var (reference, number): (String, Int) = (name, 1)
+        while !used.insert(reference).inserted {
+            number += 1
+            reference = "\(name)-\(number)"
+        }
+        return reference
+    }
+}
+
+private func releaseReference(_ reference: String) { referencesInUse.withLock { _ = $0.remove(reference) } }
+
 /// Blobs in containerd's content store, by digest.
 struct ContentStore: Sendable {
     let client: ContainerdClient
@@ -101,7 +118,8 @@ struct ContentStore: Sendable {
         if try await info(descriptor.digest) != nil, try await hold(descriptor) {
             return try await setLabels(labels, of: descriptor.digest)
         }
-        let reference = "hivemind-\(descriptor.digest)"
+        let reference: String = claimReference("hivemind-\(descriptor.digest)")
+        defer { releaseReference(reference) }
         try await abort(reference)
         let upload = Upload(isChecked: isChecked)
         do {
@@ -157,7 +175,8 @@ struct ContentStore: Sendable {
     /// - Returns: false when it went a moment ago.
     private func hold(_ descriptor: Descriptor) async throws -> Bool {
         guard ContainerdClient.lease != nil else { return true }
-        let reference = "hivemind-hold-\(descriptor.digest)"
+        let reference: String = claimReference("hivemind-hold-\(descriptor.digest)")
+        defer { releaseReference(reference) }
         do {
             // containerd leases what somebody asks to write and it has.
             try await client.withStreams { services in
