@@ -45,11 +45,13 @@ package struct RolloutWatch: Sendable {
         return try await poll(&progress) { progress in
             let view = try await client.call(OperationAPI.get, id)
             let rollout = view.value.rollout
-            let listed = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
-            let pulls = await PullWatch(client: client, terminal: terminal).lines(for: listed.value.items)
+            // Without a namespace, a client gets the tasks of all.
+            let listed: [TaskView] = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
+                .value.items.filter { $0.namespace == view.value.namespace }
+            let pulls = await PullWatch(client: client, terminal: terminal).lines(for: listed)
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
-                    + tasks.changes(listed.value.items, rollout: rollout) + pulls)
+                    + tasks.changes(listed, rollout: rollout) + pulls)
             if let whenServing, !isAnnounced, let remaining = view.value.watchRemainingMs, remaining > 0 {
                 isAnnounced = true
                 progress.clear()
@@ -125,7 +127,12 @@ package struct RolloutWatch: Sendable {
         var progress = Progress(terminal: terminal)
         return try await poll(&progress) { progress in
             let tasks = try await client.call(TaskAPI.list, query: [("app", app)])
-            let left = tasks.value.items.filter { $0.service == service && $0.state != "unknown" }.count
+            var open: [TaskView] = tasks.value.items.filter { $0.service == service && $0.state != "unknown" }
+            if open.contains(where: { $0.namespace != client.namespace ?? ObjectKey.defaultNamespace }) {
+                let namespace: String = try await client.call(AppAPI.get, app).value.namespace
+                open.removeAll { $0.namespace != namespace }
+            }
+            let left: Int = open.count
             progress.update([("", "\(app)/\(service): \(left) still stopping")])
             return left > 0 ? nil : try await client.call(AppAPI.get, app)
         }
