@@ -2,6 +2,7 @@
 """Uploaded projects that build images, on a follower of a real cluster."""
 
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from builds import BuildTest
 from git_servers import compose
@@ -22,6 +23,17 @@ class UploadedBuilds(BuildTest):
 
     def send(self, query=""):
         return upload(self.node, "shop", self.tar.read_bytes(), query, {"Hivemind-Limits": self.limits})
+
+    def test_a_long_build_does_not_replace_a_later_deploy(self):
+        self.pack("RUN sleep 8")
+        with ThreadPoolExecutor() as pool:
+            older = pool.submit(self.send)
+            eventually(self.jobs, "the build")
+            newer = upload(self.node, "shop", compose("base:1")["compose.yaml"], "", {"Hivemind-Limits": self.limits})
+            status, problem = older.result()
+        self.assertEqual((newer[0], status), (202, 409), (newer, problem))
+        self.assertIn("while this project was being built", problem["detail"])
+        self.assertEqual(self.one.api("GET", f"/v1/apps/shop?namespace={self.team}")["image"], "base:1")
 
     def test_the_build_and_the_deploy_finish_without_the_client(self):
         self.pack("RUN sleep 3 && echo built >/mark")

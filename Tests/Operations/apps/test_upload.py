@@ -69,6 +69,9 @@ class Uploads(NodeTest):
         self.assertEqual(status, 200, plan)
         self.assertIn("other", plan["losses"][0]["message"])
         self.assertIn("findings", plan)
+        for typo in ("dry-run=true", "dryRun=All", "namespaces=team"):
+            status, problem = upload(self.one, "wiki", one, f"env=TAG=2&{typo}")
+            self.assertEqual((status, "unknown parameter" in problem["detail"]), (400, True), problem)
         self.assertEqual(self.one.api("GET", "/v1/apps/wiki")["release"], view["release"])
         self.assertEqual(upload(self.one, "wiki", one, f"env=TAG=3&plan={plan['id']}")[0], 412)
         self.assertEqual(upload(self.one, "wiki", one, "env=TAG=2", {"If-Match": '"1"'})[0], 412)

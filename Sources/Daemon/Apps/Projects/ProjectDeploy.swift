@@ -37,6 +37,8 @@ package struct ProjectDeploy: Sendable {
     package var buildMemoryBytes: Int64?
     /// Rejects a caller that may not build images.
     package var permitBuilds: @Sendable () throws -> Void = {}
+    /// Runs if images were built. An error ends the deploy.
+    package var afterBuilds: @Sendable () async throws -> Void = {}
     /// Runs before the release is written, which can be long after the deploy began. An error ends the deploy.
     package var beforeApply: @Sendable () async throws -> Void = {}
     /// Plans and writes the release; nil for the authority of the running task.
@@ -74,6 +76,7 @@ package struct ProjectDeploy: Sendable {
         let builds: [ImageBuild] = project.builds.isEmpty ? [] : try await plan(project, running: running).builds
         // The key belongs to the write of the release, not to the jobs that build.
         try await NodeBackend.$writeKey.withValue(nil) { for image in builds { try await build(image) } }
+        if !builds.isEmpty { try await afterBuilds() }
         try await beforeApply()
         let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
             try await Deployer(backend).apply(Self.request(project, building: builds), for: job.app, options)

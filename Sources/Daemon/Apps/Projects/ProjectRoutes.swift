@@ -9,12 +9,15 @@ internal import Glibc
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Synchronization
 
 /// Deploys of uploaded projects.
 package enum ProjectRoutes {
     /// The builds end before the request's own deadline, so that the error names them.
     private static let buildMilliseconds: Int64 = 25 * 60_000
     private static let logLinesMax: Int = 20
+    /// The operations of this node's latest uploads, each with the time at which its deploy began.
+    private static let recent: Mutex<[(operation: String, began: Int64)]> = Mutex([])
 
     /// Also deletes the uploads that a crash has left.
     package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
@@ -49,6 +52,7 @@ package enum ProjectRoutes {
         async throws -> JSONReply<AppView>
     {
         var job: ProjectJob = job
+        let began: Int64 = Clock.monotonic()
         let index: UInt64 = try await backend.readBarrier(.linearizable)
         // A dry run and its deploy see the same releases, and so name such an image alike.
         let newest: Int? = try await backend.state.read { [app = job.app] in try $0.releases(of: app).first?.number }
@@ -61,14 +65,33 @@ package enum ProjectRoutes {
             deadline: Clock.monotonic() + buildMilliseconds)
         deploy.options = Deployer.Options(condition: try request.condition(), plan: request.query["plan"])
         deploy.permitBuilds = { try request.permit(.write, .image) }
+        deploy.afterBuilds = { [app = job.app] in
+            try await rejectIfOvertaken(app, after: newest ?? 0, began: began, backend)
+        }
         guard request.dryRun == nil else { return JSONReply(untyped: try .json(try await deploy.plan(), index: index)) }
         let outcome: ProjectDeploy.Outcome = try await deploy.apply()
         for note in outcome.notes.prefix(10) { RequestContext.current?.warn(note) }
         let written: Written<AppView> = outcome.written
+        if let operation: String = written.operation { recent.withLock { $0 = $0.suffix(255) + [(operation, began)] } }
         return try JSONReply.json(
             written.value, written.operation == nil ? .ok : .accepted, index: written.index,
             version: written.value.version
         ).location(written.operation.map { "/v1/operations/\($0)" })
+    }
+
+    /// A long build must not replace a deploy that was sent after it, such as the revert of the same commit.
+    private static func rejectIfOvertaken(_ app: ObjectKey, after release: Int, began: Int64, _ backend: NodeBackend)
+        async throws
+    {
+        _ = try await backend.readBarrier(.linearizable)
+        let earlier: Set<String> = recent.withLock { Set($0.filter { $0.began < began }.map(\.operation)) }
+        let newer: Int? = try await backend.state.read { view in
+            try view.releases(of: app).first { $0.number > release && !earlier.contains($0.rollout?.id ?? "") }?.number
+        }
+        guard let newer else { return }
+        throw Problem(
+            .conflict, "app `\(app)` got release \(newer) while this project was being built: nothing was deployed",
+            hint: "send the project again if it should replace that release; its images are already built")
     }
 
     /// The sender keeps its own name for the file, and deletes it.

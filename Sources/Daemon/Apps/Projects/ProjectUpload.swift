@@ -19,6 +19,13 @@ enum ProjectUpload {
     /// - Parameter bytes: the size of the body.
     /// - Returns: a job without a directory.
     static func job(of request: APIRequest, bytes: Int) throws -> ProjectJob {
+        // A misspelled `plan`, `namespace` or `profile` would deploy something else than the caller meant.
+        let known: [String] = ["dry_run", "env", "file", "namespace", "plan", "profile"]
+        if let name: String = request.query.keys.filter({ !known.contains($0) }).min() {
+            throw Problem(
+                .badRequest, "unknown parameter \(Validation.shown(name)): nothing was changed",
+                hint: "use one of: \(known.joined(separator: ", "))")
+        }
         let origin: ProjectJob.Origin = try origin(of: request.headers[.contentType])
         var job: ProjectJob = ProjectJob(app: try request.key("app"), origin: origin, directory: "")
         job.paths = try request.values("file")

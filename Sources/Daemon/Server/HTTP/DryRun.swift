@@ -47,7 +47,14 @@ package struct DryRun: Sendable {
     /// Nil for a request that does not ask for one, or only reads.
     /// - Throws: `badRequest` where the route is not prepared for it.
     package static func asked(by request: APIRequest, of route: Route) throws(Problem) -> DryRun? {
-        guard route.method != .get, route.reads == nil, try request.flag("dry_run") else { return nil }
+        guard route.method != .get, route.reads == nil else { return nil }
+        // Ignoring `dry-run` or Kubernetes' `dryRun` would make the change that the caller only wanted to see.
+        for name in request.query.keys where name != "dry_run" && name.lowercased().filter(\.isLetter) == "dryrun" {
+            throw Problem(
+                .badRequest, "unknown parameter \(Validation.shown(name)): nothing was changed",
+                hint: "write dry_run=true")
+        }
+        guard try request.flag("dry_run") else { return nil }
         if case .rejected(let hint) = route.dryRun {
             throw Problem(.badRequest, "this request does not support dry_run: nothing was changed", hint: hint)
         }
