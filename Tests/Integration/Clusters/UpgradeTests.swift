@@ -176,6 +176,8 @@ extension BlackBox {
                 let (first, second, third, fourth) = (
                     cluster.nodes[0], cluster.nodes[1], cluster.nodes[2], cluster.nodes[3]
                 )
+                // A voter that is marked down during a slow restart loses its vote to the fourth node, and cannot lead.
+                try await first.cli("cluster", "set", "--down-after", "60s").checked()
                 let often = ["--compare-interval", "1s"]
                 let load = try Load(cluster, through: [first, second, third], port: nil)
                 do {
