@@ -35,6 +35,14 @@ class UploadedBuilds(BuildTest):
         self.assertIn("while this project was being built", problem["detail"])
         self.assertEqual(self.one.api("GET", f"/v1/apps/shop?namespace={self.team}")["image"], "base:1")
 
+        self.pack("RUN sleep 9")
+        with ThreadPoolExecutor() as pool:
+            older = pool.submit(self.send)
+            eventually(lambda: len(self.jobs()) == 2, "the second build")
+            self.one.api("DELETE", f"/v1/apps/shop?namespace={self.team}")
+            status, problem = older.result()
+        self.assertEqual((status, "was deleted" in problem["detail"]), (409, True), problem)
+
     def test_the_build_and_the_deploy_finish_without_the_client(self):
         self.pack("RUN sleep 3 && echo built >/mark")
         status, plan = self.send("dry_run=true")

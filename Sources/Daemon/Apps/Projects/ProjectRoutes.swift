@@ -55,7 +55,9 @@ package enum ProjectRoutes {
         let began: Int64 = Clock.monotonic()
         let index: UInt64 = try await backend.readBarrier(.linearizable)
         // A dry run and its deploy see the same releases, and so name such an image alike.
-        let newest: Int? = try await backend.state.read { [app = job.app] in try $0.releases(of: app).first?.number }
+        let newest: Int? = try await backend.state.read { [app = job.app] in
+            try $0.app(app)?.deleting == false ? $0.releases(of: app).first?.number : nil
+        }
         job.revision = "after release \(newest ?? 0)"
         // Callers with the same limits trust each other's layers.
         let trust: String = "\(request.caller.namespace ?? "") \(request.caller.without.map(\.rawValue).sorted())"
@@ -79,19 +81,22 @@ package enum ProjectRoutes {
         ).location(written.operation.map { "/v1/operations/\($0)" })
     }
 
-    /// A long build must not replace a deploy that was sent after it, such as the revert of the same commit.
+    /// A long build must not undo a later deploy or deletion, such as the revert of the same commit.
     private static func rejectIfOvertaken(_ app: ObjectKey, after release: Int, began: Int64, _ backend: NodeBackend)
         async throws
     {
         _ = try await backend.readBarrier(.linearizable)
         let earlier: Set<String> = recent.withLock { Set($0.filter { $0.began < began }.map(\.operation)) }
-        let newer: Int? = try await backend.state.read { view in
-            try view.releases(of: app).first { $0.number > release && !earlier.contains($0.rollout?.id ?? "") }?.number
+        let event: String? = try await backend.state.read { view in
+            let releases = try view.app(app)?.deleting == false ? view.releases(of: app) : []
+            if releases.first?.number ?? 0 < release { return "was deleted" }
+            return releases.first { $0.number > release && !earlier.contains($0.rollout?.id ?? "") }
+                .map { "got release \($0.number)" }
         }
-        guard let newer else { return }
+        guard let event else { return }
         throw Problem(
-            .conflict, "app `\(app)` got release \(newer) while this project was being built: nothing was deployed",
-            hint: "send the project again if it should replace that release; its images are already built")
+            .conflict, "app `\(app)` \(event) while this project was being built: nothing was deployed",
+            hint: "to deploy it anyway, send the project again; its images are already built")
     }
 
     /// The sender keeps its own name for the file, and deletes it.
