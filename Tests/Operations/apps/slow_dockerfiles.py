@@ -74,7 +74,7 @@ class Dockerfiles(DockerfileTest):
         status, log = limited.http("POST", "/build?t=limited:1", context)
         self.assertEqual(status, 200, log)
         self.assertIn("Successfully tagged limited:1", str(log))
-        images = self.one.api("GET", "/v1/images")["items"]
+        images = self.one.api("GET", "/v1/images?all=true")["items"]
         self.assertEqual([image.get("namespace") for image in images if "limited:1" in image["name"]], ["default"])
 
     def test_an_archive_must_describe_a_build_inside_it(self):
