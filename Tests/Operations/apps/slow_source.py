@@ -410,7 +410,8 @@ class Real(SourceTest):
             leader.cli("node", "cordon", node.name)
         self.push("v1", "test -x /app/start", base="hivemind/hello:1.0", replicas=1)
         self.set()
-        eventually(lambda: "copied an image to a second node" in leader.log, "the second copy")
+        # The builder's own image is copied too, and earlier.
+        eventually(lambda: re.search(f"/{self.app}/web:.* copied an image", leader.log), "the second copy")
         for node in others:
             leader.cli("node", "uncordon", node.name)
         self.push("v2", f"/busybox sleep {self.repo.port}", replicas=1)
