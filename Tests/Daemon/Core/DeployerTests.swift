@@ -92,16 +92,13 @@ import Testing
     }
 
     @Test func `a plan rejects a deploy that the grant of its hook does not allow`() async throws {
-        try await withServer { server async throws in
-            var options = ContainerOptions()
-            options.postStartHooks = [LifecycleHook(command: ["exit", "0"])]
-            var request = PutAppRequest(services: [service("shop") { $0.options = options }])
-            let limited = try await server.client("ci", without: [.secret])
-            #expect(try await limited.send("PUT", "/v1/apps/shop", json: request).status == 202)
+        try await WorkScene.run(namespace: nil, without: [.secret]) { scene in
+            var request = PutAppRequest(services: [WorkScene.web(hook: true)])
+            #expect(try await scene.team.send("PUT", "/v1/apps/web", json: request).status == 202)
             request.services[0].secrets = [FileSpec(name: "key", target: "/key")]
             request.files = [AppFile(kind: .secret, name: "key", data: SecretBytes([1]))]
-            for isPlan in [true, false] {
-                let answer = try await send(request, server, plan: isPlan)
+            for (method, path) in [("POST", "/v1/apps/web/plan"), ("PUT", "/v1/apps/web")] {
+                let answer = try await scene.admin.send(method, path, json: request)
                 #expect(answer.problem?.detail.contains("keeps the permissions of `ci`") == true, "\(answer.text)")
             }
         }
