@@ -102,3 +102,26 @@ class OlderVersions(NodeTest):
         shop.path.write_text(shop.path.read_text().replace("81", "82"))
         first.run(old / "hivemind", "up", "-f", shop.path)
         self.assertEqual(routes(), [("shop.test", 82, True)])
+
+    def test_an_app_of_the_old_version_keeps_its_containers_when_its_route_is_adopted(self):
+        cluster = self.real_cluster(1, "--min-healthy", "0s", programs=released("0.3.0"))
+        node = cluster[0]
+        shop = Project(node, "shop", image=cluster.import_image(), volumes=["data:/data"])
+        shop.extra["routes"] = [{"domain": "shop.test", "port": 8080, "https": "off"}]
+        shop.up(timeout=300)
+        eventually(lambda: fetch(node).startswith("200 hello"), "the route")
+
+        def look():
+            tasks = node.api("GET", "/v1/tasks?app=shop")["items"]
+            declared = [route.get("declared") for route in node.api("GET", "/v1/routes")["items"]]
+            greeting = fetch(node).splitlines()[0]
+            return [(task["id"], task["pid"], task["restarts"]) for task in tasks], greeting, declared
+
+        tasks, reply, _ = look()
+        self.assertEqual(len(tasks), 1)
+        node.programs = PROGRAMS
+        node.restart().settled()
+        eventually(lambda: node.api("GET", "/v1/tasks?app=shop")["items"][0].get("pid"), "the node's report")
+        self.assertEqual(look(), (tasks, reply, [None]))
+        shop.up(timeout=300)
+        self.assertEqual(look(), (tasks, reply, [True]))
