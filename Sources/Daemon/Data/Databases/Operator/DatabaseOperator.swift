@@ -33,6 +33,8 @@ package struct DatabaseOperator: Controller {
         /// Monotonic.
         var until: Int64
         var error: (any Error)?
+        /// The delay waits for a deploy, so it ends when a keeper has seen the state.
+        var awaitsDeploy: Bool = false
     }
 
     private struct Snapshot: Sendable {
@@ -203,8 +205,9 @@ package struct DatabaseOperator: Controller {
 
     private func removeWhenDue(_ stored: StoredState, _ removals: inout [String: Delay], now: Int64) async throws {
         // A state that no keeper has seen may belong to a deploy in progress.
-        var delay = removals[stored.state.id] ?? Delay(until: now + (stored.state.keeper.isEmpty ? 60_000 : 0))
-        if delay.until <= now {
+        let isUnseen: Bool = stored.state.keeper.isEmpty
+        var delay = removals[stored.state.id] ?? Delay(until: now + (isUnseen ? 60_000 : 0), awaitsDeploy: isUnseen)
+        if delay.until <= now || (delay.awaitsDeploy && !isUnseen) {
             delay = Delay(until: now + 60_000)
             do { try await remove(stored) } catch { delay.error = error }
         }
