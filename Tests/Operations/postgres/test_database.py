@@ -28,6 +28,12 @@ class Databases(NodeTest):
             json.dumps({"name": name, "services": {"pg": service}, "volumes": {"data": {}}})
         )
 
+    def test_a_database_that_is_deleted_immediately_loses_its_password(self):
+        self.create("brief", "--replicas", "1")
+        self.one.cli("database", "delete", "brief", "--volumes", "--yes")
+        # Less than the minute for which the operator waits for an unfinished deploy.
+        eventually(lambda: self.one.http("GET", "/v1/secrets/brief.password")[0] == 404, "the removal", within=45)
+
     def test_bad_input_and_dry_runs_create_nothing(self):
         for flags in (
             ["--engine", "oracle"],
