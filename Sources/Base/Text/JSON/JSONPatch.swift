@@ -22,7 +22,10 @@ extension JSONValue {
             }
             return nil
         case (.array(let mine), .array(let theirs)):
-            return zip(mine, theirs).lazy.compactMap { $0.firstKey(missingIn: $1) }.first
+            for (value, counterpart) in zip(mine, theirs) {
+                if let inside = value.firstKey(missingIn: counterpart) { return inside }
+            }
+            return nil
         default: return nil
         }
     }
