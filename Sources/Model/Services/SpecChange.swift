@@ -23,13 +23,6 @@ public struct SpecChange: Hashable, Codable, Sendable {
     /// Nobody is shown its values unasked: they hold passwords.
     public var isOfEnvironment: Bool { field.hasPrefix(SpecFields.environment) }
 
-    /// Whether the field belongs to `ServiceSpec.automation`.
-    public var isOfAutomation: Bool {
-        let words: [Substring] = field.split(separator: " ")
-        let kind: Substring? = isOfEnvironment ? words.dropFirst(3).first : words.first
-        return ["schedule", "backup", "standby", "autoscale"].contains(kind ?? "")
-    }
-
     /// By service and field.
     public static func between(_ old: [ServiceSpec], _ new: [ServiceSpec]) throws -> [SpecChange] {
         var changes: [SpecChange] = []
