@@ -218,7 +218,7 @@ extension ContainerOptions {
     /// The service whose network, IPC or PID namespace the container joins. It runs next to a task of that service.
     public var hostService: String? { networkOf ?? ipcOf ?? processesOf }
 
-    /// What it shares with `hostService`, for messages.
+    /// The namespace that it shares with `hostService`, for messages.
     var sharedPart: String { networkOf != nil ? "network" : ipcOf != nil ? "IPC namespace" : "PID namespace" }
 
     public func usesHost(_ namespace: HostNamespace) -> Bool { hostNamespaces?.contains(namespace) == true }
@@ -244,7 +244,7 @@ extension ServiceSpec {
     /// It has an address of its own in the cluster.
     public var isInCluster: Bool { options?.network == nil && options?.networkOf == nil }
 
-    /// What it shares with `ContainerOptions.hostService`, for messages.
+    /// The namespace that it shares with `ContainerOptions.hostService`, for messages.
     public var sharedPart: String { options?.sharedPart ?? "network" }
 }
 

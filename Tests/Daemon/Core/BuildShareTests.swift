@@ -9,7 +9,7 @@ import Testing
 @testable import GitSources
 @testable import ProjectDeploys
 
-/// What the projects and builds of one caller can leave on a node.
+/// Limits on the data that one caller's projects and builds leave on a node.
 struct BuildShareTests {
     @Test func `only the files of a project may be large`() throws {
         var service = ServiceSpec(name: "web", image: "web:1")

@@ -58,7 +58,7 @@ package struct SourceView: Hashable, Codable, Sendable {
     /// The differences between the app and `commit`.
     package var drift: [String] = []
     package var notes: [String] = []
-    /// What the deploy of `commit` has removed, then its warnings and notes.
+    /// The losses of the deploy of `commit`, then its warnings and notes.
     package var warnings: [String] = []
     package var previews: [Preview] = []
     package var webhookPath: String?

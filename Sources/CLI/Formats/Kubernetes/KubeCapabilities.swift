@@ -2,7 +2,7 @@
 package import Compose
 package import ResourceAPI
 
-/// What a chart finds in `.Capabilities.APIVersions`. It leaves out an object whose kind is missing there.
+/// The entries of `.Capabilities.APIVersions`. A chart omits an object whose kind is not listed.
 package enum KubeCapabilities {
     private static let kinds: [(version: String, kinds: [String])] = [
         ("v1", ["ConfigMap", "Namespace", "PersistentVolumeClaim", "Pod", "Secret", "Service", "ServiceAccount"]),

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 
-/// What a container shares with its node or with another container, as paths on the node.
+/// The namespaces that a container shares with its node or with another container, as paths on the node.
 struct SharedNamespaces: Sendable {
     var ipc: String?
     var pid: String?

@@ -15,7 +15,7 @@ struct KubeUploads: Sendable {
     /// Those of the leaving apps that hold a port or name which an app of the plan needs.
     private(set) var blocking: Set<String> = []
 
-    /// What the deploys remove or end, one sentence each.
+    /// The losses of the deploys, one sentence each.
     var losses: [String] {
         DeployLoss.sorted(plan.apps.flatMap { checked[Self.key(of: $0)]?.losses ?? [] }).filter(\.isGrave).map(
             \.message)

@@ -22,7 +22,7 @@ package enum HelmLookup {
         package init() {}
     }
 
-    /// Nobody can read a stored secret, so a chart gets a placeholder: this text, the secret's name and a random part.
+    /// The API returns no secret values, so a chart gets a placeholder: this text, the secret's name and a random part.
     private static let placeholder: String = "hivemind-unreadable:"
 
     /// The stored secrets whose placeholders a manifest contains.

@@ -7,7 +7,7 @@ internal import Parse
 /// Reads the mount options of a tmpfs, from a service's `tmpfs` or from a volume's `driver_opts`.
 struct TmpfsMapping: Sendable {
     private(set) var mount: MountSpec
-    /// What differs from the options.
+    /// The differences from the requested options.
     private(set) var changes: [String] = []
 
     init(target: String, options: String) throws(CLIError) {

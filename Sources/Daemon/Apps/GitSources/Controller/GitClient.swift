@@ -48,7 +48,7 @@ struct GitClient: Sendable {
         var settings: SourceSettings = source.settings
         let own: GitURL = try settings.url()
         url = submodule?.url ?? own
-        // Whoever can push chooses the servers of submodules.
+        // A user who can push chooses the servers of submodules.
         if url.origin != own.origin { (settings.credentials, settings.ca) = (nil, nil) }
         guard submodule == nil || url.scheme != .ssh || settings.credentials != nil else {
             throw SourceFailure(

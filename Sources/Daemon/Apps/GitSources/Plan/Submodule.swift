@@ -52,7 +52,7 @@ extension GitURL {
                 .forbidden, "a repository on a server may not have a submodule on the node's file system",
                 hint: "use an https or a relative URL in .gitmodules")
         }
-        // Whoever can push chooses this address, and git's errors quote the answers of servers that only the node can reach.
+        // A user who can push chooses this address, and git's errors quote the answers of servers that only the node can reach.
         guard url.scheme != .http || ![.https, .ssh].contains(root.scheme) else {
             throw Problem(
                 .forbidden, "a repository that is read through https or ssh may not have a submodule on plain http",

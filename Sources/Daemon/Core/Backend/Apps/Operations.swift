@@ -24,7 +24,7 @@ package struct ReleaseStatus: Hashable, Sendable {
     }
 }
 
-/// What this node remembers to tell whether releases are in effect.
+/// This node's state for checking whether releases are in effect.
 final class ReleaseChecks: Sendable {
     let features = Mutex<[@Sendable (ObjectKey) async throws -> ReleaseStatus]>([])
     /// By operation. Only below feature level 7.
