@@ -123,7 +123,7 @@ extension Validation {
             hint: "remove the declaration; for a database, use `hivemind database backup`")
     }
 
-    private static func cronExpression(_ text: String) throws(Problem) -> String {
+    static func cronExpression(_ text: String) throws(Problem) -> String {
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(text) } catch {
             throw Problem(.invalidSpec, "the schedule \(error.message)", hint: error.hint)

@@ -8,6 +8,7 @@ extension ServiceSpec {
         if dependsOn?.contains(where: { $0.required != nil }) == true { return .level7 }
         if hasNodeVolumes || ports.count > 200 || sharesHostPorts { return .level7 }
         if mounts.contains(where: { $0.fromImage != nil }) { return .level7 }
+        if automation?.backups?.contains(where: { $0.rule.level >= .level7 }) == true { return .level7 }
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if operatorName != nil { return .level6 }

@@ -4,6 +4,8 @@ internal import BaseText
 /// When all files of a volume are written to a file or into a bucket, and where that is.
 public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public static let keepMax = 400
+    /// The test schedule of the rules that the cluster creates.
+    public static let defaultTestSchedule: String = "0 5 * * *"
 
     /// As in a crontab.
     public var schedule: String
@@ -23,6 +25,11 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     public var after: String?
     /// Set by the cluster on a rule that an app declares (`ServiceAutomation`). Feature level 6.
     public var declared: Bool?
+    /// See `VolumeBackupOrder.freeze`. Feature level 7.
+    public var freeze: Bool?
+    /// When the newest backup is restored as a test: a cron expression in `zone`. The first backup is tested immediately.
+    /// Nil for never. Feature level 7.
+    public var testSchedule: String?
 
     public init(
         schedule: String, zone: String? = nil, keep: Int = 7, directory: String, bucket: BucketAccess? = nil,
@@ -50,6 +57,8 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         before = try container.decodeIfPresent(String.self, forKey: .before)
         after = try container.decodeIfPresent(String.self, forKey: .after)
         declared = try container.decodeIfPresent(Bool.self, forKey: .declared)
+        freeze = try container.decodeIfPresent(Bool.self, forKey: .freeze)
+        testSchedule = try container.decodeIfPresent(String.self, forKey: .testSchedule)
     }
 
     /// The same with one slash between names, and none at the end.
@@ -62,12 +71,24 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         }
         var rule = self
         rule.directory = try order.validated().directory
+        if let testSchedule {
+            do throws(Problem) { rule.testSchedule = try Validation.cronExpression(testSchedule) } catch {
+                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", hint: error.hint)
+            }
+        }
         return rule
+    }
+
+    /// The lowest feature level that stores all of its fields.
+    public var level: FeatureLevel {
+        if freeze != nil || testSchedule != nil { return .level7 }
+        return .level5
     }
 
     /// What is done each time.
     public var order: VolumeBackupOrder {
-        VolumeBackupOrder(directory: directory, bucket: bucket, creates: creates, before: before, after: after)
+        VolumeBackupOrder(
+            directory: directory, bucket: bucket, creates: creates, before: before, after: after, freeze: freeze)
     }
 }
 
@@ -78,11 +99,15 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
     public var creates: Bool?
     public var before: String?
     public var after: String?
+    /// Whether running containers are frozen for a moment, so that all files are from one instant. Nil freezes them if the
+    /// volume contains a database or is small.
+    public var freeze: Bool?
 
     public init(
         directory: String, bucket: BucketAccess? = nil, creates: Bool? = nil, before: String? = nil,
-        after: String? = nil
+        after: String? = nil, freeze: Bool? = nil
     ) {
+        self.freeze = freeze
         self.creates = creates
         self.directory = directory
         self.bucket = bucket

@@ -134,7 +134,8 @@ public enum Change: Hashable, Sendable {
         case .putSecret(let body): body.source?.level ?? .level5
         case .deleteSecret, .reloadTasks: .level5
         case .beginVolumeMove, .stepVolumeMove: .level5
-        case .putVolumeBackup(let body): body.place == nil && body.forgets == nil ? .level5 : .level6
+        case .putVolumeBackup(let body):
+            max(body.rule?.level ?? .level5, body.place == nil && body.forgets == nil ? .level5 : .level6)
         case .recordVolumeBackup(let body):
             max(body.end?.files.map(\.level).max() ?? .level5, body.place == nil ? .level5 : .level6)
         case .restoreVolume, .recordOldCopy: .level6

@@ -39,6 +39,7 @@ enum StoredWorkTable {
                 + "resource_large_change resource_ownership service_roles volume_origin weights_use",
             report
         ),
+        ("volume_backup_test", report),
         ("docker-network docker-volume", data),
     ]
 

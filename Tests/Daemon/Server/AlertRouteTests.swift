@@ -39,7 +39,7 @@ import Testing
         var named: Set<String> = []
         for file in [
             "Cluster/AlertPlan", "Cluster/CertificatePlan", "Volumes/VolumeBackupPlan", "Volumes/VolumeRecovery",
-            "Rollouts/RouteErrors",
+            "Rollouts/RouteErrors", "Volumes/BackupTestPlan",
         ] {
             let text = try Repository.text("Sources/Daemon/Core/Orchestrator/\(file).swift")
             for match in text.matches(of: /(?:rule: |[^a-zA-Z]alert\(\s*)"([a-z_]+)"/) { named.insert(String(match.1)) }

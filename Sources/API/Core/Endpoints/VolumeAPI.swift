@@ -47,5 +47,6 @@ public enum VolumeAPI {
         query: ["path"])
     public static let transferFiles = Endpoint<NoBody, SessionView>(
         .post, "/v1/volumes/{name}/files", access: .write(.volume), group: .data,
-        summary: "Read or replace all files of a volume", query: ["to"], requiredQuery: ["to"], statuses: [201])
+        summary: "Read or replace all files of a volume", query: ["to", "freeze"], requiredQuery: ["to"],
+        statuses: [201])
 }

@@ -28,6 +28,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
     case scanOutdated = "scan_outdated"
     case declarationFailed = "declaration_failed"
     case grantEnded = "grant_ended"
+    case backupTestFailed = "backup_test_failed"
 
     /// When there is an alert.
     public var meaning: String {
@@ -47,6 +48,7 @@ public enum AlertRule: String, Hashable, Codable, Sendable, CaseIterable {
         case .scheduleHeld: "a schedule skips runs because its previous job has not finished"
         case .declarationFailed: "a schedule, backup, standby or autoscaling rule of a Compose file cannot be set up"
         case .backupFailed: "the last backup of a volume failed"
+        case .backupTestFailed: "the last scheduled test restore of a backup failed"
         case .backupOverdue: "the backup of a volume has not started or finished on time"
         case .backupStopped: "a volume was deleted and created again, and its backup schedule is suspended"
         case .volumeLost: "the node of a volume is down or was removed, or a cluster restore left it without data"

@@ -1,11 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
+/// Says whether a copy of a volume has its files as they were at one instant.
+public struct CopyConsistency: Hashable, Codable, Sendable {
+    public var isConsistent: Bool
+    /// How long containers were frozen for it; nil if they were not.
+    public var frozenMilliseconds: Int64?
+    /// Why it is not consistent, and what else a user must know to restore it.
+    public var notes: [String]
+
+    public init(isConsistent: Bool, frozenMilliseconds: Int64? = nil, notes: [String] = []) {
+        self.isConsistent = isConsistent
+        self.frozenMilliseconds = frozenMilliseconds
+        self.notes = notes
+    }
+}
+
 /// A backup that was made.
 public struct VolumeBackupOutcome: Hashable, Codable, Sendable {
     public var file: VolumeBackupFile
-    /// Why the command afterwards failed; the file is whole all the same.
+    /// Why the command afterwards failed, or a database could not be copied consistently. The file is complete.
     public var reason: Reason?
+    /// Older nodes leave it out.
+    public var consistency: CopyConsistency?
 
     public init(file: VolumeBackupFile, reason: Reason? = nil) {
         self.file = file
@@ -78,6 +95,8 @@ public struct BackupScheduleView: Hashable, Codable, Sendable {
     public var lastAt: Timestamp?
     /// Why the last backup failed.
     public var reason: Reason?
+    /// The last scheduled test restore.
+    public var test: VolumeProof?
 
     public init(
         rule: VolumeBackupRule, nextAt: Timestamp?, runningSince: Timestamp?, lastAt: Timestamp?, reason: Reason?

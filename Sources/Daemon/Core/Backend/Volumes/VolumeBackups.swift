@@ -149,7 +149,9 @@ extension NodeBackend {
             try await permit(changingBackupsOf: key, to: rule.directory)
         }
         // The hooks of a schedule have the permissions of the user who stored them.
-        if let rule, order != asked { try await permit(running: CoreWork(key, .backup(rule))) }
+        if let rule, (order.before, order.after) != (asked.before, asked.after) {
+            try await permit(running: CoreWork(key, .backup(rule)))
+        }
         let use = try await bucketUse(of: order.directory, order.bucket, for: key)
         order.bucket = use.access
         let session = try await open(.make(key, order), of: key, on: node, use)

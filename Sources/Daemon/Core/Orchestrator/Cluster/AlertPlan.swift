@@ -133,6 +133,7 @@ public struct AlertPlan: Sendable {
                     hint: "hivemind job logs \(id)"))
         }
         alerts += try VolumeBackupPlan.alerts(state, now: now)
+        if meta.level >= .level7 { alerts += try BackupTestPlan.alerts(state) }
         if meta.level >= .level6 { alerts += try VolumeRecovery.alerts(state, now: now) }
         return alerts.sorted { $0.id < $1.id }
     }

@@ -20,9 +20,10 @@ public enum VolumeBackupPlan {
     /// One that is asked for among regular ones is something to go back to like them: it has their commands unless it names
     /// some.
     public static func order(_ order: VolumeBackupOrder, among rule: VolumeBackupRule?) -> VolumeBackupOrder {
-        guard let rule, rule.directory == order.directory, order.before == nil, order.after == nil else { return order }
+        guard let rule, rule.directory == order.directory else { return order }
         var order = order
-        (order.before, order.after) = (rule.before, rule.after)
+        order.freeze = order.freeze ?? rule.freeze
+        if order.before == nil, order.after == nil { (order.before, order.after) = (rule.before, rule.after) }
         return order
     }
 

@@ -54,6 +54,9 @@ enum AutomationSchema {
             Field("creates", .flag, "Create the restic repository if it does not exist."),
             Field("before", .text(most: 4096), "Shell command to run in the container before the backup."),
             Field("after", .text(most: 4096), "Shell command to run in the container after the backup."),
+            Field(
+                "freeze", .flag, "Freeze containers for a consistent copy. Default: for databases and small volumes."),
+            Field("test_schedule", .text(), "Cron expression for test restores. Default: none."),
         ]
 
     static let bucket: [Field] = [
