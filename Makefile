@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs coverage protos \
-	demo demo-hops install install-hops package database-tools vm-test apps-test model-test clean clean-cache
+	demo demo-hops install install-hops package vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
@@ -114,11 +114,6 @@ package: ## Build .deb packages and archives in out/: for nodes, for the client 
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/hops/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/fleet "$(programs)" $(if $(HIVEMIND_BIN),--quick)
-
-database-tools: ## Write the image with Patroni and pgBackRest to out/, for nodes that do not run Debian 12
-	@scripts/setup database
-	@mkdir -p out
-	@/usr/bin/python3 -IB Sources/Python/replica/assemble.py out/hivemind-postgres-tools.tar
 
 vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm

@@ -9,18 +9,20 @@ from collections.abc import Sequence
 
 from . import data, failover
 from .backups import Backups
+from .configuration import Configuration
 from .link import Link, Unreachable
-from .settings import FATAL, Fault, is_disk_full, parameters
+from .settings import FATAL, TOOLS, Fault, is_disk_full, parameters
 
 
 def run(supervisor: int, command: Sequence[str]) -> int:
     link = Link(supervisor)
+    link.report["tools"] = (TOOLS / "version").read_text().strip()
     link.start()
     try:
-        given = parameters(command)
-        data.prepare(link, given)
+        configuration = Configuration(parameters(command), link.state["synchronous"])
+        data.prepare(link, configuration.given)
         Backups(link).start()
-        failover.run(link, given)
+        failover.run(link, configuration)
     except SystemExit as end:
         return 1 if end.code else 0
     except Exception as error:

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found,import-untyped,misc"
-"""Runs Patroni 3.0 on the operator's store, with the adjustments that its configuration cannot express."""
+"""Runs Patroni 4.1 on the operator's store, with the adjustments that its configuration cannot express."""
 
 import contextlib
 import json
 import logging
 import os
+import re
 import socket
 import time
 import types
@@ -20,22 +21,19 @@ import patroni.postgresql.config
 import patroni.utils
 from patroni.__main__ import Patroni
 from patroni.config import Config
+from patroni.log import PatroniLogger
 
-from . import data
-from .backups import FAILED
-from .link import LEASE, Json, Link, Unreachable
-from .settings import DATA, ROLE, RUN, TOOLS, is_disk_full, is_override, now, overrides, wal_megabytes_max
+from . import data, health
+from .configuration import Configuration
+from .link import Json, Link, Unreachable
+from .settings import DATA, ROLE, RUN, is_disk_full, now
 from .store import REPLY_AGE_MAX, Store, member_name
+from .tuning import Tuning
 
 log = logging.getLogger(__name__)
-# The parameters that must not be lower on a standby than on its primary, with their names in pg_controldata.
-LIMITS = {
-    "max_connections": "max_connections setting",
-    "max_locks_per_transaction": "max_locks_per_xact setting",
-    "max_prepared_transactions": "max_prepared_xacts setting",
-    "max_wal_senders": "max_wal_senders setting",
-    "max_worker_processes": "max_worker_processes setting",
-}
+# The replication slots that Patroni manages. All others belong to the user.
+OWN_SLOT = "^replica[0-9]+$"
+FINDINGS_MAX = 12
 
 
 def local_configuration(link: Link, custom_file: str | None) -> Json:
@@ -62,39 +60,23 @@ def local_configuration(link: Link, custom_file: str | None) -> Json:
         "name": member_name(link.reply["replica"]),
         "restapi": {"listen": "0.0.0.0:8008", "connect_address": f"{address}:8008", "authentication": login},
         "watchdog": {"mode": "off"},
+        # The primary must ask all other replicas at once, or its lease ends before the last one has answered.
+        "thread_pool_size": 10,
         "postgresql": postgresql | ({"custom_conf": custom_file} if custom_file else {}),
     }
 
 
-def shared_configuration(link: Link, given: dict[str, str]) -> Json:
-    defaults = {
-        "archive_timeout": "60s" if "backup" in link.state else "0",
-        "max_slot_wal_keep_size": f"{wal_megabytes_max()}MB",
-        "wal_keep_size": f"{min(256, wal_megabytes_max() // 2)}MB",
-        "fsync": "on",
-        "synchronous_commit": "on",
-        "max_wal_senders": 24,
-        "max_replication_slots": 24,
-        "wal_receiver_timeout": "10s",
-        "wal_sender_timeout": "10s",
-        "wal_retrieve_retry_interval": "250ms",
-    }
-    sockets = [str(RUN), *(path for path in ("/var/run/postgresql", "/tmp") if os.access(path, os.W_OK))]
-    fixed = {
-        "archive_mode": "on",
-        "archive_command": f"{TOOLS}/bin/pgbackrest-archive %p",
-        "unix_socket_directories": ",".join(sockets),
-    }
+def shared_configuration(link: Link) -> Json:
     return {
-        "ttl": LEASE,
+        # Patroni accepts no less, but only passes it to the store. Its own times follow `Store.ttl`, which is the lease.
+        "ttl": 20,
         "loop_wait": 1,
         "retry_timeout": 3,
         "primary_start_timeout": 0,
         "failsafe_mode": True,
         "synchronous_mode": link.state["synchronous"],
-        # Patroni would drop the slots of logical subscribers.
-        "ignore_slots": [{"type": "logical"}],
-        "postgresql": {"parameters": defaults | given | fixed},
+        # Standbys would keep slots for each other. The store has no positions to advance them, so they would hold WAL.
+        "member_slots_ttl": 0,
     }
 
 
@@ -105,13 +87,8 @@ def is_starting() -> bool:
     return False
 
 
-def log_undone(names: set[str]) -> None:
-    for name in sorted(names):
-        log.warning("undid ALTER SYSTEM SET %s: replication and backups depend on this parameter", name)
-
-
 class Loop(patroni.ha.Ha):
-    def __init__(self, daemon: Any) -> None:
+    def __init__(self, daemon: Any, configuration: Configuration) -> None:
         super().__init__(daemon)
         self.link: Link = daemon.dcs.link
         self.published: object = None
@@ -123,17 +100,27 @@ class Loop(patroni.ha.Ha):
         server = self.state_handler
         set_names = server.config.set_synchronous_standby_names
         server.config.set_synchronous_standby_names = lambda names: set_names(
-            self.any_partner() if names is None else names
+            # Without a value in Patroni's file, one in the user's file would apply.
+            names or self.any_partner() or ""
         )
         server.config.set_synchronous_standby_names(None)
         is_ready = server.pg_isready
         server.pg_isready = lambda: (
-            patroni.postgresql.STATE_REJECT if server.is_running() and is_starting() else is_ready()
+            patroni.postgresql.PgIsReadyStatus.REJECT if server.is_running() and is_starting() else is_ready()
         )
         server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica, success=0)
         self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind, success=True)
         # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
-        self._rewind._archive_ready_wals = self._rewind.cleanup_archive_status = lambda: None
+        self._rewind.get_archive_command = self._rewind.cleanup_archive_status = lambda: None
+        server.slots_handler.ignore_replication_slot = lambda _, name: not re.match(OWN_SLOT, name)
+        self.tuning = Tuning(self, configuration)
+        start = server.start
+
+        def start_tuned(*arguments: Any, **options: Any) -> Any:
+            self.tuning.before_start()
+            return start(*arguments, **options)
+
+        server.start = start_tuned
 
     def any_partner(self) -> str | None:
         """Strict mode. Patroni's own `*` would also count pg_basebackup and a standby on the same node."""
@@ -155,7 +142,7 @@ class Loop(patroni.ha.Ha):
         super().process_sync_replication()
         # Patroni changes the setting only when its choice changes, but strict mode comes and goes too.
         has_none = not self.link.is_unsure and "standby" not in self.link.state and self.link.holds_lease
-        if has_none and not server.sync_handler.current_state(self.cluster)[0]:
+        if has_none and not server.sync_handler.current_state(self.cluster).active:
             server.sync_handler.set_synchronous_standby_names([])
 
     def revoke_standby(self) -> bool:
@@ -173,34 +160,15 @@ class Loop(patroni.ha.Ha):
         if name:
             log.warning("%s may lack commits, so it does not count as synchronous until it has caught up", name)
         self.doubts_standby = bool(name) and not self.dcs.write_sync_state(
-            server.name, None, index=self.cluster.sync.index
+            server.name, None, 0, version=self.cluster.sync.version
         )
         return True
 
-    def undo_overrides(self) -> None:
-        """Resets the managed settings that ALTER SYSTEM has changed on the running server."""
-        server, is_synchronous = self.state_handler, self.link.state["synchronous"]
-        stored = overrides(is_synchronous)
-        with server.connection().cursor() as cursor:
-            # A value stays in effect until the next reload, also if the file no longer has it.
-            cursor.execute(
-                "SELECT name, setting FROM pg_settings WHERE sourcefile ~ 'postgresql.auto.conf$' AND context <> 'postmaster'"
-            )
-            names = stored | {name for name, value in cursor.fetchall() if is_override(name, value, is_synchronous)}
-            if not names:
-                return
-            if self.link.report["state"] == "primary":
-                self.doubts_standby |= any(name.startswith("synchronous_") for name in names)
-                if any(name.startswith("archive_") for name in names):
-                    FAILED.touch()
-            try:
-                # Unlike an edit of the file, this cannot lose a concurrent ALTER SYSTEM.
-                for name in stored:
-                    cursor.execute(f"ALTER SYSTEM RESET {name}")
-            except patroni.psycopg.Error:
-                overrides(is_synchronous, remove=True)
-        server.reload()
-        log_undone(names)
+    def process_manual_failover_from_leader(self) -> Any:
+        # The next primary must have the latest ALTER SYSTEM. The operator ends a switchover that waits too long.
+        if self.cluster.failover and self.tuning.lacks_settings(self.link.state.get("switchover_to")):
+            return None
+        return super().process_manual_failover_from_leader()
 
     def bootstrap(self) -> Any:
         # A copy fails if its source is promoted meanwhile.
@@ -225,12 +193,13 @@ class Loop(patroni.ha.Ha):
             self.link.extend_lease(asked)
         return self.link.holds_lease
 
-    def call_failsafe_member(self, body: Json, member: Any) -> bool:
+    def call_failsafe_member(self, body: Json, member: Any) -> Any:
         try:
-            return bool(self.patroni.request(member, "post", "failsafe", body, timeout=0.7, retries=0).status == 200)
+            status = self.patroni.request(member, "post", "failsafe", body, timeout=0.7, retries=0).status
         except Exception as error:
             log.warning("%s does not confirm this primary: %s", member.name, error)
-            return False
+            status = None
+        return patroni.ha._FailsafeResponse(member.name, status == 200, None)
 
     def update_failsafe(self, body: Json) -> Any:
         # If only the primary's node is cut off, a failover is better than a primary that the cluster cannot manage.
@@ -245,17 +214,20 @@ class Loop(patroni.ha.Ha):
             log.info("switching to the restored data")
             raise SystemExit
         if self.state_handler.state != "running" and not self._async_executor.busy:
-            log_undone(overrides(self.link.state["synchronous"], remove=True))
+            # Crash recovery and pg_rewind read the file too.
+            self.tuning.note_undone(self.tuning.configuration.overrides(remove=True))
         message = super().run_cycle()
         try:
             self.link.report["state"] = self.observe()
-            self.lower_limits()
             if self.link.report["state"] in ("primary", "streaming", "not streaming"):
-                self.undo_overrides()
+                # A full disk must not end the loop.
+                with contextlib.suppress(OSError):
+                    self.tuning.step()
             self.repair()
         except (patroni.psycopg.Error, patroni.exceptions.PatroniException):
             self.link.report["state"] = "not responding"
-        news = (self.link.report["state"], self.link.report.get("patroni"))
+        self.link.report["findings"] = self.findings()[:FINDINGS_MAX]
+        news = (self.link.report["state"], self.link.report.get("patroni"), self.link.report["findings"])
         if news != self.published and now() - self.link.heard_at < 2:
             self.published = news
             with contextlib.suppress(Unreachable):
@@ -277,29 +249,25 @@ class Loop(patroni.ha.Ha):
             cursor.execute(query)
             is_standby, source = cursor.fetchone()
         if not is_standby:
-            return "primary" if self.link.holds_lease and server.role == "master" else "starting"
+            return "primary" if self.link.holds_lease and server.role == "primary" else "starting"
         return "streaming" if source and source == self.primary().get("address") else "not streaming"
 
-    def lower_limits(self) -> None:
-        """Restarts a server that runs with higher limits than the service sets, such as `max_connections`.
-
-        A standby needs at least the limits of its primary, so Patroni starts it with those, and never restarts it.
-        """
-        server, state = self.state_handler, self.link.report["state"]
-        if state not in ("primary", "streaming") or not server.pending_restart or self._async_executor.busy:
-            return
-        wanted = server.config._server_parameters
-        running = dict(server.query("SELECT name, setting::int FROM pg_settings WHERE name = ANY(%s)", [*LIMITS]))
-        names = [name for name in LIMITS if running[name] > int(wanted[name])]
-        if state == "streaming":
-            # It has to replay the primary's lower values first.
-            needed = server.controldata()
-            names = [name for name in names if int(needed.get(LIMITS[name], running[name])) < running[name]]
-        if names:
-            log.info("restarting to lower %s", ", ".join(names))
-            # The replica is not ready before this, so a deploy waits for it.
-            self.link.report["state"] = "starting"
-            self.restart({"timeout": 60}, run_async=True)
+    def findings(self) -> list[Json]:
+        state, found = self.link.state, []
+        if self.link.report["state"] not in ("primary", "streaming"):
+            return []
+        try:
+            with self.state_handler.connection().cursor() as cursor:
+                if self.link.report["state"] == "primary":
+                    if state["synchronous"]:
+                        found += health.commits(cursor, state.get("standby") and member_name(state["standby"]))
+                    if "backup" in state:
+                        found += health.archive(cursor, self.state_handler.config._server_parameters["archive_command"])
+                found += health.connections(cursor)
+                found += self.tuning.findings(cursor)
+        except (patroni.psycopg.Error, patroni.exceptions.PatroniException) as error:
+            found.append(health.finding("unknown", str(error).partition("\n")[0]))
+        return found
 
     def primary(self) -> Json:
         return self.link.peer(self.link.state.get("holder"))
@@ -311,10 +279,10 @@ class Loop(patroni.ha.Ha):
         """Copies the primary again if this standby cannot catch up. Patroni does that only after a failed pg_rewind."""
         report, server = self.link.report, self.state_handler
         if report["state"] == "primary" and not self._async_executor.busy:
-            lost = "wal_status = 'lost' AND slot_type = 'physical' AND NOT active"
+            lost = "wal_status = 'lost' AND slot_name ~ %s AND NOT active"
             if server.query(
-                f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}"
-            ).rowcount:
+                f"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE {lost}", OWN_SLOT
+            ):
                 server.slots_handler.schedule()
         is_needed = self.link.reply["replica"] in (self.link.state["last_primary"], self.link.state.get("standby"))
         is_working = report["state"] in ("streaming", "copying") or report.get("position") != self.progress
@@ -351,30 +319,53 @@ class NoRepeats(logging.Filter):
         return previous != self.last
 
 
-def run(link: Link, given: dict[str, str]) -> None:
+def use_parameters(link: Link, configuration: Configuration) -> None:
+    """Makes Patroni take the parameters as they are. It would drop values that it does not know or finds too low."""
+    module, given = patroni.postgresql.config, configuration.given
+    handler = module.ConfigHandler
+    complete, transform = handler.get_server_parameters, module.transform_postgresql_parameter_value
+    handler.get_server_parameters = lambda self, config: complete(
+        self, {**config, "parameters": configuration.parameters(link.state)}
+    )
+    # `data.check` has validated the command's parameters.
+    module.transform_postgresql_parameter_value = lambda version, name, value, known: (
+        value if name in given else transform(version, name, value, known)
+    )
+    # On the command line they win over ALTER SYSTEM, as in the official image.
+    for name in set(given) - set(handler._RECOVERY_PARAMETERS):
+        handler.CMDLINE_OPTIONS.setdefault(name, (None, bool, 0))
+
+
+def is_news(record: logging.LogRecord) -> bool:
+    """Patroni logs these in every cycle, the last one while it has no standby to choose."""
+    return not record.getMessage().startswith(
+        ("Lock owner", "pg_controldata", "Assigning synchronous standby status to []")
+    )
+
+
+def run(link: Link, configuration: Configuration) -> None:
     def serving(handler: Any) -> None:
         is_serving = link.report["state"] in ("primary", "streaming") and not link.is_hung
-        handler._write_response(200 if is_serving else 503, link.report["state"], "text/plain")
+        handler.write_response(200 if is_serving else 503, link.report["state"], "text/plain")
 
-    os.environ["PATRONI_CONFIGURATION"] = json.dumps(local_configuration(link, given.pop("config_file", None)))
+    os.environ["PATRONI_CONFIGURATION"] = json.dumps(local_configuration(link, configuration.custom_file))
     # Patroni times its waits by the wall clock, and polls PostgreSQL once a second.
     offset = time.time() - now()
     clock = types.SimpleNamespace(time=lambda: now() + offset, sleep=lambda seconds: time.sleep(seconds / 10))
-    patroni.ha.time = patroni.dcs.time = patroni.postgresql.time = patroni.utils.time = clock
-    # It drops parameters of PostgreSQL versions that it does not know. `data.check` has validated them.
-    known = patroni.postgresql.config.transform_postgresql_parameter_value
-    patroni.postgresql.config.transform_postgresql_parameter_value = lambda version, name, value: (
-        value if name in given else known(version, name, value)
-    )
-    patroni.dcs.get_dcs = lambda _: Store(link, lambda: shared_configuration(link, given))
-    patroni.ha.Ha = Loop
+    for module in (patroni.ha, patroni.dcs, patroni.postgresql, patroni.postgresql.config, patroni.utils):
+        module.time = clock
+    use_parameters(link, configuration)
+    patroni.dcs.get_dcs = lambda _: Store(link, shared_configuration(link))
+    patroni.ha.Ha = lambda daemon: Loop(daemon, configuration)
     patroni.api.RestApiHandler.do_GET_serving = serving
+    # The operator accepts heartbeats from only one task of each replica.
+    Patroni.ensure_unique_name = lambda *_: None
     logging.getLogger("patroni.__main__").addFilter(NoRepeats())
-    logging.getLogger("patroni.ha").addFilter(
-        lambda record: not str(record.msg).startswith(("Lock owner", "pg_controldata"))
-    )
+    logging.getLogger("patroni.ha").addFilter(is_news)
     link.insist("settle")
-    daemon = Patroni(Config("", validator=None))
+    logger = PatroniLogger()
+    logger.reload_config({})
+    daemon = Patroni(Config("", validator=None), logger)
     try:
         daemon.run()
     finally:

@@ -3,7 +3,7 @@
 
 import glob
 import os
-import re
+import pwd
 import shutil
 import time
 from collections.abc import Sequence
@@ -26,8 +26,6 @@ MANAGED = {
     "hba_file",
     "synchronous_standby_names",
 }
-# With these values, a commit is on the disks of the primary and of its synchronous standby before it is acknowledged.
-DURABLE = {"on", "true", "yes", "1", "remote_apply"}
 
 
 class Fault(Exception):
@@ -65,6 +63,12 @@ def prepare_environment() -> None:
     # Settings for clients, often from a shared env_file, would redirect the replica's own connections.
     for name in ("HOST", "HOSTADDR", "PORT", "USER", "PASSWORD", "DATABASE", "SSLMODE"):
         os.environ.pop(f"PG{name}", None)
+    try:
+        pwd.getpwuid(os.getuid())
+    except KeyError:
+        # PostgreSQL's programs require a user with a name. The supervisor can add one only if it starts as root.
+        if os.getuid():
+            os.environ["LD_PRELOAD"] = f"{os.environ.get('LD_PRELOAD', '')} {TOOLS}/lib/user-name.so".strip()
     places = ["/usr/lib/postgresql/*/bin", "/usr/libexec/postgresql*", "/usr/pgsql-*/bin", "/usr/local/pgsql/bin"]
     found = [path for place in places for path in sorted(glob.glob(f"{place}/postgres"), reverse=True)]
     if server := shutil.which("postgres") or next(iter(found), None):
@@ -85,27 +89,6 @@ def parameters(command: Sequence[str]) -> dict[str, str]:
             raise Fault(f"the parameter {name} is managed by Hivemind and cannot be set")
         found[name] = value
     return found
-
-
-def is_override(name: str, value: str, is_synchronous: bool) -> bool:
-    """Whether a setting from ALTER SYSTEM takes away what replication and backups depend on."""
-    if name in ("fsync", "synchronous_commit"):
-        return is_synchronous and value.lower() not in DURABLE
-    return name in MANAGED or name == "unix_socket_directories"
-
-
-def overrides(is_synchronous: bool, remove: bool = False) -> set[str]:
-    """The names of the overrides in the file of ALTER SYSTEM, which PostgreSQL reads after Patroni's file."""
-    file, names, kept = DATA / "postgresql.auto.conf", set(), []
-    for line in file.read_bytes().splitlines(keepends=True) if file.exists() else []:
-        found = re.match(r"\s*([\w.]+)\s*=?\s*'?(\w*)", line.decode("latin-1"))
-        if found and is_override(found[1].lower(), found[2], is_synchronous):
-            names.add(found[1].lower())
-        else:
-            kept.append(line)
-    if names and remove:
-        write_atomically(file, b"".join(kept))
-    return names
 
 
 def is_disk_full() -> bool:

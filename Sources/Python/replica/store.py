@@ -4,11 +4,11 @@
 
 import contextlib
 import json
-from collections.abc import Callable
 from typing import Any
 
-from patroni.dcs import AbstractDCS, Cluster, ClusterConfig, Failover, Leader, Member, SyncState
+from patroni.dcs import AbstractDCS, Cluster, ClusterConfig, Failover, Leader, Member, Status, SyncState
 from patroni.exceptions import DCSError
+from patroni.postgresql.mpp import Null
 
 from .link import LEASE, Json, Link, Unreachable
 from .settings import now
@@ -22,10 +22,13 @@ def member_name(replica: int) -> str:
 
 
 class Store(AbstractDCS):
-    def __init__(self, link: Link, configuration: Callable[[], Json]) -> None:
-        super().__init__({"name": member_name(link.reply["replica"]), "scope": link.reply["name"], "loop_wait": 1})
+    def __init__(self, link: Link, configuration: Json) -> None:
+        names = {"name": member_name(link.reply["replica"]), "scope": link.reply["name"]}
+        super().__init__(names | {"loop_wait": 1}, Null())
         self.link, self.configuration = link, configuration
         self.records: dict[int, Json] = {}
+        # Our own fields in this replica's member record.
+        self.additions: Json = {}
         self.revision = 0
         self.changed_at = now()
         link.on_change = self.wake
@@ -34,7 +37,7 @@ class Store(AbstractDCS):
         self.changed_at = now()
         self.event.set()
 
-    def watch(self, leader_index: Any, timeout: float) -> bool:
+    def watch(self, leader_version: Any, timeout: float) -> bool:
         # A handover takes several cycles, so they follow each other quickly after a change.
         self.event.wait(0.15 if now() - self.changed_at < 2 else 1)
         self.event.clear()
@@ -49,7 +52,7 @@ class Store(AbstractDCS):
             raise DCSError("the operator is unreachable")
         return loader(path)
 
-    def _cluster_loader(self, path: str) -> Any:
+    def _postgresql_cluster_loader(self, path: str) -> Any:
         reply = self.link.reply
         state = reply["state"]
         if state["epoch"] != self.link.report["epoch"]:
@@ -61,14 +64,14 @@ class Store(AbstractDCS):
         last = member_name(state["last_primary"])
         sync, failover = SyncState.empty(), None
         if state["synchronous"]:
-            sync = SyncState(self.revision, last, standby and member_name(standby))
+            sync = SyncState(self.revision, last, standby and member_name(standby), 0)
         # The target of a switchover first becomes the synchronous standby.
         if target and (target == standby or not state["synchronous"]):
             failover = Failover(self.revision, last, member_name(target), None)
-        config = ClusterConfig(reply["index"], self.configuration(), reply["index"])
+        config = ClusterConfig(1, self.configuration, 1)
         failsafe = {member.name: member.api_url for member in members.values() if member.api_url}
         return Cluster(
-            state.get("system_id"), config, leader, 0, list(members.values()), failover, sync, None, None, failsafe
+            state.get("system_id"), config, leader, Status.empty(), [*members.values()], failover, sync, None, failsafe
         )
 
     def member(self, peer: Json) -> Any:
@@ -86,7 +89,8 @@ class Store(AbstractDCS):
         return False
 
     def touch_member(self, data: Json) -> bool:
-        record = {key: value for key, value in data.items() if key not in ("conn_url", "api_url", "xlog_location")}
+        unread = ("conn_url", "api_url", "xlog_location", "receive_lsn", "replay_lsn", "pending_restart_reason")
+        record = {key: value for key, value in data.items() if key not in unread} | self.additions
         self.link.report.update(
             patroni=json.dumps(record), timeline=data.get("timeline"), position=data.get("xlog_location")
         )
@@ -97,19 +101,20 @@ class Store(AbstractDCS):
 
     take_leader = attempt_to_acquire_leader
 
-    def _update_leader(self) -> bool:
+    def _update_leader(self, leader: Any) -> bool:
         # The heartbeats renew the lease, but only once Patroni's loop runs.
         if not self.link.holds_lease:
             self.act("settle")
         return self.link.holds_lease
 
-    def _delete_leader(self) -> bool:
+    def _delete_leader(self, leader: Any) -> bool:
         self.link.report["state"] = "starting"
         return self.act("release", revision=self.link.state["revision"])
 
-    def set_sync_state_value(self, value: str, index: int | None = None) -> bool:
+    def set_sync_state_value(self, value: str, version: int) -> int | bool:
+        """Returns the revision that this write has made, and never a later one, for the next compare-and-set."""
         name = json.loads(value)["sync_standby"]
-        return self.act("sync", revision=index, standby=name and int(name.removeprefix("replica")))
+        return self.act("sync", revision=version, standby=name and int(name.removeprefix("replica"))) and version + 1
 
     def ignore(self, *_: Any, **__: Any) -> bool:
         return True
@@ -117,4 +122,4 @@ class Store(AbstractDCS):
     # The operator owns the configuration, the list of members and requests for a switchover.
     initialize = cancel_initialization = delete_cluster = delete_sync_state = ignore
     set_config_value = set_failover_value = set_history_value = set_retry_timeout = set_ttl = ignore
-    _write_failsafe = _write_leader_optime = _write_status = ignore
+    _write_failsafe = _write_leader_optime = _write_status = _mpp_cluster_loader = ignore

@@ -56,7 +56,9 @@ struct InstallSource {
             }
             found.append(File(local: "\(directory)/\(name)", remote: "bin/\(name)"))
         }
-        let scripts: [String] = ["builder.tar.gz", "check", "demo-image", "start", "swift-backtrace", "uninstall"]
+        let scripts: [String] = [
+            "builder.tar.gz", "check", "demo-image", "postgres-tools.tar.gz", "start", "swift-backtrace", "uninstall",
+        ]
         let others: [String] =
             scripts.map { "lib/hivemind/\($0)" } + [
                 "lib/systemd/system/hivemind.service", "lib/systemd/system/hivemind-containers.service",

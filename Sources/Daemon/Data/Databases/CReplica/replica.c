@@ -15,8 +15,11 @@ static const struct {
     {"agent.py", (const unsigned char[]){
 #embed "../../../../Python/replica/agent.py"
     , 0}},
-    {"assemble.py", (const unsigned char[]){
-#embed "../../../../Python/replica/assemble.py"
+    {"archive.sh", (const unsigned char[]){
+#embed "../../../../Python/replica/archive.sh"
+    , 0}},
+    {"assemble.sh", (const unsigned char[]){
+#embed "../../../../Python/replica/assemble.sh"
     , 0}},
     {"backups.py", (const unsigned char[]){
 #embed "../../../../Python/replica/backups.py"
@@ -27,11 +30,17 @@ static const struct {
     {"bucket.py", (const unsigned char[]){
 #embed "../../../../Python/replica/bucket.py"
     , 0}},
+    {"configuration.py", (const unsigned char[]){
+#embed "../../../../Python/replica/configuration.py"
+    , 0}},
     {"data.py", (const unsigned char[]){
 #embed "../../../../Python/replica/data.py"
     , 0}},
     {"failover.py", (const unsigned char[]){
 #embed "../../../../Python/replica/failover.py"
+    , 0}},
+    {"health.py", (const unsigned char[]){
+#embed "../../../../Python/replica/health.py"
     , 0}},
     {"link.py", (const unsigned char[]){
 #embed "../../../../Python/replica/link.py"
@@ -47,6 +56,9 @@ static const struct {
     , 0}},
     {"supervisor.py", (const unsigned char[]){
 #embed "../../../../Python/replica/supervisor.py"
+    , 0}},
+    {"tuning.py", (const unsigned char[]){
+#embed "../../../../Python/replica/tuning.py"
     , 0}},
     {"wal.py", (const unsigned char[]){
 #embed "../../../../Python/replica/wal.py"
