@@ -65,6 +65,7 @@ extension Validation {
     }
 
     public static func backup(_ given: DeclaredBackup, of spec: ServiceSpec) throws(Problem) -> DeclaredBackup {
+        if spec.operatorName != nil { try databaseBackup(given, of: spec) }
         try requireVolume(at: given.mount, of: spec)
         var rule: VolumeBackupRule = try given.rule.validated()
         rule.schedule = try cronExpression(rule.schedule)
@@ -78,7 +79,28 @@ extension Validation {
         return DeclaredBackup(mount: given.mount, rule: rule)
     }
 
+    /// The operator turns this declaration into base backups and a WAL archive, instead of copies of the volumes.
+    private static func databaseBackup(_ item: DeclaredBackup, of spec: ServiceSpec) throws(Problem) {
+        let rule: VolumeBackupRule = item.rule
+        guard rule.directory.hasPrefix(BucketPlace.scheme) else {
+            throw Problem(
+                .invalidSpec, "a database cannot be backed up to \(shown(rule.directory))",
+                hint: "use s3://BUCKET/PREFIX; `hivemind cluster backup` also supports other targets")
+        }
+        guard rule.before == nil, rule.after == nil, rule.freeze == nil, rule.creates != true else {
+            throw Problem(
+                .invalidSpec, "the backup of a database cannot have `before`, `after`, `freeze` or `init`",
+                hint: "remove the key; the backup is consistent without it")
+        }
+        guard (spec.automation?.backups ?? []).allSatisfy({ $0 == item }) else {
+            throw Problem(
+                .invalidSpec, "a database can declare only one backup",
+                hint: "`hivemind cluster backup` adds a second target")
+        }
+    }
+
     public static func standby(_ item: DeclaredStandby, of spec: ServiceSpec) throws(Problem) {
+        try requireNoOperator(of: spec)
         try requireVolume(at: item.mount, of: spec)
         guard !spec.isGlobal else {
             throw Problem(
@@ -109,7 +131,6 @@ extension Validation {
     }
 
     private static func requireVolume(at path: String, of spec: ServiceSpec) throws(Problem) {
-        try requireNoOperator(of: spec)
         guard spec.volume(at: path) == nil else { return }
         throw Problem(
             .invalidSpec, "a backup or standby is declared for \(shown(path)), but no volume is mounted there",
@@ -120,7 +141,7 @@ extension Validation {
         guard spec.operatorName != nil else { return }
         throw Problem(
             .invalidSpec, "an operator manages the replicas and the data of service `\(spec.name)`",
-            hint: "remove the declaration; for a database, use `hivemind database backup`")
+            hint: "remove the declaration; a database has its own standbys")
     }
 
     static func cronExpression(_ text: String) throws(Problem) -> String {

@@ -9,6 +9,15 @@ public struct BucketAccess: Hashable, Codable, Sendable {
     public var endpoint: String?
     /// Nil for `us-east-1`, which those who have no regions take.
     public var region: String?
+    /// Marks a place in the target of the cluster's backups, whose keys are in no secret. Feature level 7.
+    public var cluster: Bool?
+
+    /// Only the cluster sets it: `validated` rejects it in a request.
+    public static let ofCluster: BucketAccess = {
+        var access: BucketAccess = BucketAccess(credentials: "")
+        access.cluster = true
+        return access
+    }()
 
     public static let bucketMark = "{bucket}"
     public static let standardRegion = "us-east-1"
@@ -19,7 +28,17 @@ public struct BucketAccess: Hashable, Codable, Sendable {
         self.region = region
     }
 
+    public var isOfCluster: Bool { cluster == true }
+
+    /// The lowest feature level that stores all of its fields.
+    public var level: FeatureLevel { cluster == nil ? .level5 : .level7 }
+
     public func validated() throws(Problem) -> Self {
+        guard cluster == nil else {
+            throw Problem(
+                .badRequest, "only the cluster can use the keys of its backup target",
+                hint: "omit `cluster`, and name a secret in `credentials`")
+        }
         try Validation.secretName(credentials)
         if let region {
             guard (1...64).contains(region.utf8.count),

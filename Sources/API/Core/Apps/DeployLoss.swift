@@ -73,6 +73,10 @@ public struct DeployLoss: Hashable, Codable, Sendable {
             let (volume, place): (String, String) = (
                 spec.volume(at: backup.mount) ?? backup.mount, backup.rule.directory
             )
+            if spec.operatorName != nil {
+                add(.backup, spec.name, id: "\(volume) \(place)", "loses its backups and WAL archiving to \(place)")
+                continue
+            }
             add(.backup, volume, id: "\(volume) \(place)", "loses the backup schedule of volume \(volume) to \(place)")
         }
         for standby in spec.automation?.standbys ?? [] {

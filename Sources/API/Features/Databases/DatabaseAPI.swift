@@ -22,6 +22,9 @@ package enum DatabaseAPI {
     package static let restore = Endpoint<DatabaseRestoreRequest, DatabaseView>(
         .post, "/v1/databases/{name}/restore", access: .write(.app), group: .data,
         summary: "Restore a database to a point in time", statuses: [202])
+    package static let verify = Endpoint<NoBody, DatabaseView>(
+        .post, "/v1/databases/{name}/verify", access: .write(.app), group: .data,
+        summary: "Restore the backups of a database into a scratch replica, and check it", statuses: [202])
     package static let deleteData = Endpoint<NoBody, DatabaseData>(
         .delete, "/v1/databases/{name}/data", access: .write(.volume), group: .data,
         summary: "Delete the volumes and secrets of a deleted database", statuses: [202])

@@ -45,6 +45,52 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
     package var everySeconds: Int64
     /// The number of full backups that are kept, with their WAL.
     package var keep: Int
+    /// A cron expression for the full backups, which replaces `everySeconds`.
+    package var schedule: String?
+    package var zone: String?
+    /// A cron expression for `database verify`, or `off`. Nil for daily.
+    package var testSchedule: String?
+    /// Set by the cluster if the database's service declares the rule.
+    package var declared: Bool?
+
+    package static let noTests: String = "off"
+
+    package init(repository: DatabaseRepository, everySeconds: Int64, keep: Int) {
+        (self.repository, self.everySeconds, self.keep) = (repository, everySeconds, keep)
+    }
+
+    package init(repository: DatabaseRepository, schedule: String, zone: String?, keep: Int) {
+        let cron: Schedule? = try? Schedule(schedule)
+        let first: Timestamp? = cron?.next(after: Timestamp(milliseconds: 0), in: .utc)
+        let period: Int64? = first.flatMap { start in cron?.next(after: start, in: .utc).map { ($0 - start) / 1_000 } }
+        self.init(repository: repository, everySeconds: min(period ?? 86_400, 31_622_400), keep: keep)
+        (self.schedule, self.zone) = (schedule, zone)
+    }
+
+    /// The rule that a database's service declares, if any.
+    package init?(declaredBy spec: ServiceSpec) {
+        guard DatabaseService.isDatabase(spec), let rule = spec.automation?.backups?.first?.rule,
+            let bucket = rule.bucket
+        else { return nil }
+        self.init(
+            repository: DatabaseRepository(url: rule.directory, bucket: bucket, authority: nil),
+            schedule: rule.schedule, zone: rule.zone, keep: rule.keep)
+        (testSchedule, declared) = (rule.testSchedule, true)
+    }
+
+    /// The same as a declaration; nil if none can express it.
+    package var declaration: VolumeBackupRule? {
+        let (minutes, hours): (Int64, Int64) = (everySeconds / 60, everySeconds / 3_600)
+        var cron: String? = schedule ?? [86_400: "0 3 * * *", 604_800: "0 3 * * 0"][everySeconds]
+        if cron == nil, everySeconds % 3_600 == 0, 24 % max(hours, 1) == 0 { cron = "0 */\(hours) * * *" }
+        if cron == nil, everySeconds % 60 == 0, 60 % max(minutes, 1) == 0 { cron = "*/\(minutes) * * * *" }
+        guard let cron, repository.authority == nil, keep <= VolumeBackupRule.keepMax, testSchedule != Self.noTests
+        else { return nil }
+        var rule: VolumeBackupRule = VolumeBackupRule(
+            schedule: cron, zone: zone, keep: keep, directory: repository.url, bucket: repository.bucket)
+        rule.testSchedule = testSchedule
+        return rule
+    }
 }
 
 /// Nil keeps the current setting.
@@ -52,6 +98,8 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
     package var repository: DatabaseRepository?
     package var everySeconds: Int64?
     package var keep: Int?
+    /// See `DatabaseBackupRule.testSchedule`.
+    package var testSchedule: String?
 
     package init(repository: DatabaseRepository?, everySeconds: Int64?, keep: Int?) {
         (self.repository, self.everySeconds, self.keep) = (repository, everySeconds, keep)
@@ -63,8 +111,14 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
                 .badRequest, "the database has no backup destination",
                 hint: "add --to s3://BUCKET/PREFIX --credentials SECRET")
         }
-        let rule: DatabaseBackupRule = DatabaseBackupRule(
-            repository: chosen, everySeconds: everySeconds ?? old?.everySeconds ?? 86_400, keep: keep ?? old?.keep ?? 7)
+        var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
+        (rule.repository, rule.everySeconds, rule.keep) = (chosen, everySeconds ?? rule.everySeconds, keep ?? rule.keep)
+        rule.testSchedule = testSchedule ?? rule.testSchedule
+        if let testSchedule, testSchedule != DatabaseBackupRule.noTests {
+            do throws(Schedule.Fault) { _ = try Schedule(testSchedule) } catch {
+                throw Problem(.badRequest, "the test schedule \(error.message)", hint: error.hint)
+            }
+        }
         guard (60...31_622_400).contains(rule.everySeconds), (1...1_000).contains(rule.keep) else {
             throw Problem(
                 .badRequest, "the backup interval or count is out of range",
@@ -81,6 +135,12 @@ package struct DatabaseRestoreRequest: Hashable, Codable, Sendable {
     package var repository: DatabaseRepository?
     /// The name of the database that wrote the backups; nil for this one.
     package var source: String?
+    /// Chooses among several databases that have had that name.
+    package var dataId: String?
+    /// Restores from the target of the cluster's backups, also if the database has a bucket of its own.
+    package var fromCluster: Bool?
+    /// Gives up the data of a lost database, and starts it empty.
+    package var empty: Bool?
 
     package init(toTime: String?, repository: DatabaseRepository?, source: String?) {
         (self.toTime, self.repository, self.source) = (toTime, repository, source)
@@ -117,4 +177,57 @@ package struct DatabaseBackupFile: Hashable, Codable, Sendable {
     package var type: String
     package var finishedAt: Timestamp
     package var sizeBytes: Int64
+}
+
+/// A place that receives the base backups and the WAL of a database.
+package struct DatabaseTarget: Hashable, Codable, Sendable {
+    package var url: String
+    /// Whether it is part of the cluster's backups, which are encrypted.
+    package var cluster: Bool
+    /// The complete backups, oldest first. A long list leaves out the backups after the first.
+    package var backups: [DatabaseBackupFile]
+    /// Every commit before this time can be restored. Without a primary, it is the end of the newest backup.
+    /// Nil if there is no backup.
+    package var restorableUntil: Timestamp?
+    /// Why backups or archiving fail now.
+    package var fault: String?
+    /// Findings in the bucket, such as missing files or the backups of another database with this name.
+    package var notes: [String]
+
+    package init(url: String, cluster: Bool, backups: [DatabaseBackupFile], notes: [String]) {
+        (self.url, self.cluster, self.backups, self.notes) = (url, cluster, backups, notes)
+        restorableUntil = backups.last?.finishedAt
+    }
+}
+
+/// The result of a recovery from one backup and its WAL.
+package struct DatabaseRecovery: Hashable, Codable, Sendable {
+    /// The URL of the backup's target; nil for a copy of the primary's volume.
+    package var url: String?
+    package var backup: String?
+    package var backupAt: Timestamp?
+    /// The ID of the database that wrote the backup.
+    package var dataId: String?
+    /// The time of the last commit in the data, or else the end of the backup. Nil for a copy of a volume.
+    package var reachedAt: Timestamp?
+    /// For a verification: `pg_amcheck` or `full read`.
+    package var check: String?
+    package var notes: [String]?
+}
+
+/// A test restore from each target into a scratch replica.
+package struct DatabaseVerification: Hashable, Codable, Sendable {
+    package var id: Int
+    /// The replica whose disk holds the scratch data.
+    package var replica: Int
+    package var startedAt: Timestamp
+    package var running: Bool = true
+    package var progress: String?
+    package var error: String?
+    /// One for each target that has passed.
+    package var results: [DatabaseRecovery] = []
+
+    package init(id: Int, replica: Int, startedAt: Timestamp) {
+        (self.id, self.replica, self.startedAt) = (id, replica, startedAt)
+    }
 }

@@ -20,6 +20,8 @@ package struct DatabaseView: Hashable, Codable, Sendable {
         package var state: String = "unknown"
         package var timeline: Int?
         package var lagBytes: Int64?
+        /// Whether its volume has a data directory; nil until the replica has reported that.
+        package var hasData: Bool?
 
         package init(name: String, replica: Int, volume: String) {
             (self.name, self.replica, self.volume) = (name, replica, volume)
@@ -34,6 +36,10 @@ package struct DatabaseView: Hashable, Codable, Sendable {
         package var kind: Kind
         package var running: Bool = true
         package var error: String?
+        /// A few words, such as `copying files: 40%`.
+        package var progress: String?
+        /// Set by a successful restore.
+        package var result: DatabaseRecovery?
 
         package init(id: Int, kind: Kind) { (self.id, self.kind) = (id, kind) }
     }
@@ -68,6 +74,14 @@ package struct DatabaseView: Hashable, Codable, Sendable {
     package var backups: [DatabaseBackupFile] = []
     /// The latest one.
     package var job: Job?
+    /// Identifies the data, also in its backups.
+    package var dataId: String?
+    /// True if its data should exist, but no replica has it. It then waits for a restore.
+    package var lost: Bool?
+    /// Its own bucket first, then the cluster's target. Older nodes leave it out.
+    package var targets: [DatabaseTarget]?
+    /// The latest one.
+    package var verification: DatabaseVerification?
 
     package init(_ spec: ServiceSpec, of key: ObjectKey) {
         name = DatabaseService.name(app: key.name, service: spec.name)

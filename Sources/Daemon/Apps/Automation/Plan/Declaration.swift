@@ -60,7 +60,8 @@ package struct Declaration: Hashable, Sendable {
                 windowMilliseconds: item.windowMilliseconds, spec: item.job(of: service, in: app.name))
             add(.schedule, item.name, nil, .schedule(cron))
         }
-        for var item in service.automation?.backups ?? [] {
+        // The operator of a database applies its backup.
+        for var item in service.automation?.backups ?? [] where service.operatorName == nil {
             item.rule.declared = true
             for name in volumes(at: item.mount) { add(.backup, name, item.rule.directory, .backup(item.rule)) }
         }

@@ -106,15 +106,15 @@ struct Database: Sendable {
 extension DatabaseView {
     mutating func take(_ state: DatabaseState) {
         (backup, backups, job) = (state.backup, state.backups, state.job)
+        (dataId, lost, verification) = (state.id, state.lost != nil, state.verification)
+        targets = state.targets
         switchoverTo = state.switchoverTo.map { memberName($0) }
     }
 }
 
 /// The feature record of a `DatabaseState`. Its sealed part is the password with which replicas connect to each other.
 struct StoredState: Sendable {
-    /// By volume.
-    static let records: RecordType<ObjectKey, DatabaseState> = RecordType(
-        "database", coding: .snakeCase, level: .level6)
+    static let records: RecordType<ObjectKey, DatabaseState> = DatabaseState.records
 
     let record: StoredRecord<ObjectKey, DatabaseState>
 

@@ -88,6 +88,8 @@ struct DatabaseAdmission: ServiceOperator {
 
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws {
         guard let owner = try await backend.state.read({ try Self.owner(of: volume, $0) }) else { return }
+        // A restore of the cluster puts the copy of the primary's volume there.
+        guard owner.state.lost != .imported else { return }
         throw Problem(
             .conflict, "volume `\(volume)` is a replica of database `\(owner.databaseName)`, which manages its files",
             hint:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 internal import DatabasePlan
 internal import FeatureAPI
 package import HTTPAPI
@@ -38,12 +39,13 @@ package enum DatabaseRoutes {
             },
             Route(DatabaseAPI.endBackups, dryRun: .supported) { request in
                 request.audit(action: "end-backups")
-                _ = try await change(request, backend) { state, _ in state.endBackups() }
+                _ = try await change(request, backend) { try $0.endBackups($1) }
                 return APIReply(.noContent)
             },
             Route(DatabaseAPI.restore, dryRun: .supported) { request in
                 let body: DatabaseRestoreRequest = try request.json(for: DatabaseAPI.restore)
-                return try .json(try await change(request, backend) { try $0.request(body, $1) }, .accepted)
+                return try .json(
+                    try await change(request, backend) { try $0.request(body, $1, now: Clock.now()) }, .accepted)
             },
             Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
                 request.audit(action: "delete-data")

@@ -87,6 +87,7 @@ struct DatabaseSecrets: Sendable {
 
 extension DatabaseState {
     var bucketSecrets: Set<String> {
-        Set([backup?.repository, order?.repository, order?.rule?.repository].compactMap { $0?.bucket.credentials })
+        let places: [DatabaseRepository?] = [backup?.repository, order?.repository, order?.rule?.repository]
+        return Set(places.compactMap { $0?.bucket }.filter { !$0.isOfCluster }.map(\.credentials))
     }
 }

@@ -56,6 +56,7 @@ actor Keepers {
             var view: DatabaseView = database.view
             view.take(state)
             plan.describe(in: &view)
+            plan.describeData(in: &view)
             return view
         }
     }

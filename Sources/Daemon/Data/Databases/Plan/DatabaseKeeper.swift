@@ -69,6 +69,7 @@ package struct DatabaseKeeper: Sendable {
         }
         endStuckWork(&state, replicas)
         let plan: RolePlan = plan(state, replicas)
+        state.lost = plan.loss
         (state.needsStandby, state.switchoverTo) = (plan.needsStandby, state.switchoverTo ?? plan.successor)
         if !state.synchronous { state.followers = plan.followers }
         return result
@@ -142,15 +143,15 @@ extension DatabaseState {
             if holder == replica { revision += 1 }
         case .verified:
             guard holder == replica, action.job == job?.id, let rule = order?.rule else { return false }
-            if rule.repository.url != backup?.repository.url { backups = [] }
+            if rule.repository.url != backup?.repository.url { (backups, backupNotes) = ([], nil) }
             (backup, backupGrant) = (rule, orderGrant)
-        case .catalog:
-            guard holder == replica, backup != nil, let files = action.backups else { return false }
-            backups = Array(files.prefix(1) + files.dropFirst().suffix(29))
+        case .catalog, .clusterBackupEnded, .verificationEnded: return applyBackupResult(action, from: replica)
         case .finish:
             guard let job, action.job == job.id, let order, order.replica ?? holder == replica else { return false }
             finishJob(error: action.error.map { String($0.prefix(1_000)) })
             guard job.kind == .restore, action.error == nil else { break }
+            self.job?.result = action.results?.first
+            (lost, verification) = (nil, nil)
             // The lease stays until its holder has stopped the old data and released it.
             (epoch, systemId, timeline, followers) = (job.id, action.systemId, 0, [])
             (lastPrimary, standby, switchoverTo) = (replica, nil, nil)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import FeatureAPI
 package import Model
+package import Store
 
 /// The replicated state of a database. It belongs to the data volumes, so it outlives the app. Replicas are named by number.
 package struct DatabaseState: Hashable, Codable, Sendable {
@@ -11,9 +12,16 @@ package struct DatabaseState: Hashable, Codable, Sendable {
         package var repository: DatabaseRepository?
         package var source: String?
         package var microseconds: Int64?
+        package var dataId: String?
+        /// The replica's volume already holds a copy of the primary's volume.
+        package var fromVolume: Bool?
         /// The replica that restores. The primary makes backups.
         package var replica: Int?
     }
+
+    /// By the name of the data volumes, with the placeholder for the replica.
+    package static let records: RecordType<ObjectKey, DatabaseState> = RecordType(
+        "database", coding: .snakeCase, level: .level6)
 
     /// Tells its backups from those of an earlier database with the same name.
     package var id: String
@@ -46,6 +54,13 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var switchoverTo: Int?
     package var backup: DatabaseBackupRule?
     package var backups: [DatabaseBackupFile] = []
+    /// See `DatabaseTarget.notes`.
+    package var backupNotes: [String]?
+    /// The time of the next full backup, if `backup` has a cron schedule.
+    package var backupDueAt: Timestamp?
+    package var clusterBackup: ClusterBackup?
+    package var verification: DatabaseVerification?
+    package var lost: Loss?
     package var job: DatabaseView.Job?
     package var order: Order?
     /// The creation times of the volumes that the operator must delete. A later volume with the same name stays.
@@ -79,6 +94,7 @@ extension DatabaseState {
     package mutating func request(_ request: SwitchoverRequest, _ view: DatabaseView) throws(Problem) {
         var target: DatabaseView.Member?
         if let word = request.to { target = try view.member(word) }
+        try requireData(view)
         guard holder != nil else {
             guard request.force == true, let target else { throw Self.noPrimary(view) }
             guard target.timeline != nil else {
@@ -110,49 +126,7 @@ extension DatabaseState {
         switchoverTo = chosen.replica
     }
 
-    package mutating func request(_ request: DatabaseBackupRequest, _ view: DatabaseView) throws(Problem) {
-        let rule: DatabaseBackupRule = try request.rule(replacing: backup)
-        guard view.primary != nil else { throw Self.noPrimary(view) }
-        try start(.backup, Order(rule: rule), view)
-    }
-
-    package mutating func endBackups() {
-        (backup, backups, backupGrant) = (nil, [], nil)
-        if job?.kind == .backup, order != nil { finishJob(error: "backups were turned off") }
-    }
-
-    package mutating func request(_ request: DatabaseRestoreRequest, _ view: DatabaseView) throws(Problem) {
-        let time: Int64? = try request.microseconds()
-        if let source = request.source { try Validation.secretName(source) }
-        guard let repository = try request.repository?.validated() ?? backup?.repository else {
-            throw Problem(
-                .conflict, "database `\(view.name)` has no backups",
-                hint: "specify a bucket: --from s3://BUCKET/PREFIX --credentials SECRET")
-        }
-        let running: [DatabaseView.Member] = view.members.filter {
-            !["stopped", "unreachable", "unknown"].contains($0.state)
-        }
-        guard let member = running.first(where: { $0.role == .primary }) ?? running.first else {
-            throw Problem(
-                .conflict, "database `\(view.name)` has no running replica", hint: "run `hivemind why \(app)`")
-        }
-        try start(
-            .restore,
-            Order(
-                repository: repository, source: request.source, microseconds: time, replica: member.replica
-            ), view)
-    }
-
-    private mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView) throws(Problem) {
-        if let job, job.running {
-            throw Problem(
-                .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
-                hint: "wait until `hivemind database info \(view.name)` no longer shows it")
-        }
-        (job, order) = (DatabaseView.Job(id: (job?.id ?? 0) + 1, kind: kind), next)
-    }
-
-    private static func noPrimary(_ view: DatabaseView) -> Problem {
+    static func noPrimary(_ view: DatabaseView) -> Problem {
         Problem(.conflict, "database `\(view.name)` has no primary", hint: "run `hivemind why \(view.app)`")
     }
 }

@@ -16,8 +16,20 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var diskFull: Bool?
         package var fault: String?
         package var backupFault: String?
+        /// Nil until the replica has looked at its volume.
+        package var hasData: Bool?
+        /// Only the primary reports these.
+        package var targets: [TargetReport]?
+        package var restoreProgress: String?
+        package var verifyProgress: String?
         /// Patroni's member record, which only other replicas read.
         package var patroni: String?
+    }
+
+    package struct TargetReport: Hashable, Codable, Sendable {
+        package var url: String
+        package var restorableUntil: Timestamp?
+        package var fault: String?
     }
 
     package struct Action: Hashable, Codable, Sendable {
@@ -28,6 +40,9 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
             /// The bucket of a backup job works.
             case verified
             case finish, catalog
+            /// End a requested backup to the cluster's target, and a verification.
+            case clusterBackupEnded = "cluster_backup_ended"
+            case verificationEnded = "verification_ended"
         }
 
         package var kind: Kind
@@ -37,6 +52,10 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var job: Int?
         package var error: String?
         package var backups: [DatabaseBackupFile]?
+        /// The target of `backups`; nil for the database's own.
+        package var url: String?
+        package var notes: [String]?
+        package var results: [DatabaseRecovery]?
     }
 
     /// The keeper's instructions about one replica.

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: Apache-2.0
+package import FeatureAPI
+package import Model
+
+/// The backups of a database: its targets, the requests for a backup or a verification, and their results.
+extension DatabaseState {
+    /// The database's part of the cluster's backups. It is independent of `job`, so neither target delays the other.
+    package struct ClusterBackup: Hashable, Codable, Sendable {
+        package var rule: DatabaseBackupRule
+        package var backups: [DatabaseBackupFile] = []
+        package var notes: [String]?
+        /// The time of the next full backup, if `rule` has a cron schedule.
+        package var dueAt: Timestamp?
+        /// The numbers of the last requested backup and of the last one that has ended.
+        package var requested: Int = 0
+        package var ended: Int = 0
+        /// Why the backup `ended` failed.
+        package var error: String?
+    }
+
+    package var hasBackups: Bool { backup != nil || clusterBackup != nil }
+
+    package var targets: [DatabaseTarget] {
+        let own: DatabaseTarget? = backup.map {
+            DatabaseTarget(url: $0.repository.url, cluster: false, backups: backups, notes: backupNotes ?? [])
+        }
+        let cluster: DatabaseTarget? = clusterBackup.map {
+            DatabaseTarget(url: $0.rule.repository.url, cluster: true, backups: $0.backups, notes: $0.notes ?? [])
+        }
+        return [own, cluster].compactMap { $0 }
+    }
+
+    package mutating func request(_ request: DatabaseBackupRequest, _ view: DatabaseView) throws(Problem) {
+        let rule: DatabaseBackupRule = try request.rule(replacing: backup)
+        if rule != backup { try requireUndeclared(view) }
+        try requirePrimary(view)
+        try start(.backup, Order(rule: rule), view)
+    }
+
+    package mutating func endBackups(_ view: DatabaseView) throws(Problem) {
+        try requireUndeclared(view)
+        removeBackupRule()
+    }
+
+    /// Applies the rule that the service declares, or its absence.
+    /// - Parameter grant: that of the user who deployed the declaration.
+    package mutating func declare(_ declared: DatabaseBackupRule?, grant: StoredGrant?) {
+        guard let declared else {
+            if backup?.declared == true { removeBackupRule() }
+            return
+        }
+        guard !meets(declared) else { return }
+        if backup?.repository.url != declared.repository.url { removeBackupRule() }
+        if job?.kind == .backup, order != nil { finishJob(error: "a deploy has changed the backups") }
+        (backup, backupGrant) = (declared, grant)
+    }
+
+    /// A declaration that only repeats a user's rule, as one of `app export` does, leaves the rule to the user.
+    package func meets(_ declared: DatabaseBackupRule) -> Bool {
+        guard let backup else { return false }
+        var wanted: VolumeBackupRule? = declared.declaration
+        if let given = wanted?.bucket, given.endpoint == nil {
+            wanted?.bucket?.endpoint = backup.repository.bucket.endpoint
+            wanted?.bucket?.region = given.region ?? backup.repository.bucket.region
+        }
+        return wanted != nil && wanted == backup.declaration
+    }
+
+    /// - Parameter rule: nil ends these backups. The files stay in the target.
+    package mutating func setClusterBackup(_ rule: DatabaseBackupRule?) {
+        guard let rule else { return clusterBackup = nil }
+        if clusterBackup?.rule.repository.url != rule.repository.url { clusterBackup = ClusterBackup(rule: rule) }
+        clusterBackup?.rule = rule
+    }
+
+    /// - Returns: the number that `ClusterBackup.ended` reaches when a backup that starts after this call has ended.
+    package mutating func requestClusterBackup(_ view: DatabaseView) throws(Problem) -> Int {
+        guard let last = clusterBackup?.requested else {
+            throw Problem(.conflict, "database `\(view.name)` is not part of the cluster's backups")
+        }
+        try requirePrimary(view)
+        guard view.members.contains(where: { $0.role == .primary && $0.hasData != nil }) else {
+            throw Self.oldTools(view)
+        }
+        clusterBackup?.requested = last + 1
+        return last + 1
+    }
+
+    /// Joins a verification that is running.
+    package mutating func requestVerification(_ view: DatabaseView, now: Timestamp) throws(Problem) {
+        guard verification?.running != true else { return }
+        try requireData(view)
+        guard hasBackups else {
+            throw Problem(
+                .conflict, "database `\(view.name)` has no backups",
+                hint: "hivemind database backup \(view.name) --to s3://BUCKET/PREFIX --credentials SECRET")
+        }
+        // The replica whose load matters least.
+        let ready: [DatabaseView.Member] = [DatabaseView.Member.Role.replica, .sync, .primary].flatMap { role in
+            view.members.filter { $0.role == role && ["running", "streaming"].contains($0.state) }
+        }
+        guard let member = ready.first(where: { $0.hasData != nil }) else {
+            throw ready.isEmpty ? Self.noReplica(view) : Self.oldTools(view)
+        }
+        verification = DatabaseVerification(id: (verification?.id ?? 0) + 1, replica: member.replica, startedAt: now)
+    }
+
+    /// Ends a verification whose replica is gone, or which has run for a day.
+    package mutating func endStuckVerification(_ view: DatabaseView, now: Timestamp) {
+        if !hasBackups { verification = nil }
+        guard let test = verification, test.running else { return }
+        let isGone: Bool = view.members.first { $0.replica == test.replica }?.isRunning != true
+        guard now - test.startedAt > (isGone ? 60_000 : 86_400_000) else { return }
+        verification?.running = false
+        verification?.error = isGone ? "its replica stopped responding" : "it did not finish within a day"
+    }
+
+    mutating func applyBackupResult(_ action: ReplicaHeartbeat.Action, from replica: Int) -> Bool {
+        let error: String? = action.error.map { String($0.prefix(1_000)) }
+        if action.kind == .verificationEnded {
+            guard var test = verification, test.running, test.id == action.job, test.replica == replica else {
+                return false
+            }
+            (test.running, test.error, test.results) = (false, error, Array((action.results ?? []).prefix(2)))
+            verification = test
+            return true
+        }
+        guard holder == replica else { return false }
+        let files: [DatabaseBackupFile] = action.backups.map { Array($0.prefix(1) + $0.dropFirst().suffix(29)) } ?? []
+        let notes: [String]? = action.notes?.isEmpty == false ? action.notes : nil
+        if var cluster = clusterBackup, action.url == cluster.rule.repository.url {
+            if action.kind == .catalog { (cluster.backups, cluster.notes) = (files, notes) }
+            if action.kind == .clusterBackupEnded, let number = action.job, number <= cluster.requested {
+                (cluster.ended, cluster.error) = (number, error)
+            }
+            clusterBackup = cluster
+            return true
+        }
+        guard action.kind == .catalog, let url = backup?.repository.url, action.url ?? url == url else { return false }
+        (backups, backupNotes) = (files, notes)
+        return true
+    }
+
+    /// - Parameter id: the lowest ID that the job may have.
+    mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView, id: Int = 1) throws(Problem)
+    {
+        if let job, job.running {
+            throw Problem(
+                .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
+                hint: "wait until `hivemind database info \(view.name)` no longer shows it")
+        }
+        (job, order) = (DatabaseView.Job(id: max(id, max(job?.id ?? 0, epoch) + 1), kind: kind), next)
+    }
+
+    static func noReplica(_ view: DatabaseView) -> Problem {
+        Problem(.conflict, "database `\(view.name)` has no running replica", hint: "run `hivemind why \(view.app)`")
+    }
+
+    static func oldTools(_ view: DatabaseView) -> Problem {
+        Problem(
+            .conflict, "the replicas of database `\(view.name)` still run the tools of an earlier version",
+            hint: "try again when they have been replaced; `hivemind database info \(view.name)` shows them")
+    }
+
+    private mutating func removeBackupRule() {
+        (backup, backups, backupGrant, backupNotes, backupDueAt) = (nil, [], nil, nil, nil)
+        if job?.kind == .backup, order != nil { finishJob(error: "backups were turned off") }
+    }
+
+    private func requirePrimary(_ view: DatabaseView) throws(Problem) {
+        try requireData(view)
+        guard view.primary != nil else { throw Self.noPrimary(view) }
+    }
+
+    private func requireUndeclared(_ view: DatabaseView) throws(Problem) {
+        guard backup?.declared == true else { return }
+        throw Problem(
+            .conflict, "the backups of database `\(view.name)` are declared by app `\(app)`",
+            hint: "change `x-hivemind` in the app's Compose file and run `hivemind up`, or push it to its git source")
+    }
+}
+
+extension DatabaseView.Member {
+    var isRunning: Bool { !["stopped", "unreachable", "unknown"].contains(state) }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+package import Model
+
+/// A replica's request to the target of the cluster's backups. The replica has no keys, so the daemon signs it.
+package struct TargetRequest: Hashable, Codable, Sendable {
+    package struct Parameter: Hashable, Codable, Sendable {
+        package var name: String
+        package var value: String
+    }
+
+    package var method: String
+    /// The name of the object in the bucket; empty for a listing.
+    package var key: String
+    package var query: [Parameter]
+    /// The SHA-256 of the body, in hexadecimal.
+    package var digest: String
+
+    private static let listing: Set<String> = ["list-type", "prefix", "delimiter", "continuation-token", "max-keys"]
+    private static let operations: [String: [Set<String>]] = [
+        "GET": [[]], "HEAD": [[]], "PUT": [[], ["partNumber", "uploadId"]], "POST": [["uploads"], ["uploadId"]],
+        "DELETE": [[], ["uploadId"]],
+    ]
+
+    /// A team controls the replica's image, so this allows only what pgBackRest needs, and only in one directory.
+    package func check(inside place: BucketPlace, mayWrite: Bool) throws(Problem) {
+        let names: Set<String> = Set(query.map(\.name))
+        let path: String = key.isEmpty ? query.first { $0.name == "prefix" }?.value ?? "" : key
+        let isKnown: Bool =
+            key.isEmpty
+            ? method == "GET" && names.isSubset(of: Self.listing)
+            : Self.operations[method]?.contains(names) == true
+        guard isKnown, names.count == query.count, digest.utf8.count == 64,
+            digest.utf8.allSatisfy("0123456789abcdef".utf8.contains), Self.isPlain(path, below: "\(place.prefix)/")
+        else {
+            throw Problem(.forbidden, "a replica may not send this request to the cluster's target")
+        }
+        guard mayWrite || method == "GET" || method == "HEAD" else {
+            throw Problem(.forbidden, "only the primary of a database may change its backups")
+        }
+    }
+
+    /// Some servers resolve dots, backslashes or a second percent encoding in a name.
+    private static func isPlain(_ path: String, below directory: String) -> Bool {
+        guard directory != "/", path.utf8.count <= 1_024, path.utf8.starts(with: directory.utf8) else { return false }
+        let rest: [UInt8] = Array(path.utf8.dropFirst(directory.utf8.count))
+        return rest.allSatisfy { $0 >= 32 && $0 != 127 && !"%\\;".utf8.contains($0) }
+            && rest.split(separator: UInt8(ascii: "/")).allSatisfy { part in
+                !part.allSatisfy(". ".utf8.contains)
+            }
+    }
+}
