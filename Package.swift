@@ -121,6 +121,7 @@ let targets: [Target] = [
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "ContainerRuntime VolumeData"),
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan VolumeDelta"),
     module("Databases", "Daemon/Data/Databases/Operator", [.loose], uses: "CReplica CustomResources DatabasePlan"),
+    module("ClusterBackups", "Daemon/Data/ClusterBackups", [.loose], uses: "Databases OfflineTools Standby"),
 
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),
@@ -132,7 +133,7 @@ let targets: [Target] = [
     // Creates the parts of a node and runs them.
     module(
         "Daemon", "Daemon/Wiring", [.loose],
-        uses: "Automation Compliance Controllers Databases DockerWriting Gateways GitSources "
+        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways GitSources "
             + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects"),
 
     // The command line.

@@ -4,7 +4,9 @@
 extension Validation {
     static func automation(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) -> ServiceAutomation? {
         guard var all = spec.automation else { return nil }
-        let counts: [Int?] = [all.schedules?.count, all.backups?.count, all.standbys?.count]
+        let counts: [Int?] = [
+            all.schedules?.count, all.backups?.count, all.standbys?.count, all.noClusterBackup?.count,
+        ]
         guard counts.allSatisfy({ $0 ?? 0 <= ServiceAutomation.countMax }) else {
             faults.add(field, "has a list of more than \(ServiceAutomation.countMax) entries")
             return all
@@ -17,6 +19,7 @@ extension Validation {
             }
             for (index, item) in (all.backups ?? []).enumerated() { all.backups?[index] = try backup(item, of: spec) }
             for item in all.standbys ?? [] { try standby(item, of: spec) }
+            for path in all.noClusterBackup ?? [] { try requireVolume(at: path, of: spec) }
             if let rule = all.autoscale { all.autoscale = try autoscale(rule, of: spec) }
         } catch { faults.add(field, error.detail, hint: error.hint) }
         return all.normalised
@@ -130,7 +133,7 @@ extension Validation {
         return rule.settings(of: spec.name)
     }
 
-    private static func requireVolume(at path: String, of spec: ServiceSpec) throws(Problem) {
+    public static func requireVolume(at path: String, of spec: ServiceSpec) throws(Problem) {
         guard spec.volume(at: path) == nil else { return }
         throw Problem(
             .invalidSpec, "a backup or standby is declared for \(shown(path)), but no volume is mounted there",

@@ -10,6 +10,8 @@ public struct ServiceAutomation: Hashable, Codable, Sendable {
     public var backups: [DeclaredBackup]?
     public var standbys: [DeclaredStandby]?
     public var autoscale: AutoscaleRequest?
+    /// The mount paths of the volumes that `cluster backup` leaves out. Feature level 7.
+    public var noClusterBackup: [String]?
 
     public init() {}
 
@@ -19,6 +21,7 @@ public struct ServiceAutomation: Hashable, Codable, Sendable {
         copy.schedules?.sort { $0.name < $1.name }
         copy.backups?.sort { ($0.mount, $0.rule.directory) < ($1.mount, $1.rule.directory) }
         copy.standbys?.sort { $0.mount < $1.mount }
+        copy.noClusterBackup = noClusterBackup.flatMap { $0.isEmpty ? nil : Set($0).sorted() }
         if schedules?.isEmpty == true { copy.schedules = nil }
         if backups?.isEmpty == true { copy.backups = nil }
         if standbys?.isEmpty == true { copy.standbys = nil }

@@ -150,6 +150,7 @@ private enum SpecFields {
             parts.append(("backup \(item.mount) to \(item.rule.directory)", item.rule, nil))
         }
         for item in spec.automation?.standbys ?? [] { parts.append(("standby \(item.mount)", item, nil)) }
+        for path in spec.automation?.noClusterBackup ?? [] { fields["cluster backup \(path)"] = "off" }
         if let rule = spec.automation?.autoscale { parts.append(("autoscale", rule, nil)) }
         for (key, hooks) in [("post_start", spec.options?.postStartHooks), ("pre_stop", spec.options?.preStopHooks)] {
             for (index, hook) in (hooks ?? []).enumerated() {

@@ -82,8 +82,11 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
     /// The lowest feature level that stores all of its fields.
     public var level: FeatureLevel {
         if freeze != nil || testSchedule != nil { return .level7 }
-        return .level5
+        return bucket?.level ?? .level5
     }
+
+    /// Whether `cluster backup` set the rule. Users cannot change or remove such a rule.
+    public var isOfCluster: Bool { bucket?.isOfCluster == true }
 
     /// What is done each time.
     public var order: VolumeBackupOrder {

@@ -140,7 +140,7 @@ public enum Change: Hashable, Sendable {
             max(body.end?.files.map(\.level).max() ?? .level5, body.place == nil ? .level5 : .level6)
         case .restoreVolume, .recordOldCopy: .level6
         case .putWeights, .changeWeights: .level5
-        case .putBackupPlace(let body): body.file?.level ?? .level5
+        case .putBackupPlace(let body): max(body.file?.level ?? .level5, body.bucket?.level ?? .level5)
         case .putVolumeProof: .level5
         case .putJob(let body): max(.level5, body.spec.service.level)
         case .putCron(let body): max(.level5, body.spec.service.level)

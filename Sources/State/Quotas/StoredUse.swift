@@ -56,7 +56,9 @@ extension StoredKind {
             return [bytes("data", "configs"), bytes("data", "config_versions", isOld)]
         case .secrets: return ["SELECT count(DISTINCT name) FROM secret_versions WHERE namespace = ?1"]
         case .secretBytes: return [bytes("sealed_data", "secret_versions")]
-        case .schedules: return [count("crons"), count("volume_backups"), count("further_volume_backups")]
+        case .schedules:
+            let isOwn = "json_extract(rule, '$.bucket.cluster') IS NULL"
+            return [count("crons"), count("volume_backups", isOwn), count("further_volume_backups", isOwn)]
         case .routes: return [count("web_routes")]
         case .headerRoutes: return [count("web_routes", "instr(path, '#') > 0")]
         case .policies: return [count("network_policies"), count("egress_policies")]

@@ -18,11 +18,12 @@ extension Applier {
         guard let rule = change.rule else { return try endBackups(change) }
         guard let volume = try view.volume(key), !volume.deleting else { return .refused(Self.noVolume(key)) }
         let all = try view.volumeBackups(of: key)
-        let known = all.first { $0.rule.directory == rule.directory } ?? (change.place == nil ? all.first : nil)
-        guard known != nil || all.count < Self.backupSchedulesMax else {
+        let own = all.filter { !$0.rule.isOfCluster }
+        let known = all.first { $0.rule.directory == rule.directory } ?? (change.place == nil ? own.first : nil)
+        guard known != nil || rule.isOfCluster || own.count < Self.backupSchedulesMax else {
             return .refused(
                 Problem(
-                    .conflict, "volume `\(key)` has \(all.count) backup schedules, which is the limit",
+                    .conflict, "volume `\(key)` has \(own.count) backup schedules, which is the limit",
                     hint: "remove one: hivemind volume backup \(key.name) --schedule off --to TARGET"))
         }
         // One that is due, or is being made, is made all the same; but one that is asked for now takes its place.
@@ -49,9 +50,10 @@ extension Applier {
     private func endBackups(_ change: PutVolumeBackup) throws -> Applied.Outcome {
         let (key, view) = (change.volume, StateView(db: db))
         let all = try view.volumeBackups(of: key)
-        let ended = all.filter { change.place == nil || $0.rule.directory == change.place }
+        // A command for all targets leaves out the cluster's.
+        let ended = all.filter { change.place == nil ? !$0.rule.isOfCluster : $0.rule.directory == change.place }
         let forgotten = try view.backupPlaces(namespace: key.namespace, volume: key.name).filter {
-            change.forgets == true && (change.place == nil || $0.place == change.place)
+            change.forgets == true && (change.place == nil ? $0.bucket?.isOfCluster != true : $0.place == change.place)
         }
         guard !ended.isEmpty || !forgotten.isEmpty else {
             guard let place = change.place, !all.isEmpty else { return .refused(Self.noBackups(key)) }
@@ -66,10 +68,12 @@ extension Applier {
             let (table, condition, arguments) = Self.address(of: row)
             try db.run("DELETE FROM \(table) WHERE \(condition)", arguments)
         }
-        if change.forgets == true {
+        guard change.forgets == true else { return .done(.changed) }
+        for row in try view.backupPlaces(namespace: key.namespace, volume: key.name)
+        where change.place == nil ? row.bucket?.isOfCluster != true : row.place == change.place {
             try db.run(
-                "DELETE FROM backup_places WHERE namespace = ? AND volume = ? AND place = coalesce(?, place)",
-                [key.namespace, key.name, change.place])
+                "DELETE FROM backup_places WHERE namespace = ? AND volume = ? AND place = ?",
+                [key.namespace, key.name, row.place])
         }
         return .done(.changed)
     }

@@ -126,9 +126,10 @@ enum VolumeBackupTable {
 extension StateView {
     public func volumeBackups() throws -> [VolumeBackupRow] { try backupSchedules(where: "1", []) }
 
-    /// The schedules of one volume, also of a deleted one.
+    /// The schedules of one volume, also of a deleted one. The cluster's schedule comes last.
     public func volumeBackups(of key: ObjectKey) throws -> [VolumeBackupRow] {
-        try backupSchedules(where: "namespace = ? AND volume = ?", [key.namespace, key.name])
+        let rows = try backupSchedules(where: "namespace = ? AND volume = ?", [key.namespace, key.name])
+        return rows.filter { !$0.rule.isOfCluster } + rows.filter(\.rule.isOfCluster)
     }
 
     /// - Parameter place: the target; nil for the first schedule.

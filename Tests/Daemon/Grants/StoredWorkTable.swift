@@ -32,6 +32,7 @@ enum StoredWorkTable {
                 + "HubSettings.record.kind resource_definition resource_schema",
             adminOnly
         ),
+        ("cluster_backup cluster_backup_exclusion cluster_backup_status cluster_backup_target", adminOnly),
         ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "

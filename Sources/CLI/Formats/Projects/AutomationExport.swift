@@ -17,6 +17,7 @@ enum AutomationExport {
         if !schedules.isEmpty { entries["schedules"] = .object(schedules) }
         entries["backups"] = all.backups.map { .array($0.map(backup)) }
         entries["standbys"] = all.standbys.map { .array($0.map(standby)) }
+        entries["no_cluster_backup"] = words(all.noClusterBackup)
         entries["autoscale"] = all.autoscale.map(autoscale)
         return entries
     }

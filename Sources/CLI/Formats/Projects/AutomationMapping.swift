@@ -6,8 +6,8 @@ internal import Model
 
 /// Reads the schedules, backups, standbys and autoscaling under `x-hivemind` into the specs of a project's services.
 struct AutomationMapping {
-    static let keys: [String] = ["schedules", "backups", "standbys", "autoscale"]
-    private static let volumeKeys: [String] = ["backup", "standby"]
+    static let keys: [String] = ["schedules", "backups", "standbys", "autoscale", "no_cluster_backup"]
+    private static let volumeKeys: [String] = ["backup", "standby", "cluster_backup"]
 
     /// In the order of the project's services.
     private(set) var services: [ServiceSpec]
@@ -50,6 +50,9 @@ struct AutomationMapping {
         for value in Self.entries(extra["standbys"]) {
             declare(index, "\(root).standbys", value) { try $0.standby(value, mount: nil, of: index, &$1) }
         }
+        for value in Self.entries(extra["no_cluster_backup"]) {
+            declare(index, "\(root).no_cluster_backup", value) { try $0.exclude(value.text, of: index, &$1) }
+        }
         guard let value = extra["autoscale"] else { return }
         declare(index, "\(root).autoscale", value) { try $0.autoscale(value, of: index, &$1) }
         guard let rule = services[index].automation?.autoscale else { return }
@@ -73,7 +76,7 @@ struct AutomationMapping {
             }
         }
         do {
-            _ = try ExtensionEntry(extra, keys: Self.volumeKeys)
+            let entry: ExtensionEntry = try ExtensionEntry(extra, keys: Self.volumeKeys)
             guard let (_, index, mount) = users.min(by: <) else {
                 throw CLIError.usage("host paths, NFS exports and the data of managed databases cannot have these keys")
             }
@@ -82,6 +85,9 @@ struct AutomationMapping {
             }
             for value in Self.entries(extra["standby"]) {
                 declare(index, "\(root).standby", value) { try $0.standby(value, mount: mount, of: index, &$1) }
+            }
+            if try entry.flag("cluster_backup") == false {
+                declare(index, "\(root).cluster_backup", extra) { try $0.exclude(mount, of: index, &$1) }
             }
         } catch { reject(error, nil, root, at: extra.place) }
     }
@@ -143,6 +149,13 @@ struct AutomationMapping {
         }
         all.schedules = (all.schedules ?? []) + [try Validation.schedule(item, of: services[index])]
         return "schedule `\(item.name)` runs at `\(item.schedule)` (\(item.zone ?? "UTC"))"
+    }
+
+    private func exclude(_ mount: String?, of index: Int, _ all: inout ServiceAutomation) throws -> String {
+        guard let mount else { throw CLIError.usage("expected the path at which the service mounts a volume") }
+        try Validation.requireVolume(at: mount, of: services[index])
+        all.noClusterBackup = (all.noClusterBackup ?? []) + [mount]
+        return "cluster backups leave out the volume at `\(mount)`"
     }
 
     private func backup(_ value: Value, mount: String?, of index: Int, _ all: inout ServiceAutomation) throws -> String

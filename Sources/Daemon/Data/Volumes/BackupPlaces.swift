@@ -21,7 +21,7 @@ package struct BackupPlaces: Sendable {
     package func begin(
         _ name: String, of volume: ObjectKey, _ order: VolumeBackupOrder, size: Int64?
     ) async throws -> any BackupTarget {
-        if let repository = try await repository(order.directory, order.bucket, volume) {
+        if let repository = try await repository(order.directory, order.bucket, volume, toWrite: true) {
             return try await repository.begin(name, creates: order.creates == true)
         }
         guard let client = try await client(order.directory, order.bucket, volume) else {
@@ -32,7 +32,7 @@ package struct BackupPlaces: Sendable {
 
     /// Whether backups can be written there.
     package func check(_ order: VolumeBackupOrder, for volume: ObjectKey) async throws {
-        if let repository = try await repository(order.directory, order.bucket, volume) {
+        if let repository = try await repository(order.directory, order.bucket, volume, toWrite: true) {
             return try await repository.check(creates: order.creates == true)
         }
         guard let client = try await client(order.directory, order.bucket, volume) else {
@@ -84,6 +84,11 @@ package struct BackupPlaces: Sendable {
         var (left, fault) = ([VolumeBackupFile](), (any Error)?.none)
         for (place, files) in Dictionary(grouping: files, by: \.place) {
             do {
+                // All volumes of a namespace share the cluster's repository, so the leader expires them together.
+                if place.hasPrefix(ResticPlace.scheme), try await known(place, nil, volume).isOfCluster {
+                    left += files
+                    continue
+                }
                 if let repository = try await repository(place, nil, volume) {
                     // All at once: each time it looks through all that is there.
                     try await repository.remove(Set(files.map { Self.name($0.path) }))
@@ -148,10 +153,13 @@ package struct BackupPlaces: Sendable {
 
     /// Nil for what is no repository of restic.
     private func repository(
-        _ place: String, _ access: BucketAccess?, _ volume: ObjectKey
+        _ place: String, _ access: BucketAccess?, _ volume: ObjectKey, toWrite: Bool = false
     ) async throws -> ResticRepository? {
         guard place.hasPrefix(ResticPlace.scheme) else { return nil }
         let access = try await known(place, access, volume)
+        if access.isOfCluster {
+            return try await seal.openTarget(place, for: volume.namespace, toWrite: toWrite).repository()
+        }
         let secret = ObjectKey(namespace: volume.namespace, name: access.credentials)
         return ResticRepository(
             place: try ResticPlace(place), secret: secret, keys: try ResticSecret(try await open(secret), of: secret))

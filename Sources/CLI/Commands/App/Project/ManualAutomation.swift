@@ -54,7 +54,7 @@ struct ManualAutomation {
     private mutating func addRules(ofVolume name: String, to index: Int, _ client: Client) async throws {
         let backups: VolumeBackupsView? = try await Self.found { try await client.call(VolumeAPI.backups, name).value }
         let rules: [VolumeBackupRule] = (backups?.schedules?.map(\.rule) ?? [backups?.rule].compactMap { $0 })
-            .filter { $0.declared != true }
+            .filter { $0.declared != true && !$0.isOfCluster }
         let view: StandbyView? = try await Self.found { try await client.call(StandbyAPI.get, name).value }
         let standby: StandbyRule? = view?.inherited == true || view?.rule.declared == true ? nil : view?.rule
         guard !rules.isEmpty || standby != nil else { return }

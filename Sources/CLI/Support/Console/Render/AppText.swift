@@ -208,6 +208,7 @@ package enum AppText {
         for item in spec.automation?.backups ?? [] {
             block.add("backup", "\(item.mount) to \(item.rule.directory) (\(item.rule.schedule))")
         }
+        for path in spec.automation?.noClusterBackup ?? [] { block.add("backup", "\(path) is not in cluster backups") }
         for item in spec.automation?.standbys ?? [] {
             block.add("standby", "\(item.mount) every \(item.everySeconds)s")
         }

@@ -69,7 +69,7 @@ extension AutomationPlan {
         for id in wanted where id.kind == .schedule && found[id] == nil {
             if let row = try view.cron(id.key) { add(row) }
         }
-        for row in try view.volumeBackups() {
+        for row in try view.volumeBackups() where !row.rule.isOfCluster {
             found[DeclarationID(.backup, row.volume, part: row.rule.directory)] = ExistingObject(
                 .backup(row.rule), isPaused: row.nextAt == nil)
         }

@@ -51,7 +51,7 @@ package struct CoreWork: Sendable {
             guard let command = row.rule.command else { continue }
             found.append(CoreWork(row.app, .autoscale(service: row.service, command: command)))
         }
-        found += try view.volumeBackups().map { CoreWork($0.volume, .backup($0.rule)) }
+        found += try view.volumeBackups().filter { !$0.rule.isOfCluster }.map { CoreWork($0.volume, .backup($0.rule)) }
         return found.filter { namespace == nil || $0.key.namespace == namespace }
     }
 
@@ -195,6 +195,7 @@ struct CoreWorkSource: StoredWorkSource {
 extension Grants {
     /// - Throws: `forbidden` if the work must not run now.
     package func check(_ work: CoreWork, in view: StateView) throws {
+        if case .backup(let rule) = work.content, rule.isOfCluster { return }
         try check(try work.item(in: view, WorkloadCache(view)), in: view)
     }
 

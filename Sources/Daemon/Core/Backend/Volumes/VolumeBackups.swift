@@ -89,6 +89,7 @@ extension NodeBackend {
         var rule = rule
         rule.schedule = schedule.description
         try await catchUp()
+        try await rejectClusterTarget(rule.directory, of: key)
         try await permit(changingBackupsOf: key, to: rule.directory)
         let node = try await backupHome(of: key)
         let use = try await bucketUse(of: rule.directory, rule.bucket, for: key, schedule: rule)
@@ -125,6 +126,12 @@ extension NodeBackend {
     ///   - place: the target whose schedule ends; nil for all.
     ///   - forgets: the cluster also forgets the target, with its endpoint and its list of backups.
     package func endVolumeBackups(_ key: ObjectKey, to place: String?, forgets: Bool) async throws -> UInt64 {
+        let ended = try await state.read { try $0.volumeBackups(of: key) }.map(\.rule).filter {
+            place == nil || $0.directory == place
+        }
+        if let rule = ended.first, rule.isOfCluster, place != nil || !forgets {
+            try await rejectClusterTarget(rule.directory, of: key)
+        }
         try await permit(changingBackupsOf: key, to: place)
         var change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)
         let isOnly = try await state.read { view in
@@ -132,6 +139,25 @@ extension NodeBackend {
         }
         if isOnly { change.place = nil }
         return try await write(.putVolumeBackup(change)).index
+    }
+
+    private func rejectClusterTarget(_ place: String, of key: ObjectKey) async throws {
+        let targets = try await state.read { try $0.list(StoredTarget.records).map(\.value.target) }
+        guard targets.contains(where: { $0.part(at: place) != nil }) else { return }
+        throw Problem(
+            .conflict, "`hivemind cluster backup` manages the backups of volume `\(key)` to `\(place)`",
+            hint: "use another target, or leave the volume out: hivemind cluster backup exclude \(key.name)"
+                + (key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"))
+    }
+
+    /// Whether a path is one of the volume's own backups in the target of the cluster's backups.
+    package func isClusterBackup(_ path: String, of key: ObjectKey) async throws -> Bool {
+        try await state.read { view in
+            try view.knownBackups(of: key).contains { $0.path == path }
+                && view.backupPlaces(namespace: key.namespace, volume: key.name).contains {
+                    $0.place == VolumeBackupFile.place(of: path) && $0.bucket?.isOfCluster == true
+                }
+        }
     }
 
     // MARK: - One at once
@@ -249,6 +275,8 @@ extension NodeBackend {
                 try TargetChoice(place, given: given, for: key, by: user, isSchedule: schedule != nil, grants, in: view)
             )
         }
+        // Other credentials must not replace the mark of the cluster's target.
+        if own?.bucket?.isOfCluster == true { return BucketUse(access: own?.bucket) }
         guard let access = choice.access else {
             throw Problem(
                 .badRequest, "no credentials are configured for `\(place)`",
@@ -256,7 +284,8 @@ extension NodeBackend {
                     + "NAME\(source)")
         }
         let secret = ObjectKey(namespace: key.namespace, name: access.credentials)
-        guard try await !state.read({ try $0.secrets(namespace: secret.namespace, name: secret.name) }).isEmpty else {
+        let versions = try await state.read { try $0.secrets(namespace: secret.namespace, name: secret.name) }
+        guard access.isOfCluster || !versions.isEmpty else {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
                 hint: "create it with \(content): hivemind secret set \(secret.name)\(source)"

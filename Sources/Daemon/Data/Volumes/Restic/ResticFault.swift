@@ -52,8 +52,18 @@ struct ResticFault: Hashable, Sendable {
         }
     }
 
-    /// - Parameter secret: with the password.
-    func problem(_ place: ResticPlace, _ secret: ObjectKey) -> Problem {
+    /// - Parameter secret: with the password; nil for a repository in the target of the cluster's backups.
+    func problem(_ place: ResticPlace, _ secret: ObjectKey?) -> Problem {
+        guard let secret else {
+            let hint =
+                switch code {
+                case .busy: "try again when the other operation has finished; a stale lock expires after 30 minutes"
+                case .forbidden: "the repository belongs to another cluster, or its key file is damaged"
+                case .noSpace: "free space at the target, or keep fewer backups; existing backups are not deleted"
+                default: "check the target, then run `hivemind cluster backup`"
+                }
+            return Problem(code, "cannot use `\(place)`: \(reason)", hint: hint)
+        }
         let hint =
             switch code {
             case .busy:

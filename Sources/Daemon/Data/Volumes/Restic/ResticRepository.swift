@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import FoundationEssentials
-internal import Model
+package import Model
 internal import Sessions
 internal import Synchronization
 
 /// A repository of restic. A backup is a snapshot with one file, the same tar stream that goes into directories and
 /// buckets: so it comes back with owners, links and attributes, also by hand. Restic cuts it where its content says, and
 /// stores what is new.
-struct ResticRepository: Sendable {
+package struct ResticRepository: Sendable {
     static let tag = "hivemind"
     /// A backup, or the clearing away after one, of another volume may take its time.
     private static let lockLimit = Duration.seconds(600)
@@ -19,19 +19,27 @@ struct ResticRepository: Sendable {
     private static let listBytesMax = 16 << 20
 
     let place: ResticPlace
-    let secret: ObjectKey
+    /// Nil in the target of the cluster's backups.
+    let secret: ObjectKey?
     let keys: ResticSecret
     /// The path of restic; nil for the node's own.
     var program: String?
+    /// The repository as restic spells it, if that differs from `place`.
+    var location: String?
+    var options: [String] = []
+    var locksToRead: Bool = true
+    /// A cache would hide damage from a test.
+    package var usesCache: Bool = true
 
-    struct Snapshot: Decodable, Hashable, Sendable {
+    package struct Snapshot: Decodable, Hashable, Sendable {
         struct Summary: Decodable, Hashable, Sendable {
             var totalBytesProcessed: Int64?
             var totalFilesProcessed: Int?
         }
 
-        var id: String
+        package var id: String
         var time: String
+        package var tags: [String]?
         var paths: [String]
         /// From restic 0.17 on.
         var summary: Summary?
@@ -39,7 +47,7 @@ struct ResticRepository: Sendable {
         var programVersion: String?
 
         /// Of its only file.
-        var name: String { String(paths.first?.drop { $0 == "/" } ?? "") }
+        package var name: String { String(paths.first?.drop { $0 == "/" } ?? "") }
         var bytes: Int64 { summary?.totalBytesProcessed ?? 0 }
     }
 
@@ -47,7 +55,7 @@ struct ResticRepository: Sendable {
 
     /// - Parameter creates: it is made when there is none.
     /// - Throws: `Problem` with restic's reason when it cannot be opened.
-    func check(creates: Bool = false) async throws {
+    package func check(creates: Bool = false) async throws {
         do { _ = try await run(["cat", "config", "--no-lock"]) } catch let problem as Problem
             where creates && problem.code == .notFound
         {
@@ -59,7 +67,7 @@ struct ResticRepository: Sendable {
     }
 
     /// The oldest first. A name may have several: the last one counts.
-    func snapshots() async throws -> [Snapshot] {
+    package func snapshots() async throws -> [Snapshot] {
         let all = try await allSnapshots(), empty = await emptySnapshots(among: all)
         return all.filter { !empty.contains($0.id) }
     }
@@ -70,7 +78,7 @@ struct ResticRepository: Sendable {
         let empty = Set(all.filter { $0.summary?.totalFilesProcessed == 0 }.map(\.id))
         // Restic 0.16 writes no summary. If the search fails they count as complete, and a restore of an empty one fails.
         let unsure = all.filter { $0.summary == nil && $0.programVersion != nil }.map(\.id)
-        guard !unsure.isEmpty, let list = try? await run(["find", "--json", "--no-lock", "--tag", Self.tag, "*.tar"]),
+        guard !unsure.isEmpty, let list = try? await run(["find", "--json", "--no-lock", "--tag", Self.tag, "*"]),
             let hits = try? JSON.decodeForeign([Hits].self, from: list)
         else { return empty }
         return empty.union(Set(unsure).subtracting(hits.map(\.snapshot)))
@@ -93,8 +101,63 @@ struct ResticRepository: Sendable {
     func remove(_ names: Set<String>) async throws {
         let ids = try await allSnapshots().filter { names.contains($0.name) || $0.summary?.totalFilesProcessed == 0 }
             .map(\.id)
+        try await forget(ids, prunes: true, patience: Self.lockLimit)
+    }
+
+    /// - Parameters:
+    ///   - prunes: also deletes the data that no snapshot needs.
+    ///   - patience: the time to wait for the locks of others.
+    package func forget(_ ids: [String], prunes: Bool, patience: Duration) async throws {
         guard !ids.isEmpty else { return }
-        _ = try await run(["forget", "--prune"] + ids, within: ResticProcess.silenceMax, patience: Self.lockLimit)
+        // Backups wait while a prune has the lock, so each one rewrites a limited amount.
+        let prune: [String] = secret == nil ? ["--prune", "--max-repack-size", "2G"] : ["--prune"]
+        _ = try await run(
+            ["forget"] + (prunes ? prune : []) + ids, within: ResticProcess.silenceMax, patience: patience)
+    }
+
+    /// Drops missing files from the index, so that the next backup uploads their data again.
+    package func rebuildIndex() async throws {
+        _ = try await run(["rebuild-index"], within: ResticProcess.silenceMax, patience: Self.lockLimit)
+    }
+
+    /// Only for a repository whose other users are known to be gone.
+    package func removeAllLocks() async throws { _ = try await run(["unlock", "--remove-all"]) }
+
+    package func addPassword(_ password: Secret) async throws {
+        let process = try start(["key", "add"], takesInput: true)
+        do {
+            _ = try await process.write(Array("\(password.text)\n".utf8))
+            process.endInput()
+            try await finish(process)
+        } catch {
+            await process.stop()
+            throw error
+        }
+    }
+
+    /// Passes the file of a snapshot to `take`, piece by piece. It takes no lock.
+    package func read(_ snapshot: Snapshot, _ take: ([UInt8]) async throws -> Void) async throws {
+        let process = try start(["dump", "--no-lock", snapshot.id, "/\(snapshot.name)"])
+        do {
+            while let piece = try await process.read(until: .now + ResticProcess.silenceMax) { try await take(piece) }
+            try await finish(process)
+        } catch {
+            await process.stop()
+            throw error
+        }
+    }
+
+    /// - Returns: the path of the file. It exists only if it is complete.
+    package func download(_ snapshot: Snapshot, into directory: String) async throws -> String {
+        let file = try await VolumeFile.make(snapshot.name, in: directory)
+        do {
+            try await read(snapshot) { try await file.write($0) }
+            try await file.finish()
+        } catch {
+            await file.discard()
+            throw error
+        }
+        return file.path
     }
 
     /// - Returns: a session that gives all of one.
@@ -105,28 +168,34 @@ struct ResticRepository: Sendable {
                 hint: "run `hivemind volume backup ls NAME` to list the backups"
             )
         }
-        try await waitForLock()
-        return ResticReading(try start(["dump", snapshot.id, "/\(name)"]), self)
+        if locksToRead { try await waitForLock() }
+        return ResticReading(try start(["dump", snapshot.id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"])), self)
     }
 
-    func begin(_ name: String, creates: Bool) async throws -> ResticUpload {
-        try await check(creates: creates)
+    func begin(_ name: String, creates: Bool, tags: [String] = []) async throws -> ResticUpload {
+        if creates { try await check(creates: true) }
         try await waitForLock()
-        return try ResticUpload(name, in: self)
+        return try ResticUpload(name, tags: tags, in: self)
+    }
+
+    /// Like `begin`, but a repository that cannot be used fails a later call.
+    package func upload(_ name: String, tags: [String] = []) throws(Problem) -> any BackupTarget {
+        try ResticUpload(name, tags: tags, in: self)
     }
 
     // MARK: - How
 
     /// Until nobody has it for himself.
-    private func waitForLock() async throws { _ = try await run(["cat", "config"], patience: Self.lockLimit) }
+    fileprivate func waitForLock() async throws { _ = try await run(["cat", "config"], patience: Self.lockLimit) }
 
     func start(_ arguments: [String], takesInput: Bool = false) throws(Problem) -> ResticProcess {
         // A copy of what is on the same machine speeds up nothing. Copies of repositories that nobody uses any more go.
-        let cache = place.isLocal ? "--no-cache" : "--cleanup-cache"
+        let cache = place.isLocal || !usesCache ? "--no-cache" : "--cleanup-cache"
         var variables = keys.variables(for: place)
+        if let location { variables["RESTIC_REPOSITORY"] = location }
         // Without a terminal restic prints no progress unless it is asked to: here once in ten seconds.
         if arguments.first == "forget" { variables["RESTIC_PROGRESS_FPS"] = "0.1" }
-        return try ResticProcess([cache] + arguments, variables, takesInput: takesInput, program: program)
+        return try ResticProcess([cache] + options + arguments, variables, takesInput: takesInput, program: program)
     }
 
     /// - Parameter patience: for others who have locked the repository.
@@ -173,37 +242,66 @@ struct ResticRepository: Sendable {
 
 /// A backup that restic is given while it is made: nothing is there before all of it is.
 actor ResticUpload: BackupTarget {
+    /// More than the socket holds. Restic reads nothing before it has its lock.
+    private static let replayBytesMax = 4 << 20
+
     nonisolated let path: String
     private let repository: ResticRepository
     private let arguments: [String]
     /// From the start on: while it waits, nobody else has the repository for himself.
     private var process: ResticProcess
     private var isFresh = true
+    /// All input so far, while restic may still fail to get its lock: a prune can start just before it does.
+    private var replay: [UInt8]? = []
 
-    init(_ name: String, in repository: ResticRepository) throws(Problem) {
+    init(_ name: String, tags: [String] = [], in repository: ResticRepository) throws(Problem) {
         path = "\(repository.place)/\(name)"
         self.repository = repository
-        arguments = ["backup", "--quiet", "--tag", ResticRepository.tag, "--stdin", "--stdin-filename", name]
+        arguments =
+            ["backup", "--quiet", "--stdin", "--stdin-filename", name]
+            + ([ResticRepository.tag] + tags).flatMap { ["--tag", $0] }
         process = try repository.start(arguments, takesInput: true)
     }
 
     func write(_ bytes: [UInt8]) async throws {
         isFresh = false
-        guard try await !process.write(bytes) else { return }
-        try await repository.finish(process)
-        throw Problem(.internal, "`restic` exited before all data was transferred", hint: "use another backup")
+        replay? += bytes
+        var pending = bytes
+        while try await !process.write(pending) {
+            guard let all = try await inputAfterLockFailure() else {
+                throw Problem(.internal, "`restic` exited before all data was transferred", hint: "use another backup")
+            }
+            pending = all
+        }
+        if replay?.count ?? 0 > Self.replayBytesMax { replay = nil }
+    }
+
+    /// Waits for the end of restic, and starts it again if it did not get its lock.
+    /// - Returns: the input to repeat; nil if restic has succeeded.
+    private func inputAfterLockFailure() async throws -> [UInt8]? {
+        do { try await repository.finish(process) } catch let problem as Problem
+            where problem.code == .busy && replay != nil
+        {
+            try await repository.waitForLock()
+            process = try repository.start(arguments, takesInput: true)
+            return replay
+        }
+        return nil
     }
 
     func restart() async throws {
         if isFresh { return }
         await process.stop()
         process = try repository.start(arguments, takesInput: true)
-        isFresh = true
+        (isFresh, replay) = (true, [])
     }
 
     func finish() async throws {
         process.endInput()
-        try await repository.finish(process)
+        while let all = try await inputAfterLockFailure() {
+            _ = try await process.write(all)
+            process.endInput()
+        }
     }
 
     func discard() async { await process.stop() }

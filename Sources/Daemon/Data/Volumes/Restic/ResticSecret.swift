@@ -11,22 +11,13 @@ struct ResticSecret: Sendable {
 
     private let values: [String: Secret]
 
+    init(values: [String: Secret]) { self.values = values }
+
     /// The password alone; or variables as restic has them, `NAME=VALUE`, one a line.
     /// - Throws: `badRequest`, without a word of what is in it.
     init(_ content: SecretBytes, of secret: ObjectKey) throws(Problem) {
-        let text = String(decoding: content.bytes, as: UTF8.self)
-        var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
-        while lines.last == "" { lines.removeLast() }
-        var values: [String: Secret] = [:]
-        for line in lines {
-            let word = line.hasPrefix("export ") ? line.dropFirst(7) : line[...]
-            guard let equals = word.firstIndex(of: "="), Self.names.contains(String(word[..<equals])) else { continue }
-            var value = word[word.index(after: equals)...]
-            if let quote = value.first, "'\"".contains(quote), value.count > 1, value.last == quote {
-                value = value.dropFirst().dropLast()
-            }
-            values[String(word[..<equals])] = Secret(String(value))
-        }
+        let lines = Self.lines(content)
+        var values = Self.values(content)
         if values["RESTIC_PASSWORD"] == nil, lines.count == 1 { values = ["RESTIC_PASSWORD": Secret(lines[0])] }
         guard let password = values["RESTIC_PASSWORD"], !password.text.isEmpty,
             values.values.allSatisfy({ !$0.text.utf8.contains(0) })
@@ -37,6 +28,28 @@ struct ResticSecret: Sendable {
                     + "\(secret.name)")
         }
         self.values = values
+    }
+
+    private static func lines(_ content: SecretBytes) -> [String] {
+        let text = String(decoding: content.bytes, as: UTF8.self)
+        var lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(String.init)
+        while lines.last == "" { lines.removeLast() }
+        return lines
+    }
+
+    /// The variables of restic that a secret sets.
+    static func values(_ content: SecretBytes) -> [String: Secret] {
+        var values: [String: Secret] = [:]
+        for line in lines(content) {
+            let word = line.hasPrefix("export ") ? line.dropFirst(7) : line[...]
+            guard let equals = word.firstIndex(of: "="), Self.names.contains(String(word[..<equals])) else { continue }
+            var value = word[word.index(after: equals)...]
+            if let quote = value.first, "'\"".contains(quote), value.count > 1, value.last == quote {
+                value = value.dropFirst().dropLast()
+            }
+            values[String(word[..<equals])] = Secret(String(value))
+        }
+        return values
     }
 
     /// The values that no message may repeat.

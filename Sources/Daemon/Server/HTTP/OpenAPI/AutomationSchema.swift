@@ -28,6 +28,9 @@ enum AutomationSchema {
         Field("schedules", .list(.object(.schedule), most: ServiceAutomation.countMax), "Scheduled jobs."),
         Field("backups", .list(.object(.backup), most: ServiceAutomation.countMax), "Scheduled backups of volumes."),
         Field("standbys", .list(.object(.standby), most: ServiceAutomation.countMax), "Standby copies of volumes."),
+        Field(
+            "no_cluster_backup", .list(.text(pattern: "^/"), most: ServiceAutomation.countMax),
+            "Mount paths of the volumes that cluster backups leave out."),
         Field("autoscale", .object(.autoscale), "Horizontal autoscaling."),
     ]
 
@@ -63,6 +66,7 @@ enum AutomationSchema {
         Field("credentials", .text(), "Secret with the access keys or the password.", isRequired: true),
         Field("endpoint", .text(), "URL of an S3-compatible service."),
         Field("region", .text(), "Region of the bucket."),
+        Field("cluster", .flag, "Marks the target of the cluster's backups. Only the cluster sets it."),
     ]
 
     static let standby: [Field] = [

@@ -104,9 +104,10 @@ package enum VolumeRoutes {
                 let wanted = try request.json(for: VolumeAPI.restore).validated()
                 if wanted.test == true { request.audit(action: "test") }
                 // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
+                let isOwn = try await backend.isClusterBackup(wanted.from, of: key)
                 try Authorization.judge(
                     request.caller,
-                    backupsIn: wanted.namesPlace ? wanted.from : BucketPlace.scheme,
+                    backupsIn: wanted.namesPlace && !isOwn ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
                 let (session, node) = try await backend.restoreVolume(key, wanted)
                 let id = try await backend.sessions.add(session, of: request.caller)

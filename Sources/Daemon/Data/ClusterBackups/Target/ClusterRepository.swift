@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Model
+internal import Replication
+internal import VolumeData
+
+/// The restic repository `cluster` in a target. Reading takes no lock and changes nothing.
+struct ClusterRepository: Sendable {
+    private static let manifestBytesMax: Int = 16 << 20
+
+    let connection: TargetConnection
+    var restic: ResticRepository
+    private var snapshots: [ResticRepository.Snapshot] = []
+
+    /// Opens the repository and lists it.
+    /// - Throws: `forbidden` for a wrong code or wrong credentials, `notFound` if the target has no cluster backup.
+    init(_ connection: TargetConnection, key: ClusterKey) async throws {
+        self.connection = connection
+        restic = try connection.repository(ClusterTarget.statePath, password: Secret(key.recoveryCode))
+        // This fails within seconds and names the cause, where restic would retry for minutes.
+        _ = try await connection.read(.owner)
+        do { try await refresh() } catch let problem as Problem where problem.code == .forbidden {
+            throw Problem(
+                .forbidden, "the recovery code does not open the backups in `\(connection.target)`",
+                hint: "use the recovery code of the cluster that wrote them")
+        } catch let problem as Problem where problem.code == .notFound {
+            throw Problem(
+                .notFound, "`\(connection.target)` contains no cluster backup",
+                hint: "specify the target that `hivemind cluster backup --to` was given")
+        }
+    }
+
+    /// - Throws: `badRequest` for a text that is no recovery code.
+    static func key(ofRecoveryCode text: String) throws(Problem) -> ClusterKey {
+        guard let key = Base32.bytes(text).flatMap(ClusterKey.init) else {
+            throw Problem(
+                .badRequest, "the recovery code is incomplete or has a typing error",
+                hint: "it has 13 groups of four letters and digits")
+        }
+        return key
+    }
+
+    mutating func refresh() async throws { snapshots = try await restic.snapshots() }
+
+    var contents: RepositoryContents {
+        RepositoryContents(
+            files: snapshots.map { RepositoryContents.File(id: $0.id, name: $0.name, tags: $0.tags ?? []) })
+    }
+
+    /// The complete backups of the state, newest first.
+    var backups: [ClusterBackupEntry] { contents.backups }
+
+    func manifest(of backup: ClusterBackupEntry) async throws -> ClusterManifest {
+        var bytes: [UInt8] = []
+        try await read(RepositoryContents.manifestName(backup.id)) {
+            bytes += $0.prefix(Self.manifestBytesMax - bytes.count)
+        }
+        return try ClusterManifest.decode(bytes)
+    }
+
+    /// - Returns: the path of a file in the format of `admin backup`.
+    func downloadState(of backup: ClusterBackupEntry, into directory: String) async throws -> String {
+        try await restic.download(try snapshot(RepositoryContents.stateName(backup.id)), into: directory)
+    }
+
+    /// - Returns: the path of an OCI archive with one image, which may have no name.
+    func downloadImage(_ digest: String, into directory: String) async throws -> String {
+        try await restic.download(try snapshot(RepositoryContents.imageName(digest)), into: directory)
+    }
+
+    func read(_ name: String, _ take: ([UInt8]) async throws -> Void) async throws {
+        try await restic.read(try snapshot(name), take)
+    }
+
+    /// - Parameter produce: passes the content to its argument, piece by piece.
+    /// - Returns: the size.
+    @discardableResult
+    func write(
+        _ name: String, tags: [String] = [], _ produce: (([UInt8]) async throws -> Void) async throws -> Void
+    ) async throws -> Int64 {
+        let upload: any BackupTarget = try restic.upload(name, tags: tags)
+        var size: Int64 = 0
+        do {
+            try await produce { piece in
+                size += Int64(piece.count)
+                try await upload.write(piece)
+            }
+            try await upload.finish()
+        } catch {
+            await upload.discard()
+            throw error
+        }
+        return size
+    }
+
+    private func snapshot(_ name: String) throws(Problem) -> ResticRepository.Snapshot {
+        guard let found = snapshots.last(where: { $0.name == name }) else {
+            throw Problem(
+                .notFound, "`\(name)` is missing in the backups in `\(connection.target)`", hint: "use another backup")
+        }
+        return found
+    }
+}
+
+extension TargetConnection {
+    /// Finds out whether another cluster still uses the target. If its last sign of life is recent, this waits for the
+    /// next one, for up to 25 seconds (150 for a `restic:` target).
+    /// - Returns: the sign of life of a living owner.
+    func livingOwner(besides own: String) async throws -> TargetNote? {
+        guard let owner = try await read(.owner), owner.cluster != own, let first = try await read(.alive),
+            first.cluster == owner.cluster
+        else { return nil }
+        let age: Duration = .milliseconds(max(0, Clock.now() - first.at))
+        let end: ContinuousClock.Instant = .now + noteInterval * 2.5 - age
+        while ContinuousClock.now < end {
+            try await Task.sleep(for: noteInterval / 10)
+            if let next = try await read(.alive), next != first { return next }
+        }
+        return nil
+    }
+}

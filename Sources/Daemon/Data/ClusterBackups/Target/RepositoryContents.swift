@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FeatureAPI
+internal import Model
+
+/// What the snapshots of the repository `cluster` mean, and which of them expire. Pure.
+struct RepositoryContents: Sendable {
+    struct File: Hashable, Sendable {
+        /// Of its snapshot.
+        var id: String
+        var name: String
+        var tags: [String] = []
+
+        func values(_ key: String) -> [String] {
+            tags.filter { $0.hasPrefix("\(key)=") }.map { String($0.dropFirst(key.count + 1)) }
+        }
+    }
+
+    /// The number of backups that are kept of those made after a change.
+    static let changesKept: Int = 5
+
+    /// Oldest first. Of several with one name, the last one counts.
+    var files: [File]
+
+    static func stateName(_ id: String) -> String { "state-\(id).backup" }
+    static func manifestName(_ id: String) -> String { "manifest-\(id).json" }
+    static func imageName(_ digest: String) -> String { "image-\(digest.drop { $0 != ":" }.dropFirst()).tar" }
+
+    /// Newest first. The order comes from a counter, because the clocks of two leaders may differ.
+    var backups: [ClusterBackupEntry] {
+        let names: Set<String> = Set(files.map(\.name))
+        return files.compactMap { file -> (number: Int, entry: ClusterBackupEntry)? in
+            guard let (number, entry) = Self.entry(file), names.contains(Self.stateName(entry.id)) else { return nil }
+            return (number, entry)
+        }.sorted { $0.number > $1.number }.map(\.entry)
+    }
+
+    func has(image digest: String) -> Bool { files.contains { $0.name == Self.imageName(digest) } }
+
+    /// The next backup, and the tags of its manifest. They repeat what listing and expiry need to know.
+    func next(_ kind: ClusterBackupEntry.Kind, at time: Timestamp, images: [String]) -> (ClusterBackupEntry, [String]) {
+        let number: Int = (files.compactMap { Self.entry($0)?.number }.max() ?? 0) + 1
+        let tags: [String] =
+            ["backup=\(number)", "kind=\(kind.rawValue)", "at=\(time.milliseconds)"]
+            + Set(images.map { "image=\(Self.imageTag(Self.imageName($0)))" }).sorted()
+        return (ClusterBackupEntry(id: "\(number)", at: time, kind: kind), tags)
+    }
+
+    /// The files that no kept backup needs, also those that an interrupted backup has left.
+    func expired(keep: Int) -> [File] {
+        let all: [ClusterBackupEntry] = backups
+        // Without a complete backup, or with a manifest of a later version, nobody knows what is needed.
+        guard !all.isEmpty, files.allSatisfy({ !$0.name.hasPrefix("manifest-") || Self.entry($0) != nil }) else {
+            return []
+        }
+        let kept: [ClusterBackupEntry] = ClusterBackupEntry.Kind.allCases.flatMap { kind in
+            all.filter { $0.kind == kind }.prefix(kind == .change ? Self.changesKept : keep)
+        }
+        let names: Set<String> = Set(kept.flatMap { [Self.stateName($0.id), Self.manifestName($0.id)] })
+        let images: Set<String> = Set(files.filter { names.contains($0.name) }.flatMap { $0.values("image") })
+        let newest: [String: String] = Dictionary(files.map { ($0.name, $0.id) }) { $1 }
+        return files.filter { file in
+            if file.name.hasPrefix("image-") {
+                return !images.contains(Self.imageTag(file.name)) || newest[file.name] != file.id
+            }
+            return ["state-", "manifest-"].contains(where: file.name.hasPrefix) && !names.contains(file.name)
+        }
+    }
+
+    private static func imageTag(_ name: String) -> String { String(name.dropFirst("image-".count).prefix(16)) }
+
+    private static func entry(_ file: File) -> (number: Int, entry: ClusterBackupEntry)? {
+        guard let number = file.values("backup").first.flatMap({ Int32($0) }), file.name == manifestName("\(number)"),
+            let kind = file.values("kind").first.flatMap(ClusterBackupEntry.Kind.init),
+            let time = file.values("at").first.flatMap({ Int64($0) })
+        else { return nil }
+        return (Int(number), ClusterBackupEntry(id: "\(number)", at: Timestamp(milliseconds: time), kind: kind))
+    }
+}

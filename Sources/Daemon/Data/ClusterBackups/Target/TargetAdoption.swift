@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Model
+internal import Replication
+internal import Secrets
+internal import Store
+internal import VolumeData
+
+/// What a restore does with the target that it reads. Only a voter can call these.
+extension NodeBackend {
+    /// The key under which the source of a restore is stored. Delete that record when the restore ends.
+    static let restoreSourceKey: String = "restore-source"
+
+    /// A record that lets `BucketAccess.ofCluster` open the target for reading, on every node.
+    /// - Parameter readers: see `StoredTarget.readers`.
+    func sourceRecord(_ connection: TargetConnection, _ manifest: ClusterManifest, readers: [String: String])
+        async throws -> ChangeRecords.Item
+    {
+        let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: manifest.dataKey)
+        return try StoredTarget.records.put(
+            Self.restoreSourceKey, StoredTarget(target: connection.target, secret: connection.secret, readers: readers),
+            sealed: try keys.sealed(with: try await backupKey()))
+    }
+
+    /// Makes this cluster the owner of the target, and lets its recovery code open the backups too. Safe to repeat.
+    /// - Returns: the records that continue the backups with the old cluster's schedule.
+    func adopt(_ repository: ClusterRepository, _ manifest: ClusterManifest) async throws -> [ChangeRecords.Item] {
+        let (connection, key): (TargetConnection, ClusterKey) = (repository.connection, try await backupKey())
+        let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: manifest.dataKey)
+        let (cluster, namespaces): (String, Set<String>) = try await state.read { view in
+            (try view.meta().clusterID, Set(try view.volumeHomes().keys.map(\.namespace)))
+        }
+        try await connection.write(.owner, TargetNote(cluster: cluster, at: Clock.now()))
+        try await connection.write(.alive, TargetNote(cluster: cluster, at: Clock.now()))
+        // The old cluster may have died with a lock, which would block backups for 30 minutes.
+        try await repository.restic.removeAllLocks()
+        for path in namespaces.map(ClusterTarget.volumesPath) {
+            // A namespace without backups has no repository.
+            try? await connection.repository(path, password: keys.password(of: path)).removeAllLocks()
+        }
+        do { _ = try await ClusterRepository(connection, key: key) } catch let problem as Problem
+            where problem.code == .forbidden
+        {
+            try await repository.restic.addPassword(Secret(key.recoveryCode))
+        }
+        var (rule, status): (ClusterBackupRule, ClusterBackupStatus) = (manifest.rule, ClusterBackupStatus())
+        rule.target = connection.target
+        (status.backups, status.images) = (repository.backups, manifest.images)
+        let stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
+        return [
+            try StoredTarget.records.put(StoredTarget.key(of: rule.target), stored, sealed: try keys.sealed(with: key)),
+            try ClusterBackupRule.records.put(NoKey(), rule), try ClusterBackupStatus.records.put(NoKey(), status),
+        ]
+    }
+
+    /// A standalone node creates its key with its first secret or backup.
+    func backupKey() async throws -> ClusterKey {
+        if let key = try await calls.clusterKey() { return key }
+        _ = try await seal.seal(Secret(""))
+        guard let key = seal.files.clusterKey() else {
+            throw Problem(.busy, "this node does not have the cluster key yet", hint: "try again in a moment")
+        }
+        return key
+    }
+}
