@@ -243,6 +243,7 @@ struct Services {
             VolumeMoveController(core: core, log: log),
             StandbyController(core: core),
             databases,
+            databases.toolsUpdate,
         ]
         if peers?.duties != nil {
             controllers += [AuthorityRotation(core: core, log: log), FormerMembers(core: core, log: log)]

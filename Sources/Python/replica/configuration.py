@@ -78,6 +78,10 @@ def digest(values: Values) -> str:
     return hashlib.sha256(ascii(sorted(values.items())).encode()).hexdigest()[:16]
 
 
+def has_backups(state: Json) -> bool:
+    return "backup" in state or "cluster_backup" in state
+
+
 def is_patronis(file: Path) -> bool:
     return "# It will be overwritten by Patroni!" in lines(file)[:2]
 
@@ -124,7 +128,7 @@ class Configuration:
     def parameters(self, state: Json) -> Values:
         """The parameters that Patroni writes into its file. It also puts some on the command line."""
         defaults = {
-            "archive_timeout": "60s" if "backup" in state else "0",
+            "archive_timeout": "40s" if has_backups(state) else "0",
             "fsync": "on",
             "max_connections": "100",
             "max_locks_per_transaction": "64",

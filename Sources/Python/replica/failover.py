@@ -24,7 +24,7 @@ from patroni.config import Config
 from patroni.log import PatroniLogger
 
 from . import data, health
-from .configuration import Configuration
+from .configuration import Configuration, has_backups
 from .link import Json, Link, Unreachable
 from .settings import DATA, ROLE, RUN, is_disk_full, now
 from .store import REPLY_AGE_MAX, Store, member_name
@@ -253,7 +253,8 @@ class Loop(patroni.ha.Ha):
         return "streaming" if source and source == self.primary().get("address") else "not streaming"
 
     def findings(self) -> list[Json]:
-        state, found = self.link.state, []
+        state = self.link.state
+        found: list[Json] = []
         if self.link.report["state"] not in ("primary", "streaming"):
             return []
         try:
@@ -261,7 +262,7 @@ class Loop(patroni.ha.Ha):
                 if self.link.report["state"] == "primary":
                     if state["synchronous"]:
                         found += health.commits(cursor, state.get("standby") and member_name(state["standby"]))
-                    if "backup" in state:
+                    if has_backups(state):
                         found += health.archive(cursor, self.state_handler.config._server_parameters["archive_command"])
                 found += health.connections(cursor)
                 found += self.tuning.findings(cursor)

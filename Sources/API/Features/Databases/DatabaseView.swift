@@ -20,6 +20,8 @@ package struct DatabaseView: Hashable, Codable, Sendable {
         package var state: String = "unknown"
         package var timeline: Int?
         package var lagBytes: Int64?
+        /// True if it may still run the Patroni and pgBackRest of release 0.3.0.
+        package var hasOldTools: Bool?
         /// Whether its volume has a data directory; nil until the replica has reported that.
         package var hasData: Bool?
 
@@ -98,6 +100,13 @@ package struct DatabaseView: Hashable, Codable, Sendable {
             variable("POSTGRES_PASSWORD") ?? variable("POSTGRES_PASSWORD_FILE") != nil
             || spec[.secret].contains { $0.variable == "POSTGRES_PASSWORD" }
         passwordSecret = hasPassword ? nil : "\(name).password"
+    }
+
+    /// Whether every replica does its part. Failing backups or used-up connections can still make the database degraded.
+    package var isComplete: Bool {
+        let hasStandby: Bool = !synchronous || replicas == 1 || members.contains { $0.role == .sync }
+        return status == .healthy
+            || status == .degraded && hasStandby && members.allSatisfy { ["running", "streaming"].contains($0.state) }
     }
 
     package func memberName(_ replica: Int) -> String { (app == service ? app : "\(app)/\(service)") + ".\(replica)" }

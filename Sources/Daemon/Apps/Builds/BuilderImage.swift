@@ -11,16 +11,8 @@ actor BuilderImage {
     static let name: String = "hive.internal/builder:1"
     static let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
 
-    /// The Buildah that `packaging/builder` downloads: in the installation, or in the cache of a checkout's user.
-    static var pinned: String? {
-        let home: String? = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_dir) }
-        let environment: [String: String] = ProcessInfo.processInfo.environment
-        let caches: [String?] =
-            [environment["XDG_CACHE_HOME"]] + [environment["HOME"], home].map { $0.map { "\($0)/.cache" } }
-        let library: String? = (try? BuildDirectory.cli()).map { "\($0.dropLast("hivemind".count))../lib" }
-        return ([library] + caches).compactMap { $0.map { "\($0)/hivemind/builder.tar.gz" } }
-            .first { access($0, R_OK) == 0 }
-    }
+    /// The Buildah that `packaging/builder` downloads.
+    static var pinned: String? { ShippedArchive.path(of: "builder.tar.gz") }
 
     /// Whether the system has a Buildah, which is used without the pinned one.
     static var hasOwn: Bool {

@@ -58,7 +58,7 @@ struct DatabaseCreate: AsyncParsableCommand {
             DatabaseAPI.create, name, body: spec, timeout: .seconds(360))
         if !wait.isNotWaiting { watch.output.note("starting \(plural(replicas, "replica")) of database `\(name)`") }
         try await watch.follow(first, "creation") { view in
-            if view.status == .healthy { return true }
+            if view.isComplete { return true }
             var fault: Reason? = view.problems.first { $0.code == .startFailed }
             if fault == nil, let rollout = try await watch.client.call(AppAPI.get, name).value.rollout,
                 rollout.state == .failed

@@ -68,7 +68,7 @@ struct DatabaseRestore: AsyncParsableCommand {
         try await watch.follow(first, "restore") { view in
             try DatabaseWatch.hasFinished(
                 first.value, in: view, hint: "the data was not changed; `hivemind database info` lists the backups")
-                && (view.status == .healthy || view.status == .degraded && first.value.status != .healthy)
+                && (view.isComplete || view.status == .degraded && first.value.status != .healthy)
         } text: { _, _ in
             "database `\(name)` is restored to \(moment)\n"
         }

@@ -20,7 +20,13 @@ struct DatabaseAdmission: ServiceOperator {
             try await backend.core.require(.level6)
             try await backend.readBarrier(.linearizable)
         }
-        try await backend.state.read { try Self.check(spec, $0) }
+        try await backend.state.read { view in
+            try Self.check(spec, view)
+            let present: [ServiceSpec] = try view.services(of: spec.key).map(\.spec).filter(DatabaseService.isDatabase)
+            for service in spec.services where DatabaseService.isDatabase(service) {
+                try DatabaseSettings.check(service.command, present: present.first { $0.name == service.name }?.command)
+            }
+        }
         if hasDatabase { try await tools.ensure(backend) }
     }
 

@@ -52,13 +52,18 @@ package struct DatabaseOperator: Controller {
 
     private let backend: NodeBackend
     private let keepers: Keepers
+    private let tools: ToolsImage
+
+    /// The controller that moves databases to this release's Patroni and pgBackRest.
+    package var toolsUpdate: any Controller { ToolsUpdate(backend: backend, tools: tools) }
 
     /// Also registers the operator's calls and checks with the node.
     package init(backend: NodeBackend, dataDirectory: String) {
         self.backend = backend
         keepers = Keepers(backend)
         backend.grants.register(DatabaseGrants())
-        backend.register(DatabaseAdmission(tools: ToolsImage(dataDirectory: dataDirectory)))
+        tools = ToolsImage(dataDirectory: dataDirectory)
+        backend.register(DatabaseAdmission(tools: tools))
         backend.calls.register(DatabaseCall.self) { [keepers] in try await keepers.answer($0, from: $1) }
     }
 
@@ -93,7 +98,7 @@ package struct DatabaseOperator: Controller {
             // A database that was deleted meanwhile has no alert.
             guard let view = try? await keepers.step(database.service.app, database.service.name).view,
                 view.status != .starting,
-                let problem = view.problems.first(where: { $0.code != .replicasPerNode })
+                let problem = view.problems.first(where: { $0.code != .replicasPerNode && !$0.isAboutDatabaseSetting })
             else { continue }
             alerts.append(
                 Alert(

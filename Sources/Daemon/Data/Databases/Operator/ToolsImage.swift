@@ -5,74 +5,88 @@ internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
-internal import Logging
 internal import Model
 internal import NodeAgent
 internal import Programs
 internal import Replication
+internal import Store
 
-/// Assembles the image with Patroni and pgBackRest from this node's packages. Other nodes fetch it like any imported image.
+/// Assembles the tools image from the shipped Patroni and pgBackRest and our Python package. Other nodes fetch it like any
+/// imported image.
 actor ToolsImage {
     private let directory: String
-    private var running: Task<Void, any Error>?
+    private var running: Task<String?, any Error>?
 
     init(dataDirectory: String) { directory = "\(dataDirectory)/postgres-tools" }
 
-    /// The files of the Python package.
+    /// The files of the Python package. One of them names the version of the archive.
     private static var sources: [(name: String, text: String)] {
         (0..<replica_file_count()).map {
             (String(cString: replica_file_name($0)), String(cString: replica_file_text($0)))
         }
     }
 
-    /// A second tag shows which version of the package an image has.
-    private static let versioned: String =
-        "\(DatabaseService.toolsImage)-\(StableHash.short(sources.map(\.text).joined()))"
+    private static let version: String = StableHash.short(sources.map(\.text).joined())
+    /// A second tag shows which version an image has.
+    private static let versioned: String = "\(DatabaseService.toolsImage)-\(version)"
 
-    func ensure(_ backend: NodeBackend) async throws {
-        guard backend.effects.runtime is ContainerdRuntime else { return }
-        if let running { return try await running.value }
-        // Concurrent deploys share one run, which a cancelled request does not interrupt.
-        let task: Task<Void, any Error> = Task { try await update(backend) }
-        running = task
-        defer { running = nil }
-        try await task.value
+    /// Whether databases may move to this node's tools. Until then, a node of the previous release may lead them.
+    static func mayUpdate(_ view: StateView) throws -> Bool {
+        try view.meta().level >= .level7 && Set(view.nodes().map(\.version)).count == 1
     }
 
-    private func update(_ backend: NodeBackend) async throws {
-        let isPresent: Bool = try await backend.effects.runtime.resolve(stored: DatabaseService.toolsImage) != nil
-        if isPresent, try await backend.effects.runtime.resolve(stored: Self.versioned) != nil { return }
+    /// Gives the cluster a tools image, which is this node's version once the cluster has finished its upgrade.
+    /// - Returns: the digest of `DatabaseService.toolsImage`; nil on a simulated node.
+    @discardableResult
+    func ensure(_ backend: NodeBackend) async throws -> String? {
+        guard backend.effects.runtime is ContainerdRuntime else { return nil }
+        if let running { return try await running.value }
+        // Concurrent deploys share one run, which a cancelled request does not interrupt.
+        let task: Task<String?, any Error> = Task { try await update(backend) }
+        running = task
+        defer { running = nil }
+        return try await task.value
+    }
+
+    private func update(_ backend: NodeBackend) async throws -> String? {
+        let present: String? = try await backend.effects.runtime.resolve(stored: DatabaseService.toolsImage)?.digest
+        if let present {
+            guard try await backend.state.read({ try Self.mayUpdate($0) }),
+                try await backend.effects.runtime.resolve(stored: Self.versioned)?.digest != present
+            else { return present }
+        }
         defer { try? FileManager.default.removeItem(atPath: directory) }
-        guard let fault = await Thread.value({ [directory] in Self.assemble(in: directory) }) else {
-            _ = try await backend.importImages(archive: "\(directory)/image.tar", name: nil) { $0 }
-            _ = try await backend.tagImage(DatabaseService.toolsImage, as: Self.versioned)
-            return
+        if let fault = await Thread.value({ [directory] in Self.assemble(in: directory) }) {
+            throw Problem(
+                .conflict, "node `\(backend.identity.name)` cannot assemble the database tools: \(fault)",
+                hint: "install Hivemind's package on every node; in a checkout, run: packaging/postgres-tools")
         }
-        guard !isPresent else {
-            return backend.log.info("using the existing database tools", metadata: ["reason": "\(fault)"])
-        }
-        throw Problem(
-            .conflict, "node `\(backend.identity.name)` cannot assemble the database tools: \(fault)",
-            hint: "on Debian 12, run `sudo apt-get install patroni pgbackrest` on that node; on other systems, run "
-                + "`hivemind image import hivemind-postgres-tools.tar` with the file from `make database-tools`")
+        _ = try await backend.importImages(archive: "\(directory)/image.tar", name: nil) { $0 }
+        return try await backend.tagImage(DatabaseService.toolsImage, as: Self.versioned).digest
     }
 
     /// - Returns: the reason for a failure.
     private static func assemble(in directory: String) -> String? {
+        guard let archive = ShippedArchive.path(of: "postgres-tools.tar.gz") else {
+            return "lib/hivemind/postgres-tools.tar.gz is missing"
+        }
         do {
+            // An interrupted run of another version may have left files.
+            try? FileManager.default.removeItem(atPath: directory)
             try FileManager.default.createDirectory(atPath: "\(directory)/replica", withIntermediateDirectories: true)
             for file in sources {
                 try Data(file.text.utf8).write(to: URL(filePath: "\(directory)/replica/\(file.name)"))
             }
+            let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
             let start: ProgramStart = ProgramStart(
-                "/usr/bin/python3", ["-IB", "\(directory)/replica/assemble.py", "\(directory)/image.tar"],
-                environment: ["PATH": "/usr/local/bin:/usr/bin:/bin"])
+                "/bin/sh", ["\(directory)/replica/assemble.sh", archive, directory, architecture, version],
+                environment: ["PATH": "/usr/local/bin:/usr/bin:/bin", "LC_ALL": "C"])
             guard let outcome = try start.run(bytesMax: 16_384, within: .seconds(300)) else {
                 return "it took over 5 minutes"
             }
-            return outcome.status == 0 ? nil : String(outcome.text.split(separator: "\n").last ?? "python3 failed")
+            return outcome.status == 0 ? nil : String(outcome.text.split(separator: "\n").last ?? "it failed")
         } catch let fault as ProgramFault {
-            return "cannot run /usr/bin/python3: \(fault)"
+            return "cannot run /bin/sh: \(fault)"
         } catch {
             return failureText(error)
         }

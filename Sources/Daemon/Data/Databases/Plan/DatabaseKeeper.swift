@@ -82,6 +82,7 @@ package struct DatabaseKeeper: Sendable {
             var report: ReplicaHeartbeat.Report? = isSilent ? nil : contact?.report
             if let old = report, old.epoch != state.epoch {
                 report = ReplicaHeartbeat.Report(epoch: old.epoch, state: "starting", responsive: true)
+                report?.tools = old.tools
             }
             return RolePlan.Member(
                 replica: replica, report: report, isSilent: isSilent, idleMilliseconds: now - (contact?.servedAt ?? now)

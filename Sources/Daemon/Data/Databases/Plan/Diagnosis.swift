@@ -13,22 +13,19 @@ extension RolePlan {
             view.members[index].role =
                 member.number == primary?.number ? .primary : member.number == state.standby ? .sync : .replica
             view.members[index].timeline = member.report?.timeline
+            view.members[index].hasOldTools = member.hasOldTools ? true : nil
             view.members[index].lagBytes = member.number == state.holder ? nil : lag(of: member)
         }
         (view.primary, view.primaryNode) = (primary.map { view.memberName($0.number) }, primary?.replica.node)
         guard view.status != .stopped else { return }
         let wanted: [Member] = members.filter { !$0.replica.isSurplus }
         view.problems = [availability(view)].compactMap { $0 } + wanted.compactMap { problem(of: $0, view) }
+        view.problems += brokenPromises(view)
         let isBlocked: Bool = state.needsStandby && !members.contains { $0.number != state.holder && $0.isServing }
         view.status =
             state.timeline == 0
             ? .starting : primary == nil || isBlocked ? .unavailable : view.problems.isEmpty ? .healthy : .degraded
-        if state.backup != nil, let fault = primary?.report?.backupFault {
-            view.problems.append(
-                Reason(
-                    .volumeFailed, "backups fail: \(fault)",
-                    hint: "check the bucket, then run `hivemind database backup \(view.name)`"))
-        }
+        view.problems += unappliedSettings(view)
         let nodes: [String] = wanted.compactMap(\.replica.node)
         if Set(nodes).count < nodes.count {
             view.problems.append(

@@ -24,6 +24,9 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var verifyProgress: String?
         /// Patroni's member record, which only other replicas read.
         package var patroni: String?
+        /// The version of its tools; nil for those of release 0.3.0.
+        package var tools: String?
+        package var findings: [Finding]?
     }
 
     package struct TargetReport: Hashable, Codable, Sendable {
