@@ -60,10 +60,27 @@ public final class LocalVolumes: VolumeDriver, Sendable {
         }
     }
 
+    public func inspect(_ key: ObjectKey) async throws -> StoredData? {
+        try Self.check(key)
+        return try await perform(sweeping: false) { [self] () throws(VolumeError) in
+            try locked { () throws(VolumeError) in try storedData(key) }
+        }
+    }
+
+    public func label(_ key: ObjectKey, as label: DataLabel) async throws {
+        try Self.check(key)
+        try await perform { [self] () throws(VolumeError) in
+            try locked { () throws(VolumeError) in try write(label, of: key) }
+        }
+    }
+
     public func stage(_ key: ObjectKey) async throws -> String {
         try Self.check(key)
-        _ = try await ensure(key)
         return try await perform { [self] () throws(VolumeError) in
+            // Data that is missing beside its record must stay missing until the staged files are complete.
+            try locked { () throws(VolumeError) in
+                if try record(of: key) == nil { _ = try makeVolume(key) }
+            }
             guard let volume = try openVolume(key) else { throw absent(key) }
             if try volume.open(Self.staged) != nil { try dropStaged(key, volume) }
             _ = try volume.ensure(Self.staged, mode: 0o755)
@@ -72,12 +89,12 @@ public final class LocalVolumes: VolumeDriver, Sendable {
     }
 
     /// - Throws: `volumeFailed` with EBUSY when something is mounted at its data.
-    public func replaceByStaged(_ key: ObjectKey) async throws {
+    public func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
         try Self.check(key)
         try await perform { [self] () throws(VolumeError) in
             // Other volumes wait for what is left to write after this, not for all of it.
             if let volume = try openVolume(key), let staged = try volume.open(Self.staged) { try sync(staged) }
-            try locked { () throws(VolumeError) in try exchange(key) }
+            try locked { () throws(VolumeError) in try exchange(key, as: label) }
         }
     }
 
@@ -218,23 +235,71 @@ extension LocalVolumes {
         return VolumeState(path: path, isSeeded: !isEmpty)
     }
 
-    /// A crash leaves the old data or the new.
-    private func exchange(_ key: ObjectKey) throws(VolumeError) {
-        guard let volume = try openVolume(key),
-            let data = try volume.open("data"), let staged = try volume.open(Self.staged)
-        else { throw absent(key) }
-        guard try data.mount() == volume.mount() else { throw .mounted(data.path) }
+    private func record(of key: ObjectKey) throws(VolumeError) -> VolumeRecord? {
+        guard let volume = try openVolume(key) else { return nil }
+        return try VolumeRecord.read(in: volume)
+    }
+
+    private func storedData(_ key: ObjectKey) throws(VolumeError) -> StoredData? {
+        guard let volume = try openVolume(key), let data = try volume.open("data") else { return nil }
+        let place: DataPlace = try DataPlace(of: data, in: volume)
+        let unlabelled: StoredData = StoredData(label: nil, hasFiles: place.hasFiles)
+        guard var record = try VolumeRecord.read(in: volume) else { return place.hasFiles ? unlabelled : nil }
+        guard let label = record.label(at: place), label.id.isValid else {
+            return place.hasFiles || record.label == nil ? unlabelled : nil
+        }
+        if record.place != place || record.pending != nil {
+            (record.label, record.place, record.pending) = (label, place, nil)
+            // A full disk must not keep the volume from its app. The next call tries again.
+            try? record.write(in: volume)
+        }
+        return StoredData(label: label, hasFiles: place.hasFiles)
+    }
+
+    private func write(_ label: DataLabel, of key: ObjectKey) throws(VolumeError) {
+        if try record(of: key) == nil { _ = try makeVolume(key) }
+        guard let volume = try openVolume(key), var record = try VolumeRecord.read(in: volume) else {
+            throw absent(key)
+        }
+        if try volume.open("data") == nil { record.seeded = false }
+        let data = try volume.ensure("data", mode: 0o755)
+        try data.sync()
+        let place: DataPlace = try DataPlace(of: data, in: volume)
+        (record.label, record.place, record.pending) = (label, place, nil)
+        try record.write(in: volume)
+    }
+
+    /// A crash leaves the old data or the new, each with its label.
+    private func exchange(_ key: ObjectKey, as label: DataLabel?) throws(VolumeError) {
+        guard let volume = try openVolume(key), let staged = try volume.open(Self.staged) else { throw absent(key) }
+        var old: DataPlace?
+        if let data = try volume.open("data") { old = try DataPlace(of: data, in: volume) }
+        let target: String = "\(volume.path)/data"
+        guard old?.isMount != true else { throw .mounted(target) }
         // What the files of the second copy needed of it they hold themselves.
         if try staged.open(FilePurpose.firstCopy) != nil { try drop(FilePurpose.firstCopy, key, staged) }
         // What was written is on the disk before it counts.
         try sync(staged)
         var record = try VolumeRecord.read(in: volume) ?? .now(seeded: true)
+        let place: DataPlace = try DataPlace(of: staged, in: volume)
+        // An earlier exchange may have ended before its last step.
+        if let pending = record.pending, pending.inode == old?.inode {
+            (record.label, record.place) = (pending.label, old)
+        }
         record.seeded = true
+        record.pending = (label ?? record.label).map { VolumeRecord.Pending(label: $0, inode: place.inode) }
         try record.write(in: volume)
-        let exchanged = hm_exchange_names(volume.raw, Self.staged, "data")
-        guard exchanged == 0 else { throw .system("replace", data.path, errno: -exchanged) }
+        if old == nil {
+            guard renameat(volume.raw, Self.staged, volume.raw, "data") == 0 else {
+                throw .system("replace", target, errno: errno)
+            }
+        } else {
+            let exchanged = hm_exchange_names(volume.raw, Self.staged, "data")
+            guard exchanged == 0 else { throw .system("replace", target, errno: -exchanged) }
+        }
         try volume.sync()
-        try dropStaged(key, volume)
+        _ = try storedData(key)
+        if old != nil { try dropStaged(key, volume) }
     }
 
     private func sync(_ staged: borrowing Directory) throws(VolumeError) {

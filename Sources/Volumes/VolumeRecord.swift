@@ -11,6 +11,23 @@ struct VolumeRecord: Codable, Equatable {
 
     var created: Timestamp
     var seeded: Bool
+    var label: DataLabel?
+    /// Where the data was last seen with its label.
+    var place: DataPlace?
+    /// Set while staged files take the place of the data.
+    var pending: Pending?
+
+    /// A record and a directory cannot change in one step. So this label counts once the staged directory is `data`.
+    struct Pending: Codable, Equatable {
+        var label: DataLabel
+        var inode: UInt64
+    }
+
+    /// The label of the files at `present`; nil if they are not the ones that were labelled.
+    func label(at present: DataPlace) -> DataLabel? {
+        if let pending, pending.inode == present.inode, !present.isMount { return pending.label }
+        return place?.isGone(at: present) == true ? nil : label
+    }
 
     static func now(seeded: Bool) -> Self {
         var time = timespec()
@@ -34,8 +51,7 @@ struct VolumeRecord: Codable, Equatable {
         do { return try JSON.decode(Self.self, from: Data(bytes.prefix(count))) } catch {
             throw VolumeError(
                 .volumeFailed, "`\(path)` is corrupt: \(error)",
-                hint: "delete this file: it is recreated, and a volume that already has files is not populated "
-                    + "from the image again",
+                hint: "delete this file, then run `hivemind volume info` for the volume; its files stay",
                 path: path)
         }
     }

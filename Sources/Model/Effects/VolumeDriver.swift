@@ -13,7 +13,15 @@ public protocol VolumeDriver: Sendable {
     func stage(_ key: ObjectKey) async throws -> String
 
     /// The staged files become the data of the volume in one step, and count as seeded; what it had is deleted.
-    func replaceByStaged(_ key: ObjectKey) async throws
+    /// - Parameter label: takes effect in the same step. Nil keeps the volume's label.
+    func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws
+
+    /// What the disk has under the volume's name. Creates nothing.
+    /// - Returns: nil if the data is absent.
+    func inspect(_ key: ObjectKey) async throws -> StoredData?
+
+    /// Stores a label beside the files that the volume has now. Creates the volume if its data is absent.
+    func label(_ key: ObjectKey, as label: DataLabel) async throws
 
     /// Deletes what is staged. No error when nothing is.
     func discardStaged(_ key: ObjectKey) async throws
@@ -34,6 +42,33 @@ public protocol VolumeDriver: Sendable {
 
     /// Bytes used, counted in blocks; nil when absent. Bounded: gives up with `deadlineExceeded` on huge trees.
     func usedBytes(_ key: ObjectKey) async throws -> Int64?
+}
+
+extension VolumeDriver {
+    public func replaceByStaged(_ key: ObjectKey) async throws { try await replaceByStaged(key, as: nil) }
+}
+
+/// The identity of the data in a volume's directory.
+public struct DataLabel: Hashable, Codable, Sendable {
+    public var id: DataID
+    /// The data that this data has replaced on purpose. The disk changes first, and this lets the state follow after a crash.
+    public var replaces: DataID?
+
+    public init(_ id: DataID, replaces: DataID? = nil) {
+        self.id = id
+        self.replaces = replaces
+    }
+}
+
+public struct StoredData: Hashable, Sendable {
+    /// Nil for a directory from before feature level 7, and for files that someone else put there.
+    public var label: DataLabel?
+    public var hasFiles: Bool
+
+    public init(label: DataLabel?, hasFiles: Bool) {
+        self.label = label
+        self.hasFiles = hasFiles
+    }
 }
 
 public struct VolumeState: Hashable, Codable, Sendable {

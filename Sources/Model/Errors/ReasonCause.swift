@@ -12,7 +12,7 @@ extension Problem.Cause {
     public static let initContainer = Self(rawValue: "init_container")
     /// A task's container cannot be removed. The code remains that of the stop.
     public static let removalFailed = Self(rawValue: "removal_failed")
-    /// The volume in `subject` was on a node that has left the cluster.
+    /// The volume in `subject` has lost its data, or was on a node that has left the cluster.
     public static let volumeLost = Self(rawValue: "volume_lost")
     /// The machine lacks the address that it advertises to the cluster.
     public static let addressMissing = Self(rawValue: "address_missing")

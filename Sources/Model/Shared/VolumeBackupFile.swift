@@ -43,6 +43,8 @@ public struct VolumeBackupFile: Hashable, Codable, Sendable {
     public var sha256: String?
     /// The data that it is a copy of; nil if that is unknown.
     public var dataId: DataID?
+    /// A schedule made it and has let go of it. The next schedule for the same data and target counts it for `keep` again.
+    public var expires: Bool?
     /// Whether all of its files are from one instant; nil if that is unknown.
     public var isConsistent: Bool?
 
@@ -55,7 +57,7 @@ public struct VolumeBackupFile: Hashable, Codable, Sendable {
     }
 
     /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel { dataId == nil && isConsistent == nil ? .level5 : .level7 }
+    public var level: FeatureLevel { dataId == nil && expires == nil && isConsistent == nil ? .level5 : .level7 }
 
     /// On no node: all reach the same.
     public var isRemote: Bool { VolumeBackupOrder.isSealed(path) && !path.hasPrefix("\(ResticPlace.scheme)/") }

@@ -35,6 +35,12 @@ public struct NodeID: Identifier {
 public struct DataID: Identifier {
     public let raw: String
     public init(_ raw: String) { self.raw = raw }
+
+    /// Whether it can be a part of a file name. IDs are also read from disks and backup targets.
+    public var isValid: Bool {
+        (1...32).contains(raw.utf8.count)
+            && raw.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x7a).contains($0) }
+    }
 }
 
 /// A container of a task: `<task id>.<attempt>`, attempt counting from 0.

@@ -110,6 +110,8 @@ public struct VolumeRow: Hashable, Sendable {
     public var createdAt: Timestamp
     /// Apps, sorted.
     public var users: [String]
+    /// Nil below feature level 7.
+    public var data: VolumeDataRow?
 }
 
 public struct PortRow: Hashable, Sendable {

@@ -59,6 +59,7 @@ extension Applier {
         }
         if change.level >= .level7 { try FeatureRecordTable.addLabels(db) }
         try db.run("UPDATE meta SET schema_version = ? WHERE id = 1", [change.level.rawValue])
+        if change.level >= .level7, meta.level < .level7 { try identifyVolumes() }
         touched.nodes = true
         // What a level adds to them is new to their nodes.
         let living = "SELECT id FROM tasks WHERE state NOT IN ('stopped', 'failed') ORDER BY id"

@@ -86,6 +86,7 @@ final class Applier {
         case .putVolumeProof(let change): try putVolumeProof(change)
         case .restoreVolume(let change): try restoreVolume(change)
         case .recordOldCopy(let change): try recordOldCopy(change)
+        case .recordVolumeData(let change): try recordVolumeData(change)
         case .putConfig(let change): try putConfig(change)
         case .deleteConfig(let change): try deleteConfig(change)
         case .compareState: .done(.unchanged)

@@ -225,7 +225,7 @@ extension Change {
         // The leader and the nodes carry out, or report on, what was already admitted.
         case .assignTasks, .stopTasks, .recordTasks, .removeTasks, .reloadTasks, .removeApp, .endRollout,
             .passReleaseCommand, .switchTraffic, .removeVolume, .recordVolumeBackup, .recordOldCopy,
-            .recordScalingFault,
+            .recordVolumeData, .recordScalingFault,
             .putWebCertificate, .setLiveness, .recordDevices, .recordNodeKey, .recordActs, .changeAlerts, .compareState:
             ChangeImpact()
         }

@@ -53,6 +53,7 @@ public enum Change: Hashable, Sendable {
     case putVolumeProof(PutVolumeProof)
     case restoreVolume(RestoreVolume)
     case recordOldCopy(RecordOldCopy)
+    case recordVolumeData(RecordVolumeData)
     case putConfig(PutConfig)
     case deleteConfig(DeleteConfig)
     /// Changes nothing: marks the index at which members compare their state.
@@ -138,7 +139,9 @@ public enum Change: Hashable, Sendable {
             max(body.rule?.level ?? .level5, body.place == nil && body.forgets == nil ? .level5 : .level6)
         case .recordVolumeBackup(let body):
             max(body.end?.files.map(\.level).max() ?? .level5, body.place == nil ? .level5 : .level6)
-        case .restoreVolume, .recordOldCopy: .level6
+        case .restoreVolume(let body): body.level
+        case .recordOldCopy: .level6
+        case .recordVolumeData: .level7
         case .putWeights, .changeWeights: .level5
         case .putBackupPlace(let body): max(body.file?.level ?? .level5, body.bucket?.level ?? .level5)
         case .putVolumeProof: .level5

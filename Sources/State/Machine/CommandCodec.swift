@@ -56,6 +56,7 @@ extension Command {
         case .putVolumeProof(let body): try encoded(129, body)
         case .restoreVolume(let body): try encoded(200, body)
         case .recordOldCopy(let body): try encoded(201, body)
+        case .recordVolumeData(let body): try encoded(202, body)
         case .putConfig(let body):
             try encoded(16, reserving: body.data.utf8.count + 128) { writer in
                 writer.put(key: body.config)
@@ -204,6 +205,7 @@ extension Command {
         case 129: return try json(PutVolumeProof.self, Change.putVolumeProof)
         case 200: return try json(RestoreVolume.self, Change.restoreVolume)
         case 201: return try json(RecordOldCopy.self, Change.recordOldCopy)
+        case 202: return try json(RecordVolumeData.self, Change.recordVolumeData)
         case 16:
             guard let key = reader.key(), let condition = reader.condition(), let data = reader.text(),
                 reader.rest.isEmpty

@@ -216,7 +216,7 @@ public struct StateView {
         return VolumeRow(
             key: key, driver: row.text("driver"), node: row.optionalText("node").map { NodeID($0) },
             deleting: row.flag("deleting"), version: row.index("version"), createdAt: row.time("created_at"),
-            users: users)
+            users: users, data: try volumeData(of: key))
     }
 
     public func configs(namespace: String? = nil, prefix: String = "") throws -> [ConfigView] {
@@ -259,12 +259,14 @@ public struct StateView {
             version: row.index("version"))
     }
 
-    /// Where volumes lie; those no task has come to yet are left out.
+    /// The `home` of each volume that has one.
     public func volumeHomes() throws -> [ObjectKey: NodeID] {
-        Dictionary(
+        var homes: [ObjectKey: NodeID] = Dictionary(
             try db.rows("SELECT namespace, name, node FROM volumes WHERE node IS NOT NULL ORDER BY namespace, name")
                 .map { (ObjectKey(namespace: $0.text("namespace"), name: $0.text("name")), NodeID($0.text("node"))) },
             uniquingKeysWith: { first, _ in first })
+        for key in try volumesWithoutData() { homes[key] = NodeID.noData }
+        return homes
     }
 
     /// How many tasks of each generation of each service every node has that have not ended.

@@ -107,7 +107,9 @@ extension Change {
 
 extension ChangeRecords {
     /// The feature level that the types of its records need.
-    public var level: FeatureLevel { items.reduce(.level6) { max($0, $1.label?.level ?? .level6) } }
+    public var level: FeatureLevel {
+        items.reduce(takeover?.copiedAt == nil ? .level6 : .level7) { max($0, $1.label?.level ?? .level6) }
+    }
 
     fileprivate var withoutLabels: ChangeRecords? {
         guard items.contains(where: { $0.label != nil }) else { return nil }

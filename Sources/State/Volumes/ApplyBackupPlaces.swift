@@ -22,8 +22,19 @@ extension Applier {
             return .done(.changed)
         }
         try noteBackupPlace(change)
+        if let id = change.file?.dataId { try acceptData(id, of: change.volume, in: change.place) }
         if level >= .level6 { try limitTargetsOfDeletedVolumes(in: change.volume.namespace) }
         return .done(.changed)
+    }
+
+    /// A backup that the user makes of the present data ends the wait of that target's schedule.
+    private func acceptData(_ id: DataID, of key: ObjectKey, in place: String) throws {
+        let view = StateView(db: db)
+        guard try view.volumeData(of: key)?.id == id, let row = try view.volumeBackup(of: key, to: place),
+            row.nextAt == nil
+        else { return }
+        try update(row, "next_at = ?", [(now + Self.resumeDelayMilliseconds).milliseconds])
+        touched.volumes.insert(key)
     }
 
     func noteBackupPlace(_ change: PutBackupPlace) throws {
@@ -34,6 +45,8 @@ extension Applier {
         if let file = change.file {
             files = ([file] + files.filter { $0.path != file.path }).sorted { ($0.at, $0.path) > ($1.at, $1.path) }
         }
+        // From level 7 on, the list also holds backups that a schedule will take back.
+        let limit: Int = Self.backupFilesMax + min(files.count { $0.expires == true }, VolumeBackupRule.keepMax)
         try db.run(
             """
             INSERT INTO backup_places VALUES (?, ?, ?, ?, ?, ?)
@@ -42,7 +55,7 @@ extension Applier {
             """,
             [
                 key.namespace, key.name, change.place, try (change.bucket ?? old?.bucket).map { try exactText($0) },
-                try exactText(Array(files.prefix(Self.backupFilesMax))), now.milliseconds,
+                try exactText(Array(files.prefix(limit))), now.milliseconds,
             ])
         for row in known.filter({ $0.place != change.place }).dropFirst(Self.backupPlacesMax - 1) {
             try db.run(
@@ -53,9 +66,8 @@ extension Applier {
 
     /// What a rule made is nobody's to delete any more, and stays known.
     func releaseBackups(of row: VolumeBackupRow) throws {
-        for file in row.files {
-            try noteBackupPlace(PutBackupPlace(volume: row.volume, place: file.place, file: file))
-        }
+        // A declared schedule comes back with the next `up` or deploy, and the cluster's with `cluster backup`.
+        try release(row.files, of: row.volume, expires: row.rule.declared == true || row.rule.isOfCluster)
     }
 
     func putVolumeProof(_ change: PutVolumeProof) throws -> Applied.Outcome {

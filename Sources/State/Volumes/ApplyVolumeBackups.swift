@@ -44,6 +44,7 @@ extension Applier {
         }
         // So that what is there can be deleted when its time is over, wherever the next ones go.
         try noteBackupPlace(PutBackupPlace(volume: key, place: rule.directory, bucket: rule.bucket))
+        try sortBackups(of: key)
         return .done(known == nil ? .created : .changed)
     }
 
@@ -89,7 +90,7 @@ extension Applier {
         )
     }
 
-    private func update(_ row: VolumeBackupRow, _ columns: String, _ values: [(any DatabaseValueConvertible)?]) throws {
+    func update(_ row: VolumeBackupRow, _ columns: String, _ values: [(any DatabaseValueConvertible)?]) throws {
         let (table, condition, arguments) = Self.address(of: row)
         try db.run("UPDATE \(table) SET \(columns) WHERE \(condition)", StatementArguments(values) + arguments)
     }
@@ -106,7 +107,16 @@ extension Applier {
         guard level >= needed else { return .refused(LevelGap(needed, since: level, []).problem) }
         let key = change.volume
         guard let row = try StateView(db: db).volumeBackup(of: key, to: change.place) else { return .done(.unchanged) }
-        let files = try exactText(Array((change.end?.files ?? []).prefix(VolumeBackupRule.keepMax)))
+        // The node may have read the list before its backups got their IDs.
+        let made: [VolumeBackupFile] = (change.end?.files ?? []).prefix(VolumeBackupRule.keepMax).map { file in
+            var file = file
+            file.dataId = file.dataId ?? row.files.first { $0.path == file.path }?.dataId
+            return file
+        }
+        // It may also have read it before a failover took some of them from the schedule for good.
+        let kept: [String] = try StateView(db: db).backupPlaces(namespace: key.namespace, volume: key.name)
+            .flatMap(\.files).filter { $0.dataId != nil && $0.expires != true }.map(\.path)
+        let files = try exactText(made.filter { !kept.contains($0.path) })
         guard row.nextAt == change.due else {
             // Another one was asked for while it was made: its time stays, and the file counts.
             guard let end = change.end, end.at > row.lastAt ?? Timestamp(milliseconds: 0) else {

@@ -77,6 +77,12 @@ extension Applier {
                         "run `hivemind volume ls` to list the volumes", was: "`hivemind volume ls` shows what there is")
                 ))
         }
+        guard volume.data?.fault == nil else {
+            return .failure(
+                Problem(
+                    .conflict, "volume `\(key)` is lost, so there is no data to move",
+                    hint: "run `hivemind volume info \(key.name)` to see how to restore it"))
+        }
         guard let home = volume.node, try view.node(home) != nil else {
             return .failure(
                 Problem(
@@ -200,6 +206,8 @@ extension Applier {
             try db.run(
                 "UPDATE volumes SET node = ?, version = ? WHERE namespace = ? AND name = ?",
                 [node.raw, version, key.namespace, key.name])
+            // The copy may have been made before the volume got its ID. The node checks its directory next.
+            try editData(of: key) { ($0.disk, $0.fault) = (.unlabelled, nil) }
             note(.volume, key, .updated)
             try happened(.volume, key, "moved", app: try volumeUsers(key).first, detail: "to node `\(name)`")
         }

@@ -39,7 +39,10 @@ extension Applier {
             try moveRecords(ofVolume: old, to: new)
             try copyGrants([.backup], from: old, to: new)
         }
-        for table in Self.tablesOfVolumes + (level >= .level6 ? ["further_volume_backups"] : []) {
+        var tables: [String] = Self.tablesOfVolumes
+        if level >= .level6 { tables.append("further_volume_backups") }
+        if level >= .level7 { tables.append("volume_data") }
+        for table in tables {
             try db.run(
                 "UPDATE \(table) SET volume = ? WHERE namespace = ? AND volume = ?",
                 [new.name, old.namespace, old.name])

@@ -8,7 +8,7 @@ internal import Model
 extension Applier {
     func restoreVolume(_ change: RestoreVolume) throws -> Applied.Outcome {
         let level = try StateMachine.level(db)
-        guard level >= .level6 else { return .refused(LevelGap(.level6, since: level, []).problem) }
+        guard level >= change.level else { return .refused(LevelGap(change.level, since: level, []).problem) }
         let key = change.volume
         switch change.step {
         case .begin:
@@ -21,15 +21,29 @@ extension Applier {
                 return .refused(
                     Problem(.conflict, "the restore of volume `\(key)` was cancelled", hint: "run the restore again"))
             }
-            if let problem = try refusal(ofRestoring: change) { return .refused(problem) }
-            if let problem = try commit(change) { return .refused(problem) }
+            if try !isFound(change) {
+                if let problem = try refusal(ofRestoring: change) { return .refused(problem) }
+                if let problem = try commit(change) { return .refused(problem) }
+            }
+            // Without an ID the node has no files yet, as for a database's new replica.
+            try editData(of: key) {
+                $0 = VolumeDataRow(
+                    id: try change.dataId ?? newDataID(for: key), disk: change.dataId == nil ? .new : .labelled)
+            }
             try endRestore(change)
         case .abandon: try endRestore(change)
         case .resumeBackups:
             guard try StateView(db: db).volume(key)?.deleting == false else { return .refused(Self.noVolume(key)) }
+            try editData(of: key) { $0.isFresh = false }
             try resumeBackups(of: key, isMoved: false)
         }
         return .done(.changed)
+    }
+
+    /// Whether the volume's node has reported the restored files before its commit.
+    private func isFound(_ change: RestoreVolume) throws -> Bool {
+        guard let id = change.dataId, let volume = try StateView(db: db).volume(change.volume) else { return false }
+        return volume.home == change.node && volume.data?.id == id && !volume.deleting
     }
 
     /// Changes nothing unless all volumes can go.
@@ -37,12 +51,18 @@ extension Applier {
         let steps: [RestoreVolume] = takeover.volumes.map {
             RestoreVolume(volume: $0, node: takeover.to, step: .commit)
         }
+        // The volumes that are mounted with a lost one go with it, although their node is up.
+        let hasFault: Bool = try takeover.volumes.contains { try StateView(db: db).volumeData(of: $0)?.fault != nil }
         for step in steps {
             guard let volume = try StateView(db: db).volume(step.volume), volume.node == takeover.from, !volume.deleting
             else { return Problem(.conflict, "volume `\(step.volume)` was moved or deleted during the failover") }
-            if let problem = try refusal(ofRestoring: step) { return problem }
+            if let problem = try refusal(ofRestoring: step, mayBeWhole: hasFault) { return problem }
         }
-        for step in steps { _ = try commit(step, origin: " from its standby") }
+        for step in steps {
+            _ = try commit(step, origin: " from its standby")
+            try editData(of: step.volume) { ($0.disk, $0.fault) = (.unlabelled, nil) }
+            if let time = takeover.copiedAt { try keepBackups(of: step.volume, after: time) }
+        }
         return nil
     }
 
@@ -52,14 +72,14 @@ extension Applier {
             [change.volume.namespace, change.volume.name, change.node.raw])
     }
 
-    private func refusal(ofRestoring change: RestoreVolume) throws -> Problem? {
+    private func refusal(ofRestoring change: RestoreVolume, mayBeWhole: Bool = false) throws -> Problem? {
         let (key, view) = (change.volume, StateView(db: db))
         guard let target = try view.node(change.node) else { return Self.noNode(change.node) }
         guard target.liveness != .down else {
             return Problem(.conflict, "node `\(target.name)` is down", hint: "specify another node with --node")
         }
         guard let volume = try view.volume(key) else { return try refusal(ofTakingName: key) }
-        guard try view.needsHome(key) else {
+        guard try mayBeWhole || view.needsHome(key) else {
             guard !volume.deleting, let home = try volume.node.flatMap(view.node) else {
                 return Problem(.conflict, "volume `\(key)` is being deleted", hint: "try again in a moment")
             }
@@ -69,6 +89,7 @@ extension Applier {
         }
         if let problem = try refusal(ofPendingCopy: key) { return problem }
         guard let move = try view.volumeMove(of: key), !move.phase.isOver else { return nil }
+        if volume.data?.fault != nil, let problem = try refusal(ofMoving: key) { return problem }
         // Removing the node ends the move. If the volume was arriving there, its complete copy on the first node takes over.
         let name = try view.loss(of: volume)?.nodeName ?? "NODE"
         return Problem(
@@ -80,9 +101,13 @@ extension Applier {
     private func commit(_ change: RestoreVolume, origin: String = "") throws -> Problem? {
         let (key, view) = (change.volume, StateView(db: db))
         if let volume = try view.volume(key) {
-            if let loss = try view.loss(of: volume) {
-                if !loss.isNodeRemoved { try keepOldCopy(of: volume) }
-                let reason = Reason(.nodeLost, "its volume `\(key.name)` was restored on another node")
+            if let home = volume.node {
+                // The restoring node has set its own files aside already.
+                if try view.node(home) != nil, home != change.node, volume.data?.fault != .missing {
+                    try keepOldCopy(of: volume)
+                }
+                let place: String = home == change.node ? "" : " on another node"
+                let reason = Reason(.nodeLost, "its volume `\(key.name)` was restored\(place)")
                 for task in try view.tasks(mounting: [key.name], in: key.namespace) { try lose(task.id, reason) }
             }
             try db.run(

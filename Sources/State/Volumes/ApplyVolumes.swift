@@ -19,6 +19,7 @@ extension Applier {
         try db.run(
             "INSERT INTO volumes VALUES (?, ?, 'local', ?, 0, ?, ?)",
             [change.volume.namespace, change.volume.name, change.node?.raw, version, now.milliseconds])
+        try createData(of: change.volume)
         touched.volumes.insert(change.volume)
         note(.volume, change.volume, .created)
         return .done(.created)
@@ -42,7 +43,9 @@ extension Applier {
                 ))
         }
         if let problem = try refusal(ofTaking: key) { return .refused(problem) }
-        if !row.flag("lost"), let problem = try refusal(ofMoving: key) { return .refused(problem) }
+        if !row.flag("lost"), let problem = try refusal(ofMoving: key) ?? refusal(ofForeignData: key) {
+            return .refused(problem)
+        }
         try db.run("DELETE FROM volume_users WHERE namespace = ? AND volume = ?", [key.namespace, key.name])
         if row.flag("deleting"), !row.flag("lost") { return .done(.unchanged) }
         try db.run(
@@ -74,7 +77,14 @@ extension Applier {
 
     /// Why `deleteVolume` would not do it.
     func refusal(ofDeleting key: ObjectKey) throws -> Problem? {
-        try refusal(ofTaking: key) ?? refusal(ofMoving: key)
+        try refusal(ofTaking: key) ?? refusal(ofMoving: key) ?? refusal(ofForeignData: key)
+    }
+
+    private func refusal(ofForeignData key: ObjectKey) throws -> Problem? {
+        guard try StateView(db: db).volumeData(of: key)?.fault == .foreign else { return nil }
+        return Problem(
+            .conflict, "the directory of volume `\(key)` holds other data, which would be deleted with it",
+            hint: "first keep that data as an old copy: hivemind volume restore \(key.name) --empty")
     }
 
     func removeVolume(_ change: VolumeChange) throws -> Applied.Outcome {
@@ -85,6 +95,7 @@ extension Applier {
             note(.volume, change.volume, .deleted)
             try forgetMove(of: change.volume)
             try forgetBackups(of: change.volume)
+            try forgetData(of: change.volume)
             try forgetOldCopy(change.volume)
             try deleteRecords(ofVolume: change.volume)
             try forgetWeights(in: change.volume)

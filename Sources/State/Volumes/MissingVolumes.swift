@@ -3,8 +3,8 @@ internal import GRDB
 public import Model
 internal import Raft
 
-// A restored state places volumes on a machine that may not have their data. Those volumes go to a removed node that
-// stands for the machine before the restore. Every feature level already treats the volumes of such a node as lost.
+// A restored state places volumes on a machine that may not have their data. From feature level 7 on, their data is
+// marked as missing. Below that level they go to a removed node that stands for the machine before the restore.
 
 extension NodeID {
     fileprivate static let beforeRestorePrefix: String = "before-restore-"
@@ -58,31 +58,40 @@ extension Applier {
         if try moves.flatMap(\.keys).contains(where: isMissing) { try endVolumeMoves(of: node.id) }
 
         var lost: [ObjectKey] = []
-        for volume in try view.volumes() where try volume.node == node.id && !volume.deleting && isMissing(volume.key) {
+        for volume in try view.volumes() where volume.node == node.id && !volume.deleting {
+            let (key, isMissing) = (volume.key, try isMissing(volume.key))
+            // The user may have copied the files back without their ID.
+            guard isMissing else {
+                try editData(of: key) { if $0.disk == .labelled { $0.disk = .unlabelled } }
+                continue
+            }
             // A database knows the ID of its data, so an empty replica waits for a copy. It must run to get one.
-            if try belongsToOperator(volume) { try suspendBackups(of: volume.key) } else { lost.append(volume.key) }
+            if try view.operatorService(of: volume) != nil {
+                try suspendBackups(of: key)
+            } else if volume.data?.fault == nil {
+                lost.append(key)
+            }
         }
         guard !lost.isEmpty else { return [] }
-        try db.run(
-            "INSERT OR IGNORE INTO removed_nodes VALUES (?, ?, ?, ?, ?)",
-            [Int64(bitPattern: try nextMember()), former.raw, node.name, node.subnet.description, now.milliseconds])
+        // Model files are fetched again once their node counts as removed.
+        let withoutNode: [ObjectKey] = try lost.filter { key in
+            try view.volume(key).map { try $0.data == nil || view.isRebuilt($0) } ?? true
+        }
+        if !withoutNode.isEmpty {
+            try db.run(
+                "INSERT OR IGNORE INTO removed_nodes VALUES (?, ?, ?, ?, ?)",
+                [Int64(bitPattern: try nextMember()), former.raw, node.name, node.subnet.description, now.milliseconds])
+        }
         for key in lost {
+            let home: NodeID = withoutNode.contains(key) ? former : node.id
             try db.run(
                 "UPDATE volumes SET node = ?, version = ? WHERE namespace = ? AND name = ?",
-                [former.raw, version, key.namespace, key.name])
+                [home.raw, version, key.namespace, key.name])
+            if home == node.id { try editData(of: key) { ($0.disk, $0.fault) = (.unlabelled, .missing) } }
             let reason = Reason(.nodeLost, "the data of its volume `\(key.name)` is missing after a cluster restore")
             for task in try view.tasks(mounting: [key.name], in: key.namespace) { try lose(task.id, reason) }
         }
         try endWeights(of: former)
         return lost
-    }
-
-    private func belongsToOperator(_ volume: VolumeRow) throws -> Bool {
-        try volume.users.flatMap { try serviceRows(ObjectKey(namespace: volume.key.namespace, name: $0)) }
-            .filter { $0.spec.operatorName != nil }.flatMap(\.spec.mounts)
-            .contains { mount in
-                guard case .volume(let name) = mount.source else { return false }
-                return ReplicaVolumes.isOwn(name) && ReplicaVolumes.stands(name, for: volume.key.name)
-            }
     }
 }

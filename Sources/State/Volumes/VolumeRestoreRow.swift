@@ -25,11 +25,17 @@ public struct OldCopyRow: Hashable, Sendable {
     }
 }
 
-/// A volume whose node is down or was removed, or whose data was missing after a restore of the cluster.
+/// A volume whose node is down or was removed, or whose data is missing.
 public struct LostVolume: Hashable, Sendable {
     public var volume: VolumeRow
+    /// Empty if the volume is on no node.
     public var nodeName: String
     public var isNodeRemoved: Bool
+    /// Nil if the node itself is lost.
+    public var fault: VolumeDataRow.Fault?
+
+    /// The data comes back with its node.
+    public var isNodeDown: Bool { !isNodeRemoved && fault == nil }
 }
 
 /// One step of a restore on `node`.
@@ -48,8 +54,13 @@ public struct RestoreVolume: Hashable, Codable, Sendable {
     public var volume: ObjectKey
     public var node: NodeID
     public var step: Step
+    /// With `commit`: the ID that the node has stored with the files. Feature level 7.
+    public var dataId: DataID?
 
-    public init(volume: ObjectKey, node: NodeID, step: Step) {
+    var level: FeatureLevel { dataId == nil ? .level6 : .level7 }
+
+    public init(volume: ObjectKey, node: NodeID, step: Step, dataId: DataID? = nil) {
+        self.dataId = dataId
         self.volume = volume
         self.node = node
         self.step = step
@@ -126,24 +137,29 @@ extension StateView {
         try oldCopies().filter { try $0.isPending && volume($0.volume)?.node == node }
     }
 
-    /// Nil while the volume's node is up, or the volume has none.
+    /// Nil while the volume's node is up and has its data, or the volume has had no node yet.
     public func loss(of volume: VolumeRow) throws -> LostVolume? {
-        guard let id = volume.node else { return nil }
+        let fault: VolumeDataRow.Fault? = volume.data?.fault
+        guard let id = volume.node else {
+            return fault.map { LostVolume(volume: volume, nodeName: "", isNodeRemoved: false, fault: $0) }
+        }
         guard let node = try node(id) else {
             let name = try removedNodes().first { $0.id == id }?.name ?? id.raw
             return LostVolume(volume: volume, nodeName: name, isNodeRemoved: true)
         }
-        return node.liveness == .down ? LostVolume(volume: volume, nodeName: node.name, isNodeRemoved: false) : nil
+        if node.liveness == .down { return LostVolume(volume: volume, nodeName: node.name, isNodeRemoved: false) }
+        return fault.map { LostVolume(volume: volume, nodeName: node.name, isNodeRemoved: false, fault: $0) }
     }
 
     /// Leaves out old copies and volumes that are being deleted.
     public func lostVolumes() throws -> [LostVolume] {
-        let keys = try db.rows(
+        var keys = try db.rows(
             """
             SELECT namespace, name FROM volumes WHERE deleting = 0 AND node IS NOT NULL
                 AND node NOT IN (SELECT id FROM nodes WHERE liveness != ?) ORDER BY namespace, name
             """, [NodeRow.Liveness.down.rawValue]
         ).map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("name")) }
+        keys = Set(keys).union(try volumesWithoutData().filter { try volume($0)?.deleting == false }).sorted()
         guard !keys.isEmpty else { return [] }
         let copies = Set(try oldCopies().map(\.volume))
         return try keys.filter { !copies.contains($0) }.compactMap { try volume($0).flatMap(loss) }
@@ -152,6 +168,7 @@ extension StateView {
     /// Whether a restore has to choose a node: the volume is lost, on no node yet, or absent.
     public func needsHome(_ key: ObjectKey) throws -> Bool {
         guard let volume = try volume(key) else { return true }
-        return try volume.node == nil ? !volume.deleting : loss(of: volume) != nil
+        let loss: LostVolume? = try loss(of: volume)
+        return volume.node == nil || loss?.fault != nil ? !volume.deleting : loss != nil
     }
 }

@@ -7,6 +7,8 @@ public struct VolumeTakeover: Hashable, Codable, Sendable {
     public var volumes: [ObjectKey]
     public var from: NodeID
     public var to: NodeID
+    /// When the copy was taken. Later backups never expire. Feature level 7.
+    public var copiedAt: Timestamp?
 
     public init(volumes: [ObjectKey], from: NodeID, to: NodeID) {
         self.volumes = volumes

@@ -80,7 +80,7 @@ enum StoredWorkTable {
         ),
         (
             "recordTasks recordVolumeBackup putVolumeProof recordOldCopy compareState setLiveness recordActs "
-                + "changeAlerts putWebCertificate recordScalingFault recordDevices recordNodeKey",
+                + "changeAlerts putWebCertificate recordScalingFault recordDevices recordNodeKey recordVolumeData",
             report
         ),
     ]

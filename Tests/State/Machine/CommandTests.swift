@@ -111,6 +111,7 @@ import Testing
                         at: Timestamp(milliseconds: 1), path: "s3://b/p/f", node: "n", bytes: 3, sha256: "00"))),
             .restoreVolume(RestoreVolume(volume: key, node: "n", step: .resumeBackups)),
             .recordOldCopy(RecordOldCopy(volume: key, node: "n")),
+            .recordVolumeData(RecordVolumeData(volume: key, version: 3, finding: .found(id: "d1"))),
             .putVolumeProof(
                 PutVolumeProof(
                     volume: key, proof: VolumeProof(at: Timestamp(milliseconds: 1), path: "/b/f", entries: 2))),

@@ -12,6 +12,7 @@ import Testing
 
     /// The text columns since level 7 that hold no prose. The digest has their exact bytes.
     private static let exactColumns: Set<String> = [
+        "volume_data.namespace", "volume_data.volume", "volume_data.id", "volume_data.disk", "volume_data.fault",
         "tasks.reason_cause", "tasks.reason_subject", "task_incidents.reason_cause", "feature_records.namespace",
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
         "declared_routes.path",

@@ -19,7 +19,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var createdAt: Timestamp
     /// The last time a backup was read whole; left out when none was, and of lists.
     public var proof: VolumeProof?
-    /// Set while its node is down or removed: the age of the latest backup, and the command that restores it.
+    /// Set while its node is down or removed, or its data is missing: the age of the latest backup, and the command that restores it.
     public var lost: Reason?
     /// The time of the latest backup that the cluster knows.
     public var lastBackupAt: Timestamp?
@@ -31,6 +31,8 @@ public struct VolumeView: Hashable, Codable, Sendable {
     public var project: String?
     /// True if the volume was created for an image's `VOLUME` or a mount without a source. Nil if not, or if that is unknown.
     public var anonymous: Bool?
+    /// The ID of its data, which its backups carry. From feature level 7 on.
+    public var dataId: DataID?
 
     public init(
         name: String, namespace: String, driver: String, node: String, path: String, sizeBytes: Int64,
@@ -50,7 +52,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
 
     private enum CodingKeys: String, CodingKey {
         case name, namespace, driver, node, path, sizeBytes, usedBytes, usedBy, createdAt, proof
-        case lost, lastBackupAt, oldCopyOf, standby, project, anonymous
+        case lost, lastBackupAt, oldCopyOf, standby, project, anonymous, dataId
     }
 
     /// Absent values are written as null: every name of 0.1.0 is always there.
@@ -72,6 +74,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
         try container.encodeIfPresent(standby, forKey: .standby)
         try container.encodeIfPresent(project, forKey: .project)
         try container.encodeIfPresent(anonymous, forKey: .anonymous)
+        try container.encodeIfPresent(dataId, forKey: .dataId)
     }
 }
 

@@ -109,7 +109,7 @@ public struct ClusterPicture: Hashable, Sendable {
             for share in new { add(share, 1) }
         }
         staleApps = []
-        for key in staleVolumes { volumes[key] = try state.volume(key)?.node }
+        for key in staleVolumes { volumes[key] = try state.volume(key)?.home }
         if !staleVolumes.isEmpty { moved = try state.movedVolumes() }
         staleVolumes = []
         loans = try DeviceLoan.all(state)

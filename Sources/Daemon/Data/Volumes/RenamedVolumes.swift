@@ -28,8 +28,14 @@ package struct RenamedVolumes: VolumeDriver {
 
     package func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(try await settled(key)) }
     package func stage(_ key: ObjectKey) async throws -> String { try await base.stage(try await settled(key)) }
-    package func replaceByStaged(_ key: ObjectKey) async throws {
-        try await base.replaceByStaged(try await settled(key))
+    package func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
+        try await base.replaceByStaged(try await settled(key), as: label)
+    }
+    package func inspect(_ key: ObjectKey) async throws -> StoredData? {
+        try await base.inspect(try await settled(key))
+    }
+    package func label(_ key: ObjectKey, as label: DataLabel) async throws {
+        try await base.label(try await settled(key), as: label)
     }
     package func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(try await settled(key)) }
     package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(try await settled(key)) }

@@ -40,6 +40,46 @@ package final class SimulatedVolumes: VolumeDriver {
 
     package func markSeeded(_ key: ObjectKey) async throws { state.withLock { _ = $0.seeded.insert(key) } }
 
+    package func inspect(_ key: ObjectKey) async throws -> StoredData? {
+        let path = try path(key)
+        return try await pool.runIfActive { [self] in
+            try state.withLock { _ in
+                guard FileManager.default.fileExists(atPath: path) else { return nil }
+                let stored: Data? = FileManager.default.contents(atPath: Self.labelPath(of: path))
+                return StoredData(
+                    label: try stored.map { try JSON.decode(DataLabel.self, from: $0) },
+                    hasFiles: try !FileManager.default.contentsOfDirectory(atPath: path).isEmpty)
+            }
+        }
+    }
+
+    package func label(_ key: ObjectKey, as label: DataLabel) async throws {
+        let path = try path(key)
+        try await pool.runIfActive { [self] in
+            try state.withLock { _ in
+                try Self.attempt("label", key) {
+                    try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+                    try Self.write(label, of: path)
+                }
+            }
+        }
+    }
+
+    private static func write(_ label: DataLabel, of path: String) throws {
+        try JSON.encode(label).write(to: URL(filePath: labelPath(of: path)), options: .atomic)
+    }
+
+    /// A hidden file beside the directory, which holds only the volume's files.
+    private static func labelPath(of path: String) -> String {
+        guard let slash = path.lastIndex(of: "/") else { return path }
+        return "\(path[...slash]).\(path[slash...].dropFirst()).label"
+    }
+
+    private static func moveLabel(of old: String, to new: String) {
+        unlink(labelPath(of: new))
+        _ = Glibc.rename(labelPath(of: old), labelPath(of: new))
+    }
+
     package func stage(_ key: ObjectKey) async throws -> String {
         _ = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
@@ -52,13 +92,16 @@ package final class SimulatedVolumes: VolumeDriver {
         return staged
     }
 
-    package func replaceByStaged(_ key: ObjectKey) async throws {
+    package func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
         let path = try path(key)
         let staged = "\(directory)/\(key.namespace)/.\(key.name)"
-        try await pool.runIfActive {
-            try Self.attempt("replace", key) {
-                if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
-                try FileManager.default.moveItem(atPath: staged, toPath: path)
+        try await pool.runIfActive { [self] in
+            try state.withLock { _ in
+                try Self.attempt("replace", key) {
+                    if FileManager.default.fileExists(atPath: path) { try FileManager.default.removeItem(atPath: path) }
+                    try FileManager.default.moveItem(atPath: staged, toPath: path)
+                    if let label { try Self.write(label, of: path) }
+                }
             }
         }
         state.withLock { _ = $0.seeded.insert(key) }
@@ -77,6 +120,7 @@ package final class SimulatedVolumes: VolumeDriver {
         try state.withLock { try $0.faults.take(.deleteVolume) }
         let path = try path(key)
         try await pool.runIfActive {
+            unlink(Self.labelPath(of: path))
             guard FileManager.default.fileExists(atPath: path) else { return }
             try Self.attempt("delete", key) { try FileManager.default.removeItem(atPath: path) }
         }
@@ -86,15 +130,18 @@ package final class SimulatedVolumes: VolumeDriver {
     package func rename(_ key: ObjectKey, to name: String) async throws {
         let new = ObjectKey(namespace: key.namespace, name: name)
         let (old, target) = (try path(key), try path(new))
-        try await pool.runIfActive {
-            guard FileManager.default.fileExists(atPath: old) else { return }
-            try Self.attempt("rename", key) {
-                if FileManager.default.fileExists(atPath: target) {
-                    if try FileManager.default.contentsOfDirectory(atPath: old).isEmpty { return }
-                    // Only an empty one gives way.
-                    guard rmdir(target) == 0 else { throw SimulatedError(.volumeFailed, "\(target) is not empty") }
+        try await pool.runIfActive { [self] in
+            try state.withLock { _ in
+                guard FileManager.default.fileExists(atPath: old) else { return }
+                try Self.attempt("rename", key) {
+                    if FileManager.default.fileExists(atPath: target) {
+                        if try FileManager.default.contentsOfDirectory(atPath: old).isEmpty { return }
+                        // Only an empty one gives way.
+                        guard rmdir(target) == 0 else { throw SimulatedError(.volumeFailed, "\(target) is not empty") }
+                    }
+                    try FileManager.default.moveItem(atPath: old, toPath: target)
+                    Self.moveLabel(of: old, to: target)
                 }
-                try FileManager.default.moveItem(atPath: old, toPath: target)
             }
         }
         state.withLock { state in
@@ -110,6 +157,7 @@ package final class SimulatedVolumes: VolumeDriver {
                 try Self.attempt("set aside", key) {
                     try FileManager.default.createDirectory(atPath: old, withIntermediateDirectories: true)
                     try FileManager.default.moveItem(atPath: old, toPath: target)
+                    Self.moveLabel(of: old, to: target)
                 }
                 state.seeded.remove(key)
             }

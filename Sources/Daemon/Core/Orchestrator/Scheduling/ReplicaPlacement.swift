@@ -55,7 +55,8 @@ extension Scheduler {
             guard let position = positions[home] else {
                 return Reason(
                     .volumeElsewhere,
-                    "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost with its node",
+                    "replica \(number) is waiting for its volume `\(volume.name)`, whose data was lost"
+                        + (home == .noData ? "" : " with its node"),
                     hint: VolumeRecovery.command("restore", volume, "--from latest")
                         + ", or --empty to start without data", cause: .volumeLost, subject: volume.name)
             }

@@ -506,9 +506,9 @@ public struct Scheduler: Sendable {
         case .volume(let volume, let home):
             let restore = VolumeRecovery.command("restore", volume, "--from latest")
             guard let owner = positions[home].map({ nodes[$0] }) else {
-                let fact =
-                    home.isBeforeRestore
-                    ? "has no data since the cluster was restored" : "was on a node that was removed"
+                var fact = "was on a node that was removed"
+                if home.isBeforeRestore { fact = "has no data since the cluster was restored" }
+                if home == .noData { fact = "has lost its data" }
                 return Reason(
                     .volumeElsewhere, "volume `\(volume.name)` \(fact)", hint: restore, cause: .volumeLost,
                     subject: volume.name)

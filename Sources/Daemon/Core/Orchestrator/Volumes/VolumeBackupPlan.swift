@@ -30,28 +30,40 @@ public enum VolumeBackupPlan {
     /// - Parameters:
     ///   - files: newest first.
     ///   - new: the one that was made, perhaps in the place of one that a crash left unsaid.
-    /// - Returns: those that stay, and those whose time is over.
+    /// - Returns: those that stay, and those whose time is over. Only backups of the same data as `new` count for `keep`.
     public static func sort(
         _ files: [VolumeBackupFile], new: VolumeBackupFile, keep: Int
     ) -> (stay: [VolumeBackupFile], go: [VolumeBackupFile]) {
         let all = ([new] + files.filter { $0.path != new.path }).sorted { ($0.at, $0.path) > ($1.at, $1.path) }
-        return (Array(all.prefix(keep)), Array(all.dropFirst(keep)))
+        let go: [VolumeBackupFile] = Array(all.filter { $0.dataId == new.dataId }.dropFirst(keep))
+        return (all.filter { !go.contains($0) }, go)
     }
 
     /// No two volumes and times have the same. With milliseconds where there are any, as of those that people ask for.
-    public static func fileName(_ volume: ObjectKey, at time: Timestamp) -> String {
+    /// The name carries the data's ID, so that a listing shows it on any cluster.
+    public static func fileName(_ volume: ObjectKey, at time: Timestamp, data: DataID? = nil) -> String {
         let text = time.description.dropLast(time.milliseconds % 1_000 == 0 ? 5 : 1)
-        return "\(nameStart(volume))\(text.filter { $0.isNumber || $0 == "T" })\(nameEnd)"
+        let id: String = data.map { "\($0)." } ?? ""
+        return "\(nameStart(volume))\(text.filter { $0.isNumber || $0 == "T" })Z.\(id)tar"
     }
 
     /// What the names of all backups of a volume begin with; neither of its parts has a dot.
     public static func nameStart(_ volume: ObjectKey) -> String { "\(volume.namespace).\(volume.name)." }
-    private static let nameEnd = "Z.tar"
+
+    /// The backup that a path names; nil for other files.
+    public static func file(at path: String, bytes: Int64 = 0) -> (volume: ObjectKey, file: VolumeBackupFile)? {
+        let name: String = String(path.split(separator: "/").last ?? "")
+        guard let key = volume(ofFile: name), let at = time(ofFile: name, key) else { return nil }
+        var file: VolumeBackupFile = VolumeBackupFile(at: at, path: path, node: "", bytes: bytes)
+        let parts: [Substring] = name.split(separator: ".")
+        if parts.count == 5 { file.dataId = DataID(String(parts[3])) }
+        return (key, file)
+    }
 
     /// The volume that a backup file is named after; nil for other files.
     public static func volume(ofFile name: String) -> ObjectKey? {
         let parts = name.split(separator: ".")
-        guard parts.count == 4 else { return nil }
+        guard parts.count >= 4 else { return nil }
         let key = ObjectKey(namespace: String(parts[0]), name: String(parts[1]))
         return time(ofFile: name, key) == nil ? nil : key
     }
@@ -59,8 +71,11 @@ public enum VolumeBackupPlan {
     /// Nil for a file that is no backup of the volume.
     public static func time(ofFile name: String, _ volume: ObjectKey) -> Timestamp? {
         let start = nameStart(volume)
-        guard name.hasPrefix(start), name.hasSuffix(nameEnd) else { return nil }
-        let parts = name.dropFirst(start.count).dropLast(nameEnd.count).split(separator: "T").map { Array($0.utf8) }
+        let rest: [Substring] = name.dropFirst(start.count).split(separator: ".", omittingEmptySubsequences: false)
+        guard name.hasPrefix(start), rest.last == "tar", rest[0].hasSuffix("Z"),
+            rest.count == 2 || rest.count == 3 && DataID(String(rest[1])).isValid
+        else { return nil }
+        let parts = rest[0].dropLast().split(separator: "T").map { Array($0.utf8) }
         guard parts.count == 2, parts[0].count == 8, [6, 9].contains(parts[1].count) else { return nil }
         func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
         let (day, clock) = (parts[0], parts[1])
@@ -90,12 +105,32 @@ public enum VolumeBackupPlan {
         return files.values.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
     }
 
+    /// Why the declared schedule of a new volume does not run.
+    public static func waiting(_ key: ObjectKey, in place: String) -> Reason {
+        Reason(
+            .waiting,
+            "the backups of volume `\(key)` wait for a restore: the volume is new, and `\(place)` holds backups of "
+                + "earlier data under its name",
+            hint: "restore that data: \(VolumeRecovery.command("restore", key, "--from latest --stop")); or start "
+                + "the schedule with a backup of the new data: \(VolumeRecovery.command("backup", key, "--to \(place)"))"
+        )
+    }
+
     /// At most one of each rule for a volume. The schedules of deleted volumes raise none.
     static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
         var ids: Set<String> = []
         let hasLevel6 = try state.meta().level >= .level6
         return try state.volumeBackups().compactMap { row in
-            guard try state.volume(row.volume) != nil, hasLevel6 || row.nextAt != nil else { return nil }
+            // `volume_lost` explains why a volume without its data gets no backups.
+            guard let volume = try state.volume(row.volume), volume.data?.fault == nil, hasLevel6 || row.nextAt != nil
+            else { return nil }
+            if row.nextAt == nil, row.rule.declared == true, volume.data != nil {
+                let why: Reason = waiting(row.volume, in: row.rule.directory)
+                let alert: Alert = Alert(
+                    rule: "backup_stopped", kind: "volume", namespace: row.volume.namespace, name: row.volume.name,
+                    message: why.message, hint: why.hint)
+                return ids.insert(alert.id).inserted ? alert : nil
+            }
             return alert(row, now: now).flatMap { ids.insert($0.id).inserted ? $0 : nil }
         }
     }

@@ -2,7 +2,7 @@
 public import Model
 public import Store
 
-/// Decisions about volumes whose node is down or removed: what to tell the user, which node takes over, and from which backup.
+/// Decisions about volumes that are lost: what to tell the user, which node takes over, and from which backup.
 /// Pure.
 public enum VolumeRecovery {
     /// `hivemind volume VERB NAME FLAGS`, with the namespace unless it is the default one.
@@ -14,29 +14,67 @@ public enum VolumeRecovery {
     /// Names the node, the age of the latest backup and the command that brings the volume back.
     public static func reason(_ lost: LostVolume, in state: StateView, now: Timestamp) throws -> Reason {
         let key = lost.volume.key
-        let fact =
-            lost.volume.node?.isBeforeRestore == true
-            ? "volume `\(key)` is lost: node `\(lost.nodeName)` was restored from a cluster backup without its data"
-            : "volume `\(key)` is on node `\(lost.nodeName)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
-        var wait = lost.isNodeRemoved ? "" : "start that node, or "
+        var fact: String = Self.fact(of: lost)
+        if let service = try state.operatorService(of: lost.volume) { return advice(for: service, lost, fact) }
+        var wait = lost.isNodeDown ? "start that node, or " : ""
+        if lost.fault == .missing || lost.fault == .foreign {
+            wait = "mount its disk or move its directory back on that node, or "
+        }
         if try state.hasStandby(key) {
             wait += "use its standby: \(command("failover", key, "")); or "
         }
-        let backups = try state.knownBackups(of: key)
+        var backups = try state.ownBackups(of: key)
+        if backups.isEmpty {
+            backups = try state.knownBackups(of: key)
+            if backups.first?.dataId != nil { fact += "; only earlier data under its name was backed up" }
+        }
+        // The directories of a node that is up can be read.
+        let lostNode: String? = lost.fault == nil ? lost.nodeName : nil
         // A directory of the lost node can be read only if it is a share, so other backups come first.
-        guard let latest = backups.first(where: { $0.isRemote || $0.node != lost.nodeName }) ?? backups.first else {
+        guard let latest = backups.first(where: { $0.isRemote || $0.node != lostNode }) ?? backups.first else {
             return Reason(
                 .volumeElsewhere, "\(fact); it has no known backup",
                 hint: "\(wait)restore your own copy: \(command("restore", key, "FILE")); "
                     + "or start without the data: \(command("restore", key, "--empty"))")
         }
-        let isOnLostNode = !latest.isRemote && latest.node == lost.nodeName
+        let isOnLostNode = !latest.isRemote && latest.node == lostNode
         return Reason(
             .volumeElsewhere,
             "\(fact); its latest backup is \(age(now - latest.at)) old (\(latest.at))"
                 + (isOnLostNode ? ", in `\(latest.place)` on that node" : "")
                 + (latest == backups.first ? "" : "; a newer backup is in a directory on that node"),
-            hint: "\(wait)restore it on another node: \(command("restore", key, "--from latest"))")
+            hint: "\(wait)restore it\(lost.fault == nil ? " on another node" : ""): "
+                + command("restore", key, "--from latest"))
+    }
+
+    /// What has happened to the volume.
+    public static func fact(of lost: LostVolume) -> String {
+        let (key, node): (ObjectKey, String) = (lost.volume.key, lost.nodeName)
+        switch lost.fault {
+        case .missing?: return "volume `\(key)` is lost: its data is missing on node `\(node)`"
+        case .foreign?: return "volume `\(key)` is lost: its directory on node `\(node)` holds other data"
+        case .imported?: return "volume `\(key)` is lost: its data has not been restored since the cluster restore"
+        case nil where lost.volume.node?.isBeforeRestore == true:
+            return "volume `\(key)` is lost: node `\(node)` was restored from a cluster backup without its data"
+        case nil: return "volume `\(key)` is on node `\(node)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
+        }
+    }
+
+    /// `volume restore` rejects the volume of a database's replica.
+    private static func advice(for service: ServiceRow, _ lost: LostVolume, _ fact: String) -> Reason {
+        let namespace: String = lost.volume.key.namespace
+        let scope: String = namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(namespace)"
+        let database: String = service.app.name + (service.name == service.app.name ? "" : "/\(service.name)")
+        var hint: String =
+            service.replicas > 1
+            ? "the database rebuilds the replica from its primary, on a node that has no other replica"
+            : "the database has no other replica, so restore it from its backups"
+        if lost.isNodeDown {
+            hint = "start that node; if it is permanently lost, run `hivemind node remove \(lost.nodeName)`: \(hint)"
+        }
+        return Reason(
+            .volumeElsewhere, "\(fact); it holds a replica of database `\(database)`",
+            hint: "\(hint); see `hivemind database info \(database)\(scope)`")
     }
 
     static func age(_ milliseconds: Int64) -> String {
@@ -114,6 +152,38 @@ public enum VolumeRecovery {
         let skipped = files.first { $0.at > file.at }
         if found.contains(file.path) { file.node = node }
         return (file, skipped)
+    }
+
+    /// The backups that `latest` chooses from. If the volume's data has backups, those of other data do not count.
+    /// A backup without an ID may be of any data.
+    public static func candidates(among files: [VolumeBackupFile], for data: DataID?) -> [VolumeBackupFile] {
+        guard let data, files.contains(where: { $0.dataId == data }) else { return files }
+        return files.filter { $0.dataId ?? data == data }
+    }
+
+    /// The newest backup of each body of data other than that of `chosen`, newest first and at most five.
+    public static func others(than chosen: VolumeBackupFile, among files: [VolumeBackupFile]) -> [VolumeBackupFile] {
+        var seen: Set<DataID?> = [chosen.dataId]
+        let sorted: [VolumeBackupFile] = files.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
+        return Array(sorted.filter { $0.path != chosen.path && seen.insert($0.dataId).inserted }.prefix(5))
+    }
+
+    /// The ID that a volume has after the restore of `file`. A backup of the same volume continues its data.
+    /// - Returns: nil for new data: a copy under another name, or a backup without an ID.
+    public static func continuedData(
+        of file: VolumeBackupFile, into key: ObjectKey, in state: StateView
+    ) throws -> DataID? {
+        guard let id = file.dataId else { return nil }
+        let named: ObjectKey? = VolumeBackupPlan.file(at: file.path)?.volume
+        // The backups of a renamed volume have its former name.
+        if try named?.namespace == key.namespace && state.volume(key)?.data?.id == id { return id }
+        guard try named == key || state.knownBackups(of: key).contains(where: { $0.path == file.path }) else {
+            return nil
+        }
+        let isTaken: Bool = try state.volumes(namespace: key.namespace).contains {
+            $0.data?.id == id && OldCopyName.origin(of: $0.key.name) == nil
+        }
+        return isTaken ? nil : id
     }
 
     /// How to reach `place`, from the options of the request and the targets that the namespace has used.

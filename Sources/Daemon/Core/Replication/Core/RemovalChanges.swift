@@ -42,6 +42,8 @@ extension Change {
         case .restoreVolume(let change): change.step == .abandon
         // An old copy can be deleted only after this.
         case .recordOldCopy: true
+        // A loss must be known also while a disk is full.
+        case .recordVolumeData: true
         case .putBackupPlace(let change): change.forgets == true
         case .renameVolume(let change): change.isDone == true
         case .changeAuthority(let change): if case .drop = change { true } else { false }

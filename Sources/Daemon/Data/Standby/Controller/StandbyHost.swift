@@ -65,13 +65,21 @@ private struct GatedVolumes: VolumeDriver {
         return try await base.ensure(key)
     }
 
+    func inspect(_ key: ObjectKey) async throws -> StoredData? {
+        try await gate(key)
+        return try await base.inspect(key)
+    }
+
     func stage(_ key: ObjectKey) async throws -> String {
         try await gate(key)
         return try await base.stage(key)
     }
 
     func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(key) }
-    func replaceByStaged(_ key: ObjectKey) async throws { try await base.replaceByStaged(key) }
+    func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
+        try await base.replaceByStaged(key, as: label)
+    }
+    func label(_ key: ObjectKey, as label: DataLabel) async throws { try await base.label(key, as: label) }
     func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(key) }
     func delete(_ key: ObjectKey) async throws { try await base.delete(key) }
     func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
