@@ -114,12 +114,14 @@ let targets: [Target] = [
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
 
     // Features that keep data.
-    module("VolumeDelta", "Daemon/Data/Standby/Delta", [.optimized, .loose], uses: "CLinux Model Crypto"),
+    module("VolumeDelta", "Daemon/Data/Volumes/Delta", [.optimized, .loose], uses: "CLinux Model Crypto"),
     module("DatabasePlan", "Daemon/Data/Databases/Plan", uses: "FeatureAPI Store"),
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
-    module("VolumeData", "Daemon/Data/Volumes", [.loose], uses: "Archive Control HTTPClient Secrets Sessions Volumes"),
+    module(
+        "VolumeData", "Daemon/Data/Volumes", [.loose],
+        uses: "Archive Control HTTPClient Secrets Sessions VolumeDelta Volumes"),
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "ContainerRuntime VolumeData"),
-    module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan VolumeDelta"),
+    module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan"),
     module("Databases", "Daemon/Data/Databases/Operator", [.loose], uses: "CReplica CustomResources DatabasePlan"),
     module("ClusterBackups", "Daemon/Data/ClusterBackups", [.loose], uses: "Databases OfflineTools Standby"),
 

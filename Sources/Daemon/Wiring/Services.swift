@@ -132,7 +132,8 @@ struct Services {
         let restorer = VolumeRestorer(
             node: identity.id, core: core, runtime: effects.runtime, volumes: effects.volumes, log: log)
         let volumes = NodeVolumes(
-            calls: calls, runtime: effects.runtime, volumes: effects.volumes, restorer: restorer, log: log)
+            calls: calls, runtime: effects.runtime, volumes: effects.volumes, restorer: restorer, freezer: standbyHost,
+            log: log)
         let weights = WeightsDesk()
         let sessions = ServedSessions()
         images.connect(calls)
@@ -264,7 +265,7 @@ struct Services {
             restorer,
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,
-                places: BackupPlaces(seal: seal), log: log,
+                places: BackupPlaces(seal: seal), snapshots: volumes.snapshots, log: log,
                 permit: { try await backend.permit(running: CoreWork($0.volume, .backup($0.rule))) }),
             WeightsKeeper(
                 node: identity.id, core: core, state: state, seal: seal, calls: calls, volumes: effects.volumes,

@@ -44,8 +44,10 @@ import Testing
     }
 
     @Test func `only scratch volumes count as left over`() {
-        #expect(TestRestore.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "test-restore-x-1")))
-        #expect(!TestRestore.isLeftover(ObjectKey(name: "test-restore-x-1")))
-        #expect(!TestRestore.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "data")))
+        #expect(ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "test-restore-x-1")))
+        #expect(ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "snapshot-x-1")))
+        #expect(!ScratchVolumes.isLeftover(ScratchVolumes.newKey(for: .snapshot)))
+        #expect(!ScratchVolumes.isLeftover(ObjectKey(name: "test-restore-x-1")))
+        #expect(!ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "data")))
     }
 }

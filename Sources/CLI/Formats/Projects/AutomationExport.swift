@@ -54,7 +54,8 @@ enum AutomationExport {
             "to": text(rule.directory), "keep": number(rule.keep), "before": text(rule.before),
             "after": text(rule.after), "credentials": text(rule.bucket?.credentials),
             "endpoint": text(rule.bucket?.endpoint), "region": text(rule.bucket?.region),
-            "init": rule.creates.map(JSONValue.bool),
+            "init": rule.creates.map(JSONValue.bool), "freeze": rule.freeze.map(JSONValue.bool),
+            "test_schedule": text(rule.testSchedule),
         ])
     }
 

@@ -162,6 +162,7 @@ struct AutomationMapping {
     {
         let keys: [String] = [
             "schedule", "to", "keep", "zone", "before", "after", "credentials", "endpoint", "region", "init",
+            "freeze", "test_schedule",
         ]
         let entry: ExtensionEntry = try ExtensionEntry(value, keys: keys + (mount == nil ? ["volume"] : []))
         var rule: VolumeBackupRule = VolumeBackupRule(
@@ -169,6 +170,7 @@ struct AutomationMapping {
             zone: try entry.text("zone"), directory: try entry.require("to", example: "s3://backups/shop", entry.text),
             creates: try entry.flag("init"), before: try entry.text("before"), after: try entry.text("after"))
         rule.keep = try entry.integer("keep") ?? rule.keep
+        (rule.freeze, rule.testSchedule) = (try entry.flag("freeze"), try entry.cronExpression("test_schedule"))
         if ["credentials", "endpoint", "region"].contains(where: { value[$0] != nil }) {
             let secret: String = try entry.require("credentials", example: "s3-keys", entry.text)
             rule.bucket = BucketAccess(

@@ -13,11 +13,15 @@ package struct NodeVolumes: Sendable {
     package let runtime: any Runtime
     package let volumes: any VolumeDriver
     package let restorer: VolumeRestorer
+    package let snapshots: VolumeSnapshots
     package let log: Logger
 
     package init(
-        calls: NodeCalls, runtime: any Runtime, volumes: any VolumeDriver, restorer: VolumeRestorer, log: Logger
+        calls: NodeCalls, runtime: any Runtime, volumes: any VolumeDriver, restorer: VolumeRestorer,
+        freezer: any VolumeFreezing, log: Logger
     ) {
+        snapshots = VolumeSnapshots(
+            node: calls.own, state: calls.state, runtime: runtime, volumes: volumes, freezer: freezer, log: log)
         self.restorer = restorer
         self.calls = calls
         self.runtime = runtime
@@ -50,8 +54,7 @@ package struct NodeVolumes: Sendable {
     package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
         switch purpose {
         case .read, .copy, .changes:
-            return try await VolumeReading(node: own, state: state, runtime: runtime, volumes: volumes)
-                .open(key, purpose)
+            return try await snapshots.reading.open(key, purpose)
         case .write:
             let session = try await runtime.openFiles(below: try await volumes.stage(key), .write)
             return VolumeReplacement(session) {

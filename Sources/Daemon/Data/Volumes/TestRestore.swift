@@ -3,7 +3,6 @@ internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Sessions
-internal import Store
 internal import Synchronization
 
 /// Restores a backup into a scratch volume of this node, reads back what came of it, and deletes it.
@@ -12,11 +11,6 @@ internal import Synchronization
 struct TestRestore: Sendable {
     /// Stay free for the apps of the node meanwhile.
     static let spareBytes: Int64 = 64 << 20
-
-    private static let namespace = "hivemind-scratch"
-    private static let prefix = "test-restore-"
-    /// Of those that this process made.
-    private static let ownPrefix = "\(prefix)\(UInt32.random(in: 0...UInt32.max))-"
 
     let runtime: any Runtime
     let volumes: any VolumeDriver
@@ -29,8 +23,7 @@ struct TestRestore: Sendable {
         _ file: VolumeBackupFile, of key: ObjectKey, count: @escaping @Sendable (Int) -> Void,
         open: @Sendable () async throws -> BackupReading
     ) async throws -> VolumeProof {
-        let scratch = ObjectKey(
-            namespace: Self.namespace, name: "\(Self.ownPrefix)\(UInt32.random(in: 0...UInt32.max))")
+        let scratch: ObjectKey = ScratchVolumes.newKey(for: .test)
         let result: Result<VolumeProof, any Error>
         do {
             let directory = try await volumes.ensure(scratch).path
@@ -44,8 +37,7 @@ struct TestRestore: Sendable {
             }
             result = .success(try await prove(file, of: key, in: directory, count: count, open: open))
         } catch { result = .failure(error) }
-        // Also when the test was broken off.
-        await Task { await remove(scratch) }.value
+        await ScratchVolumes(volumes: volumes, log: log).remove(scratch)
         return try result.get()
     }
 
@@ -117,29 +109,6 @@ struct TestRestore: Sendable {
             .noSpace, "the volume's node does not have enough disk space for a test restore of `\(file.path)`: \(why)",
             hint: "the backup itself may be fine; free disk space on that node: hivemind system df, hivemind "
                 + "system prune")
-    }
-
-    // MARK: - Cleaning up
-
-    /// Deletes what the tests of a daemon left that was killed.
-    func removeLeftovers(unknownTo state: StateMachine) async {
-        do {
-            for key in try await volumes.list() where Self.isLeftover(key) {
-                if try await state.read({ try $0.volume(key) }) == nil { await remove(key) }
-            }
-        } catch { log.warning("cannot check for leftover files of test restores", metadata: ["reason": "\(error)"]) }
-    }
-
-    static func isLeftover(_ key: ObjectKey) -> Bool {
-        key.namespace == namespace && key.name.hasPrefix(prefix) && !key.name.hasPrefix(ownPrefix)
-    }
-
-    private func remove(_ scratch: ObjectKey) async {
-        do { try await volumes.delete(scratch) } catch {
-            log.warning(
-                "cannot delete the files of a test restore; will retry",
-                metadata: ["volume": "\(scratch)", "reason": "\(error)"])
-        }
     }
 }
 

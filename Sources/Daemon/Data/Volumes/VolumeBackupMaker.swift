@@ -8,13 +8,15 @@ internal import ServiceLifecycle
 package import Store
 internal import Synchronization
 
-/// Makes the regular backups of this node's volumes when they are due, and deletes those whose time is over.
+/// Makes the regular backups of this node's volumes when they are due, tests them, and deletes those whose time is over.
 package struct VolumeBackupMaker: Service {
     private static let interval = Duration.seconds(2)
     private static let deadline = Duration.seconds(10)
     /// Each backup reads a whole volume, so few run at a time. Hooks and buckets can take long, so a namespace that has no
     /// backup running does not wait for those of others.
-    private static let limit: SharedLimit = SharedLimit(unreserved: 2, total: 16)
+    private let backups: Running = Running(SharedLimit(unreserved: 2, total: 16))
+    /// Each test needs as much free space as its volume uses.
+    private let tests: Running = Running(SharedLimit(unreserved: 1, total: 2))
 
     package let node: NodeID
     package let core: CoreOwner
@@ -22,13 +24,15 @@ package struct VolumeBackupMaker: Service {
     package let runtime: any Runtime
     package let volumes: any VolumeDriver
     package let places: BackupPlaces
+    private let snapshots: VolumeSnapshots
     package let log: Logger
     /// Throws if the grant of a schedule does not allow its backup now.
     private let permit: @Sendable (VolumeBackupRow) async throws -> Void
 
     package init(
         node: NodeID, core: CoreOwner, state: StateMachine, runtime: any Runtime, volumes: any VolumeDriver,
-        places: BackupPlaces, log: Logger, permit: @escaping @Sendable (VolumeBackupRow) async throws -> Void
+        places: BackupPlaces, snapshots: VolumeSnapshots, log: Logger,
+        permit: @escaping @Sendable (VolumeBackupRow) async throws -> Void
     ) {
         self.node = node
         self.core = core
@@ -36,23 +40,36 @@ package struct VolumeBackupMaker: Service {
         self.runtime = runtime
         self.volumes = volumes
         self.places = places
+        self.snapshots = snapshots
         self.log = log
         self.permit = permit
     }
 
     package func run() async throws {
         await cancelWhenGracefulShutdown {
-            let running = Running()
             await withDiscardingTaskGroup { group in
-                group.addTask {
-                    await TestRestore(runtime: runtime, volumes: volumes, log: log).removeLeftovers(unknownTo: state)
-                }
+                group.addTask { await ScratchVolumes(volumes: volumes, log: log).removeLeftovers(unknownTo: state) }
                 while !Task.isCancelled {
                     do {
-                        for row in try await due() where running.begin(row.volume, within: Self.limit) {
+                        // A backup that runs now may delete files that the state still lists.
+                        let busy = backups.volumes
+                        let work = try await due()
+                        for (row, files) in work.tests
+                        where !busy.contains(row.volume) && tests.begin([row.volume], reading: files) {
                             group.addTask {
-                                await make(row)
-                                running.end(row.volume)
+                                await test(row, files)
+                                tests.end(row.volume)
+                            }
+                        }
+                        for rows in work.backups
+                        where rows.allSatisfy({ !busy.contains($0.volume) }) && backups.begin(rows.map(\.volume)) {
+                            let shared = SharedSnapshot(of: rows.map(\.volume), snapshots)
+                            for row in rows {
+                                group.addTask {
+                                    await make(row, shared)
+                                    await shared.leave(row.volume)
+                                    backups.end(row.volume)
+                                }
                             }
                         }
                     } catch { log.debug("cannot check for due backups", metadata: ["reason": "\(error)"]) }
@@ -63,32 +80,72 @@ package struct VolumeBackupMaker: Service {
         }
     }
 
+    /// The volumes that have work of one kind, with the backups that this work reads.
     private final class Running: Sendable {
-        private let keys = Mutex<Set<ObjectKey>>([])
+        private let limit: SharedLimit
+        private let files = Mutex<[ObjectKey: [VolumeBackupFile]]>([:])
 
-        func begin(_ key: ObjectKey, within limit: SharedLimit) -> Bool {
-            keys.withLock {
-                limit.allowsAnother(for: key.namespace, among: $0.map(\.namespace)) && $0.insert(key).inserted
+        init(_ limit: SharedLimit) { self.limit = limit }
+
+        var volumes: Set<ObjectKey> { files.withLock { Set($0.keys) } }
+
+        func begin(_ keys: [ObjectKey], reading read: [VolumeBackupFile] = []) -> Bool {
+            files.withLock { files in
+                guard let first = keys.first, keys.allSatisfy({ files[$0] == nil }),
+                    limit.allowsAnother(for: first.namespace, among: files.keys.map(\.namespace))
+                else { return false }
+                for key in keys { files[key] = read }
+                return true
             }
         }
-        func end(_ key: ObjectKey) { keys.withLock { _ = $0.remove(key) } }
+        func end(_ key: ObjectKey) { files.withLock { $0[key] = nil } }
+        func paths(of key: ObjectKey) -> [String] { files.withLock { $0[key] ?? [] }.map(\.path) }
     }
 
-    private func due() async throws -> [VolumeBackupRow] {
+    private struct Work: Sendable {
+        /// Each group shares a snapshot.
+        var backups: [[VolumeBackupRow]] = []
+        var tests: [(VolumeBackupRow, [VolumeBackupFile])] = []
+    }
+
+    private func due() async throws -> Work {
         // The volume may have been restored elsewhere meanwhile. A backup of the old copy would then become the latest one.
-        guard core.isConfirmed.withLock({ $0 }) else { return [] }
+        guard core.isConfirmed.withLock({ $0 }) else { return Work() }
         let now = Clock.now()
         return try await state.read { view in
             let rows = try view.volumeBackups()
-            guard !rows.isEmpty else { return [] }
+            guard !rows.isEmpty else { return Work() }
             // While one is copied to another node, its tasks may stop at any moment.
             let busy = Set(try view.volumeMoves().filter { !$0.phase.isOver }.flatMap(\.keys))
-            return VolumeBackupPlan.due(
-                rows.filter { !busy.contains($0.volume) }, on: node, homes: try view.volumeHomes(), now: now)
+            let own = VolumeBackupPlan.due(
+                rows.filter { !busy.contains($0.volume) }, on: node, homes: try view.volumeHomes(),
+                now: Timestamp(milliseconds: .max))
+            var work = Work()
+            let due = own.filter { $0.nextAt.map { $0 <= now } ?? false }
+            if !due.isEmpty {
+                let tasks = try view.livingTasks(node: node).map(\.writableVolumes)
+                work.backups = SnapshotPlan.groups(of: due, others: own.filter { !due.contains($0) }, tasks: tasks)
+            }
+            guard own.contains(where: { $0.rule.testSchedule != nil }), let name = try view.node(node)?.name else {
+                return work
+            }
+            work.tests = try BackupTestPlan.due(view, on: node, now: now).filter(own.contains).map {
+                ($0, BackupTestPlan.files(of: $0, on: name))
+            }
+            return work
         }
     }
 
-    private func make(_ row: VolumeBackupRow) async {
+    private func test(_ row: VolumeBackupRow, _ files: [VolumeBackupFile]) async {
+        do {
+            try await permit(row)
+            let restore = TestRestore(runtime: runtime, volumes: volumes, log: log)
+            try await ScheduledTest(core: core, state: state, restore: restore, places: places, log: log).run(
+                row, files)
+        } catch { log.debug("cannot test a backup", metadata: ["reason": "\(failureText(error))"]) }
+    }
+
+    private func make(_ row: VolumeBackupRow, _ shared: SharedSnapshot) async {
         guard let due = row.nextAt else { return }
         let (at, _) = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now())
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
@@ -99,19 +156,27 @@ package struct VolumeBackupMaker: Service {
         do {
             guard let own = try await state.read({ try $0.node(node) }) else { return }
             let run = VolumeBackupRun(
-                node: own, state: state, runtime: runtime, volumes: volumes, places: places, log: log,
+                node: own, state: state, runtime: runtime, volumes: volumes, places: places, shared: shared, log: log,
                 permit: { try await permit(row) })
             let outcome = try await run.make(row.volume, row.rule.order, at: at)
             end.reason = outcome.reason
             let sorted = VolumeBackupPlan.sort(row.files, new: outcome.file, keep: row.rule.keep)
+            var spared = tests.paths(of: row.volume)
+            // Inconsistent backups of a database must not push out the last good one.
+            if outcome.reason != nil, let good = (sorted.stay + sorted.go).first(where: { $0.isConsistent == true }) {
+                spared.append(good.path)
+            }
             // What stays against our will is tried again after the next one.
-            let removed = await places.remove(sorted.go, of: row.volume)
-            end.files = sorted.stay + removed.left.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
+            let removed = await places.remove(sorted.go.filter { !spared.contains($0.path) }, of: row.volume)
+            let left = removed.left + sorted.go.filter { spared.contains($0.path) }
+            end.files = sorted.stay + left.sorted { ($0.at, $0.path) > ($1.at, $1.path) }
             if let fault = removed.fault { end.reason = VolumeCopy.fault(fault) }
             log.info("volume backed up", metadata: ["volume": "\(row.volume)", "file": "\(outcome.file.path)"])
         } catch {
             // Told to stop: it is begun anew when the node is back.
             if Task.isCancelled { return }
+            // The other backups of its group must not wait while the failure is recorded.
+            await shared.leave(row.volume)
             end.reason = VolumeCopy.fault(error)
             log.warning(
                 "backup failed", metadata: ["volume": "\(row.volume)", "reason": "\(end.reason?.message ?? "")"])

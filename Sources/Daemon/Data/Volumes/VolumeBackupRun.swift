@@ -19,6 +19,7 @@ struct VolumeBackupRun: Sendable {
     let runtime: any Runtime
     let volumes: any VolumeDriver
     let places: BackupPlaces
+    let shared: SharedSnapshot
     let log: Logger
     /// Throws if the backup must stop. A slow hook or target can stretch a run over a deploy, so it is called repeatedly.
     var permit: @Sendable () async throws -> Void = {}
@@ -43,7 +44,9 @@ struct VolumeBackupRun: Sendable {
             try await permit()
             do {
                 if let before = order.before, let user { try await run(before, in: user) }
-                result = .success(try await copy(key, to: file, count: count))
+                let source = try await shared.source(
+                    for: .init(key: key, freeze: order.freeze, hasHook: order.before != nil))
+                result = .success(try await copy(source, to: file, count: count))
             } catch { result = .failure(error) }
             if let after = order.after, let user {
                 // Whatever became of the rest: it may let the app write again.
@@ -56,17 +59,27 @@ struct VolumeBackupRun: Sendable {
                 }
             }
         } catch { result = .failure(error) }
+        await shared.leave(key)
         do {
             let written = try result.get()
+            let level = try await state.read { try $0.meta().level }
             try await file.finish()
-            return VolumeBackupOutcome(
+            var outcome = VolumeBackupOutcome(
                 file: VolumeBackupFile(
                     at: time, path: file.path, node: node.name, bytes: written.bytes, sha256: written.digest),
-                reason: fault)
+                reason: fault ?? written.source?.fault.map(Self.kept))
+            outcome.consistency = written.source?.consistency
+            if level >= .level7 { outcome.file.isConsistent = outcome.consistency?.isConsistent }
+            return outcome
         } catch {
             await file.discard()
             throw error
         }
+    }
+
+    /// An inconsistent backup is better than none, so it is kept and reported.
+    private static func kept(_ fault: Reason) -> Reason {
+        Reason(fault.code, "the backup was written, but may be inconsistent: \(fault.message)", hint: fault.hint)
     }
 
     private func checkRoom(for key: ObjectKey, _ size: Int64?, in directory: String) async throws {
@@ -85,26 +98,32 @@ struct VolumeBackupRun: Sendable {
     private struct Written {
         var bytes: Int64
         var digest: String
+        var source: VolumeSource?
     }
 
     private func copy(
-        _ key: ObjectKey, to file: any BackupTarget, count: @Sendable (Int) -> Void
+        _ source: VolumeSource, to file: any BackupTarget, count: @Sendable (Int) -> Void
     ) async throws -> Written {
+        let key = source.key
         var fault: Problem?
         for _ in 0..<Self.tries {
             try await file.restart()
             try await permit()
-            let session = try await VolumeReading(node: node.id, state: state, runtime: runtime, volumes: volumes)
-                .open(key, .read)
+            let session = try await shared.snapshots.open(source)
             let result: Result<Written, any Error>
             do { result = .success(try await write(session, to: file, count: count)) } catch {
                 result = .failure(error)
             }
             await session.close()
-            do { return try result.get() } catch let unread as Unread {
+            do {
+                var written = try result.get()
+                written.source = try await shared.snapshots.review(source)
+                return written
+            } catch let unread as Unread {
                 fault = Problem(
                     .conflict, "cannot read all files of volume `\(key)`: \(unread.text)",
-                    hint: "use --before and --after to stop programs from changing files during the backup")
+                    hint: source.fault?.hint
+                        ?? "use --freeze, or --before and --after, to keep programs from changing files")
             }
         }
         throw fault ?? Problem(.internal, "cannot read volume `\(key)`")
@@ -143,13 +162,10 @@ struct VolumeBackupRun: Sendable {
     private func user(of key: ObjectKey) async throws -> TaskRow? {
         let tasks = try await state.read { try $0.tasks(mounting: [key.name], in: key.namespace) }
         guard !tasks.isEmpty else { return nil }
-        func writes(_ task: TaskRow) -> Bool {
-            task.ownSpec.mounts.contains { !$0.readOnly && $0.source == .volume(key.name) }
-        }
         let running = tasks.filter {
             $0.node == node.id && $0.status.state == .running && $0.status.container != nil && $0.status.pid != nil
         }
-        guard let task = running.first(where: writes) ?? running.first else {
+        guard let task = running.first(where: { $0.writableVolumes.contains(key) }) ?? running.first else {
             throw Problem(
                 .conflict, "cannot run the backup command: app `\(tasks[0].app.name)` has no running container",
                 hint: "hivemind why app \(tasks[0].app.name)")

@@ -26,6 +26,8 @@ package enum VolumeBackupCall: Codable, Sendable {
     case search(ObjectKey, place: String, BucketAccess?)
     /// A session that makes the node the home of a volume that is lost or absent.
     case recover(ObjectKey, RecoverySource)
+    /// A session that gives the files of the volume as a tar stream: see `VolumeSnapshots.stream`. Needs feature level 7.
+    case stream(ObjectKey, freeze: Bool?)
 }
 
 /// Where a volume that is lost or absent gets its files.
@@ -90,6 +92,7 @@ package struct VolumeBackupWork: Sendable {
         case .restore(let key, let source): return .session(restore(key, source))
         case .prove(let key, let source): return .session(prove(key, source))
         case .read(let key, let path): return .session(try await places.open(path, of: key, nil))
+        case .stream(let key, let freeze): return .session(try await local.snapshots.stream(key, freeze: freeze))
         case .look(let key): return .seen(try await look(key))
         case .search(let key, let place, let bucket): return .seen([try await search(key, in: place, bucket)])
         case .recover(let key, .input): return .session(try await local.restorer.open(key))
@@ -112,7 +115,8 @@ package struct VolumeBackupWork: Sendable {
                 throw Problem(.notFound, "this node was removed from the cluster")
             }
             let run = VolumeBackupRun(
-                node: node, state: state, runtime: runtime, volumes: volumes, places: places, log: log)
+                node: node, state: state, runtime: runtime, volumes: volumes, places: places,
+                shared: SharedSnapshot(of: [key], local.snapshots), log: log)
             return try Self.text(try await run.make(key, order, at: Clock.now(), count: count))
         }
     }

@@ -11,12 +11,12 @@ struct VolumeReading: Sendable {
 
     /// - Throws: `Problem` when the volume is deleted, or on another node: its directory, made anew, would pass for one without
     ///   files.
-    func open(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> any ContainerSession {
-        try await check(key)
+    /// - Parameter copy: a directory with a snapshot, which is read instead.
+    func open(_ key: ObjectKey, _ purpose: FilePurpose, copy: String? = nil) async throws -> any ContainerSession {
+        let path = try await path(of: key)
         // Below level 6 the stream may go to a node that cannot read sparse files.
         let sparse = try await state.read { try $0.meta().level } >= .level6
-        let path = try await volumes.ensure(key).path
-        let session = try await runtime.openFiles(below: path, purpose, sparse: sparse)
+        let session = try await runtime.openFiles(below: copy ?? path, purpose, sparse: sparse)
         // This node deletes nothing before its state says so: what is open now was never empty for that.
         do { try await check(key) } catch {
             await session.close()
@@ -25,7 +25,12 @@ struct VolumeReading: Sendable {
         return session
     }
 
-    private func check(_ key: ObjectKey) async throws {
+    func path(of key: ObjectKey) async throws -> String {
+        try await check(key)
+        return try await volumes.ensure(key).path
+    }
+
+    func check(_ key: ObjectKey) async throws {
         try await state.read { [node] in try $0.checkHome(of: key, is: node) }
     }
 }

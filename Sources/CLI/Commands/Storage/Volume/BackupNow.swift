@@ -15,11 +15,6 @@ struct BackupNow: Sendable {
     func make(_ order: VolumeBackupOrder, stops: Bool) async throws {
         let pause = VolumePause(client: client, terminal: output.terminal, volume: volume)
         let (users, size) = try await pause.look()
-        if !stops, order.before == nil, let app = users.first?.text {
-            output.note(
-                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
-                    + "backup is done")
-        }
         let (progress, faults) = (CopyProgress(output, "written", total: size), CopyFaults())
         let code: Int? = try await pause.without(stops ? users : []) { [client, volume] in
             try await SessionClient(client: client).work(
@@ -38,8 +33,23 @@ struct BackupNow: Sendable {
         try output.show(json: json, names: [file.path]) { _ in
             "backed up \(Format.bytes(file.bytes)) to `\(file.path)`\n"
         }
+        let writer: String? = stops || order.before != nil ? nil : users.first?.text
+        for note in Self.notes(outcome.consistency, writer: writer) { output.note(note) }
         if let reason = outcome.reason { throw CLIError(.general, reason.message, hint: reason.hint) }
         output.next("volume backup \(volume) --test")
+    }
+
+    /// - Parameters:
+    ///   - consistency: nil from an older node, which never freezes an app.
+    ///   - writer: an app that was running.
+    static func notes(_ consistency: CopyConsistency?, writer: String?) -> [String] {
+        guard let consistency else {
+            guard let writer else { return [] }
+            return ["note: `\(writer)` may write to the volume during the backup; add --stop for a consistent copy"]
+        }
+        let start: String = consistency.isConsistent ? "the copy is consistent: the" : "the"
+        let frozen: String? = consistency.frozenMilliseconds.map { "\(start) volume's apps were frozen for \($0) ms" }
+        return [frozen].compactMap { $0 } + consistency.notes.map { "note: \($0.printable)" }
     }
 
     /// Has a backup restored beside the volume, and deleted there.

@@ -33,6 +33,11 @@ struct RegularBackup: ParsableArguments {
             "Command to run in the app's container after the backup, even if it failed. Requires --to.",
             valueName: "command"))
     var after: String?
+    @Option(
+        help: ArgumentHelp(
+            "Test-restore the latest backup after the first one, and then on this cron schedule. Requires --schedule.",
+            valueName: "@weekly"))
+    var testSchedule: String?
     @Flag(help: "Also start a backup immediately. Requires --schedule.")
     var now = false
     @Flag(help: "With --schedule off, also remove the saved target and endpoint. Existing backups are kept.")
@@ -42,12 +47,13 @@ struct RegularBackup: ParsableArguments {
 
     /// What is for regular ones alone.
     private var given: String? {
-        keep != nil ? "--keep" : zone != nil ? "--zone" : now ? "--now" : forget ? "--forget" : nil
+        if testSchedule != nil { return "--test-schedule" }
+        return keep != nil ? "--keep" : zone != nil ? "--zone" : now ? "--now" : forget ? "--forget" : nil
     }
 
     /// Nil when none is asked for.
     /// - Throws: usage when something is named without a schedule or a place.
-    func request(_ bucket: BucketOptions) throws -> Request? {
+    func request(_ bucket: BucketOptions, freeze: Bool?) throws -> Request? {
         guard let schedule else {
             if let given {
                 throw CLIError.usage(
@@ -66,7 +72,7 @@ struct RegularBackup: ParsableArguments {
             return .once(
                 VolumeBackupOrder(
                     directory: to, bucket: try bucket.access(to: to), creates: creates ? true : nil, before: before,
-                    after: after))
+                    after: after, freeze: freeze))
         }
         guard schedule != "off" else { return .end(to: to, forgets: forget) }
         guard !forget else { throw CLIError.usage("--forget requires --schedule off", hint: "remove --forget") }
@@ -76,11 +82,11 @@ struct RegularBackup: ParsableArguments {
                 hint: "specify a directory on the volume's node (--to /mnt/backup), a bucket (--to "
                     + "s3://backups/shop) or a restic repository (--to restic:/mnt/restic)")
         }
-        return .rule(
-            VolumeBackupRule(
-                schedule: schedule, zone: zone, keep: keep ?? 7, directory: to, bucket: try bucket.access(to: to),
-                creates: creates ? true : nil, before: before, after: after),
-            isFirstNow: now)
+        var rule = VolumeBackupRule(
+            schedule: schedule, zone: zone, keep: keep ?? 7, directory: to, bucket: try bucket.access(to: to),
+            creates: creates ? true : nil, before: before, after: after)
+        (rule.freeze, rule.testSchedule) = (freeze, testSchedule == "off" ? nil : testSchedule)
+        return .rule(rule, isFirstNow: now)
     }
 
     enum Request: Hashable, Sendable {
@@ -118,7 +124,7 @@ struct RegularBackup: ParsableArguments {
                     "note: the schedule for `\(other.rule.directory)` is still active; remove it with `--schedule "
                         + "off --to \(other.rule.directory)`")
             }
-            if rule.before == nil { await noteWriter(of: name, client, output) }
+            if rule.before == nil { await noteWriter(of: name, freeze: rule.freeze, client, output) }
             if isFirstNow, let due = view.value.nextAt {
                 try await wait(for: due, volume: name, to: place, client, output)
             }
@@ -126,13 +132,17 @@ struct RegularBackup: ParsableArguments {
         }
     }
 
-    private static func noteWriter(of name: String, _ client: Client, _ output: Output) async {
+    private static func noteWriter(of name: String, freeze: Bool?, _ client: Client, _ output: Output) async {
         // The schedule is set, and only a note depends on the answer.
         let users = try? await VolumePause(client: client, terminal: output.terminal, volume: name).look().running
         guard let app = users?.first?.text else { return }
-        output.note(
-            "note: `\(app)` may write to the volume during each backup, so the files may be inconsistent; for a "
-                + "database, write a dump with --before")
+        let effect: String =
+            switch freeze {
+            case true?: "it is frozen briefly for a consistent copy"
+            case false?: "the files may be inconsistent; for a database, write a dump with --before"
+            case nil: "it is frozen briefly for a consistent copy if the volume has a database or up to 1 GiB"
+            }
+        output.note("note: `\(app)` may write to the volume during each backup, so \(effect)")
     }
 
     /// Until the backup that was due then is made.
@@ -196,6 +206,13 @@ struct RegularBackup: ParsableArguments {
             blocks[index].add("to", rule.directory)
             blocks[index].add("endpoint", rule.bucket?.endpoint)
             blocks[index].add("keeps", "\(rule.keep)")
+            blocks[index].add("freeze", rule.freeze.map { $0 ? "always" : "never" })
+            blocks[index].add("tests", rule.testSchedule)
+            if let test = schedule.test, let age = Format.age(test.at, now: now) {
+                let result: String = test.reason.map { "failed: \($0.message)" } ?? BackupNow.text(test)
+                blocks[index].add("tested", "\(age) ago, \(result)")
+                if schedule.reason?.hint == nil { blocks[index].add("hint", test.reason?.hint) }
+            }
         }
         var table = Table(["MADE FOR", "SIZE", "NODE", "FILE"])
         table.rows = view.files.map {
@@ -206,6 +223,12 @@ struct RegularBackup: ParsableArguments {
         }
         try output.show(json: answer.body, names: view.files.map(\.path)) { style in
             blocks.map { $0.rendered(style) + "\n" }.joined() + table.rendered(style)
+        }
+        let live: [VolumeBackupFile] = view.files.filter { $0.isConsistent == false }
+        if let newest = live.first {
+            output.note(
+                "note: \(plural(live.count, "backup")) may be inconsistent because an app was running; the newest is "
+                    + "`\(newest.path.printable)`")
         }
         for fault in view.faults ?? [] {
             output.note("note: showing the recorded backups without checking the target: \(fault.message.printable)")

@@ -13,9 +13,11 @@ struct VolumeBackup: AsyncParsableCommand {
         abstract: "Back up a volume, once or on a schedule.",
         discussion: """
             Works for a volume on any node, and preserves owners, modes and links. By
-            default, the backup is a tar file on this machine. A backup of a running
-            database may be inconsistent: use --stop to stop the volume's apps during the
-            backup, or have the database write a dump.
+            default, the backup is a tar file on this machine.
+
+            A volume with a running database, or with up to 1 GiB of any files, is copied
+            consistently: the node copies it to its own disk, freezes its apps for the last
+            changes, and backs up that copy. --freeze does this for any volume.
 
             With --to, the volume's node writes the backup to one of its directories, to a
             bucket (s3://BUCKET/PREFIX) or to a restic repository (restic: followed by the
@@ -26,7 +28,8 @@ struct VolumeBackup: AsyncParsableCommand {
 
             `backup ls NAME` lists the backups. --test restores the latest or the specified
             backup to a temporary location next to the volume, verifies the files and
-            deletes them.
+            deletes them. --test-schedule does this regularly, and an alert fires if it
+            fails.
 
             Examples:
               hivemind volume backup data --stop
@@ -38,6 +41,7 @@ struct VolumeBackup: AsyncParsableCommand {
               hivemind volume backup data --to restic:sftp:me@nas:/srv/restic --credentials restic-key --init
               hivemind volume backup ls data
               hivemind volume backup data --test
+              hivemind volume backup data --schedule @daily --to /mnt/backup --test-schedule @weekly
               hivemind volume backup data --schedule off --to /mnt/backup
               hivemind volume backup data --schedule off
             """)
@@ -47,6 +51,10 @@ struct VolumeBackup: AsyncParsableCommand {
     var file: String?
     @Flag(help: "Stop the volume's apps during the backup, then start them again.")
     var stop = false
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Freeze running apps briefly for a consistent copy (default: for databases and small volumes).")
+    var freeze: Bool?
     @Flag(help: "Overwrite the file if it exists.")
     var force = false
     @Flag(help: "Test a backup by restoring it to a temporary location.")
@@ -62,7 +70,7 @@ struct VolumeBackup: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let name = try await VolumeName.resolve(given, client, output.terminal)
         if test { return try await prove(name, output) }
-        if let request = try regular.request(bucket) {
+        if let request = try regular.request(bucket, freeze: freeze) {
             if case .once(let order) = request {
                 guard self.file == nil, !force else {
                     throw CLIError.usage(
@@ -103,26 +111,22 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let users = try await pause.look().running
-        if !stop, let app = users.first?.text {
-            terminal.note(
-                "note: `\(app)` may write to the volume during the backup; add --stop to stop it until the "
-                    + "backup is done")
-        }
-        let done: Int64? = try await pause.without(stop ? users : []) {
-            try await Self.copy(name, file, client, terminal)
+        let done: Copied? = try await pause.without(stop ? users : []) { [freeze] in
+            try await Self.copy(name, file, freeze: freeze, client, terminal)
         }
         guard let done else {
             throw CLIError(
                 .interrupted, "the backup was interrupted", hint: "no file was created; run the command again")
         }
+        for note in BackupNow.notes(done.consistency, writer: stop ? nil : users.first?.text) { terminal.note(note) }
         if file != "-" {
-            terminal.note("backed up \(Format.bytes(done)) to `\(file)`")
+            terminal.note("backed up \(Format.bytes(done.bytes)) to `\(file)`")
             output.next("volume restore NAME \(file)")
         }
     }
 
     private func prove(_ name: String, _ output: Output) async throws {
-        guard regular.isEmpty, !stop, !force else {
+        guard regular.isEmpty, !stop, !force, freeze == nil else {
             throw CLIError.usage(
                 "--test does not create a backup; it accepts only a backup's name and the bucket options",
                 hint: "hivemind volume backup \(name) --test")
@@ -133,16 +137,17 @@ struct VolumeBackup: AsyncParsableCommand {
             .test(request)
     }
 
-    /// - Returns: bytes of the stream.
+    typealias Copied = (bytes: Int64, consistency: CopyConsistency?)
+
     static func copy(
-        _ name: String, _ file: String, _ client: Client, _ terminal: Terminal
-    ) async throws -> Int64 {
+        _ name: String, _ file: String, freeze: Bool? = nil, _ client: Client, _ terminal: Terminal
+    ) async throws -> Copied {
         let target = try file == "-" ? nil : DataFile(terminal.absolutePath(file))
         let (faults, write) = (CopyFaults(), terminal.writeData)
         let count = ByteCount()
         do {
             let code = try await SessionClient(client: client).run(
-                .read, volume: name,
+                .read, volume: name, freeze: freeze,
                 SessionClient.Streams(
                     output: { bytes in
                         count.add(bytes.count)
@@ -154,6 +159,6 @@ struct VolumeBackup: AsyncParsableCommand {
             target?.discard()
             throw error
         }
-        return count.value
+        return (count.value, faults.consistency)
     }
 }

@@ -57,11 +57,16 @@ extension NodeBackend {
     /// All files of a volume as a tar stream, or one that takes their place once all of it has come.
     /// - Returns: also the name of its node.
     /// - Throws: `notFound`; `conflict` for writing while a task mounts it.
-    package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose) async throws -> (
+    /// - Parameter freeze: for reading; see `VolumeBackupOrder.freeze`.
+    package func openVolume(_ key: ObjectKey, _ purpose: FilePurpose, freeze: Bool? = nil) async throws -> (
         any ContainerSession, node: String
     ) {
         let node = try await volumeHome(key)
         if purpose == .write { try await state.read { try $0.checkUnused(key) } }
+        // An older node reads the files as they are, and the client notes that.
+        if purpose == .read, try await state.read({ try $0.meta().level }) >= .level7 || node.id == identity.id {
+            return (try await open(.stream(key, freeze: freeze), of: key, on: node, BucketUse()), node.name)
+        }
         if node.id == identity.id {
             do { return (try await nodeVolumes.openVolume(key, purpose), node.name) } catch {
                 throw problem(for: error)

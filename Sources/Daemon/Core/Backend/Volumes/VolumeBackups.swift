@@ -40,9 +40,14 @@ extension NodeBackend {
         var view = VolumeBackupsView(
             volume: key.name, namespace: key.namespace, rule: row?.rule, nextAt: row?.nextAt,
             runningSince: row?.runningSince, lastAt: row?.lastAt, reason: row?.reason, files: known)
-        view.schedules = rows.map {
-            BackupScheduleView(
-                rule: $0.rule, nextAt: $0.nextAt, runningSince: $0.runningSince, lastAt: $0.lastAt, reason: $0.reason)
+        view.schedules = try await state.read { state in
+            try rows.map { row in
+                var schedule = BackupScheduleView(
+                    rule: row.rule, nextAt: row.nextAt, runningSince: row.runningSince, lastAt: row.lastAt,
+                    reason: row.reason)
+                schedule.test = try BackupTestPlan.lastTest(of: row, state)
+                return schedule
+            }
         }
         guard looks else { return view }
         view.faults = []

@@ -94,7 +94,7 @@ final class ChangeSession: ReadOnlySession {
             for attempt in 1...4 {
                 summary.delayMilliseconds = Clock.monotonic() - start
                 do {
-                    summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes.map(\.volume)) {
+                    summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes.map(\.volume)) { _ in
                         try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
                     }
                     break

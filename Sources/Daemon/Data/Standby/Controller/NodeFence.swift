@@ -28,6 +28,8 @@ actor NodeFence {
     private var appliedIndex: UInt64 = 0
     /// Containers that are frozen for a copy, and when the watchdog thaws them.
     private var copying: [ContainerID: Int64] = [:]
+    /// Tasks that cannot be frozen for a copy before this time, because another copy has them or they need a rest.
+    private var reserved: [TaskID: Int64] = [:]
     /// Tasks that the watchdog or an earlier daemon may have frozen.
     private var watched: Set<TaskID> = []
     private var suspended: Set<TaskID> = []
@@ -45,6 +47,8 @@ actor NodeFence {
         hasOrders = store.exists
         if store.exists { watched = Set(Freezer.all(in: real?.freezerRoots ?? []).map(\.task)) }
     }
+
+    nonisolated var hasProcesses: Bool { runtime != nil }
 
     func renew(_ ids: [String], askedAt: Int64) { for id in ids { book.renew(id, askedAt: askedAt) } }
 
@@ -110,23 +114,58 @@ actor NodeFence {
         hasOrders = isNeeded
     }
 
-    /// Runs `body` while no container can write to the volumes.
-    /// - Returns: the length of the freeze in milliseconds.
-    nonisolated func freezing(_ volumes: [ObjectKey], _ body: () async throws -> Void) async throws -> Int64 {
+    /// See `VolumeFreezing`. A task is frozen for one copy at a time.
+    nonisolated func freezing(
+        _ volumes: [ObjectKey], within limit: Duration = freezeLimit,
+        _ body: (ContinuousClock.Instant) async throws -> Void
+    ) async throws -> Int64 {
         guard let runtime else {
-            try await body()
+            try await body(.now + limit)
             return 0
         }
+        let tasks: [TaskRow] = try await writers(of: volumes).1
+        try await reserve(tasks)
+        let start: Int64 = Clock.monotonic()
+        do {
+            let length: Int64 = try await freezing(volumes, of: Set(tasks.map(\.id)), runtime, limit, body)
+            await endReservation(of: tasks, since: start)
+            return length
+        } catch {
+            await endReservation(of: tasks, since: start)
+            throw error
+        }
+    }
+
+    private func reserve(_ tasks: [TaskRow]) async throws {
+        while tasks.contains(where: { reserved[$0.id] ?? .min > Clock.monotonic() }) {
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        for task in tasks { reserved[task.id] = .max }
+    }
+
+    private func endReservation(of tasks: [TaskRow], since start: Int64) {
+        let now: Int64 = Clock.monotonic()
+        // A managed database must renew its lease between two freezes.
+        for task in tasks { reserved[task.id] = task.spec.operatorName == nil ? nil : now + 2 * (now - start) }
+        reserved = reserved.filter { $0.value > now }
+    }
+
+    private nonisolated func freezing(
+        _ volumes: [ObjectKey], of tasks: Set<TaskID>, _ runtime: ContainerdRuntime, _ limit: Duration,
+        _ body: (ContinuousClock.Instant) async throws -> Void
+    ) async throws -> Int64 {
         let (writers, known): (Set<Freezer>, [TaskRow]) = try await writers(of: volumes)
-        guard known.allSatisfy({ task in task.status.pid == nil || writers.contains { $0.task == task.id } }) else {
+        guard known.allSatisfy({ task in task.status.pid == nil || writers.contains { $0.task == task.id } }),
+            known.allSatisfy({ tasks.contains($0.id) })
+        else {
             throw Problem(.busy, "a container that uses the volume is restarting or has no freezer cgroup")
         }
         return try await runtime.delayingCommands(in: Set(writers.map(\.task))) {
-            let own: [Freezer] = try await announce(writers)
-            let start: Int64 = Clock.monotonic()
+            let own: [Freezer] = try await announce(writers, limit)
+            let (start, end): (Int64, ContinuousClock.Instant) = (Clock.monotonic(), .now + limit)
             do {
                 try await Self.freeze(writers)
-                try await body()
+                try await body(end)
                 guard try await self.writers(of: volumes).0 == writers, writers.allSatisfy({ $0.state == .frozen })
                 else {
                     throw Problem(.busy, "a container that uses the volume started or stopped during the copy")
@@ -148,10 +187,10 @@ actor NodeFence {
     }
 
     /// - Returns: the containers to thaw afterwards.
-    private func announce(_ writers: Set<Freezer>) throws -> [Freezer] {
+    private func announce(_ writers: Set<Freezer>, _ limit: Duration) throws -> [Freezer] {
         let own: [Freezer] = writers.filter { $0.state == .thawed }
         for freezer in own {
-            copying[freezer.container] = Clock.monotonic() + (Self.freezeLimit.components.seconds + 3) * 1000
+            copying[freezer.container] = Clock.monotonic() + limit.components.seconds * 1300
         }
         do { try publish() } catch {
             for freezer in own { copying[freezer.container] = nil }

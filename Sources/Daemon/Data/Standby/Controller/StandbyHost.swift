@@ -5,6 +5,7 @@ package import Model
 internal import Secrets
 internal import StandbyPlan
 package import Store
+internal import VolumeData
 internal import VolumeDelta
 
 /// The standby copies and leases of this node. It exists before the agent, whose starts it can delay.
@@ -53,6 +54,16 @@ package struct StandbyHost: Sendable {
         // The watchdog must know the task before its container starts.
         try await fence.refresh()
         return await fence.hasExpired(standby.record) ? NodeFence.expired : nil
+    }
+}
+
+extension StandbyHost: VolumeFreezing {
+    package var hasProcesses: Bool { fence.hasProcesses }
+
+    package func freezing(
+        _ volumes: [ObjectKey], within limit: Duration, _ body: (ContinuousClock.Instant) async throws -> Void
+    ) async throws -> Int64 {
+        try await fence.freezing(volumes, within: limit, body)
     }
 }
 

@@ -25,7 +25,7 @@ const download = (volume, path) => attempt(`download/${volume.namespace}/${volum
     size = 0;
   };
   const member = path && new Member(path, keep);
-  await follow(at('volumes', volume, 'files'), { query: { namespace: volume.namespace, to: 'read' } }, part => (member ? member.take(part) : keep(part)), { isRaw: true });
+  await follow(at('volumes', volume, 'files'), { query: { namespace: volume.namespace, to: 'read', ...(path && { freeze: false }) } }, part => (member ? member.take(part) : keep(part)), { isRaw: true });
   if (member && !member.isDone) throw new Error(`\`${path}\` no longer exists.`);
   // Of a kind that has no ending of its own, or `note` would become `note.txt`.
   save(new Blob([kept, ...pieces], { type: 'application/octet-stream' }), path ? path.split('/').at(-1) : `${volume.name}.tar`);

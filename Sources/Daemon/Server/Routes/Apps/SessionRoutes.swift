@@ -60,7 +60,8 @@ package enum SessionRoutes {
                         .badRequest, "parameter `to` must be `read` or `write`", hint: "add ?to=read or ?to=write")
                 }
                 if purpose == .write { try await backend.permit(toOverwrite: key) }
-                let (session, node) = try await backend.openVolume(key, purpose)
+                let freeze: Bool? = request.query["freeze"] == nil ? nil : try request.flag("freeze")
+                let (session, node) = try await backend.openVolume(key, purpose, freeze: freeze)
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+package import APIModel
 internal import Console
+internal import FoundationEssentials
+internal import Model
 internal import Synchronization
 
 /// What the other side of a copy says is wrong.
@@ -11,6 +14,11 @@ package final class CopyFaults: Sendable {
 
     package var add: @Sendable ([UInt8]) -> Void {
         { bytes in self.text.withLock { $0 += String(decoding: bytes, as: UTF8.self) } }
+    }
+
+    /// A volume that was read completely ends its error output with this. Nil for an older node.
+    package var consistency: CopyConsistency? {
+        try? JSON.decode(CopyConsistency.self, from: .init(text.withLock { $0 }.utf8))
     }
 
     package func error(hint: String) -> CLIError {

@@ -54,8 +54,11 @@ package struct SessionClient: Sendable {
     }
 
     /// All files of a volume, out or in.
-    package func run(_ purpose: FilePurpose, volume name: String, _ streams: Streams) async throws -> Int {
-        let reply = try await client.send(VolumeAPI.transferFiles, name, query: [("to", purpose.rawValue)])
+    package func run(_ purpose: FilePurpose, volume name: String, freeze: Bool? = nil, _ streams: Streams) async throws
+        -> Int
+    {
+        let reply = try await client.send(
+            VolumeAPI.transferFiles, name, query: [("to", purpose.rawValue), ("freeze", freeze.map { "\($0)" })])
         return try await run(try client.decode(reply), "volume `\(name)`", streams)
     }
 

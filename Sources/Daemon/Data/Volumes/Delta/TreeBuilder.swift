@@ -27,7 +27,7 @@ enum TreeBuilder {
         }
     }
 
-    private static func setMetadata(_ entry: TreeEntry, of name: [CChar], in parent: OpenFile) throws {
+    static func setMetadata(_ entry: TreeEntry, of name: [CChar], in parent: OpenFile) throws {
         let numbers: TreeEntry.Numbers = entry.numbers
         // The owner comes first: changing it clears the setuid bit and the capabilities.
         try checked(

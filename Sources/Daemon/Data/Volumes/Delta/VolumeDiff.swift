@@ -109,13 +109,10 @@ final class VolumeDiff {
             return true
         }
         try check()
-        // O_PATH first, because the app could have put a device in the file's place.
-        guard let (parent, name) = try cursor.parent(of: item.path), let handle = try parent.open(name, HM_O_PATH),
-            case let status = try handle.status(), status.isRegular, status.inode == item.name.inode
+        guard let (parent, name) = try cursor.parent(of: item.path),
+            let file = try parent.openRegular(name, item.name.inode)
         else { return false }
-        let file: OpenFile = try withExtendedLifetime(handle) {
-            OpenFile(owning: try checked(open("/proc/self/fd/\(handle.raw)", O_RDONLY | O_CLOEXEC), "open a file"))
-        }
+        let status: FileStatus = try file.status()
         // Writes to a mapped page that is already dirty leave the stamp as it is, so it counts only after a writeback.
         let stamp: Int = isFrozen ? 0 : status.settledStamp
         (content.inode, content.stamp) = (status.inode, stamp != 0 && hm_track_writes(file.raw) == 0 ? stamp : 0)

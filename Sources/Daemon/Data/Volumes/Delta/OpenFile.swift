@@ -49,6 +49,18 @@ final class OpenFile: Sendable {
 
     func open(_ name: String) throws -> OpenFile? { try open(Array(name.utf8), O_RDONLY) }
 
+    /// Nil if the name no longer leads to this regular file.
+    func openRegular(_ name: [UInt8], _ inode: Inode) throws -> OpenFile? {
+        // O_PATH first, because the app could have put a device in the file's place.
+        guard let handle = try open(name, HM_O_PATH), case let status = try handle.status(), status.isRegular,
+            status.inode == inode
+        else { return nil }
+        return try withExtendedLifetime(handle) {
+            OpenFile(
+                owning: try checked(Glibc.open("/proc/self/fd/\(handle.raw)", O_RDONLY | O_CLOEXEC), "open a file"))
+        }
+    }
+
     func create(_ name: String, _ flags: Int32 = O_TRUNC) throws -> OpenFile {
         guard let file = try open(Array(name.utf8), O_RDWR | O_CREAT | flags) else { throw DeltaError.damaged }
         return file
@@ -165,7 +177,7 @@ final class OpenFile: Sendable {
         let free: Int = Int(clamping: disk.f_bavail * disk.f_frsize)
         let reserve: Int = min(1 << 30, Int(clamping: disk.f_blocks * disk.f_frsize) / 10)
         guard free >= reserve + bytes else {
-            throw DeltaError(.noSpace, "the disk is full: no space is left for the changes", hint: DeltaError.spaceHint)
+            throw DeltaError(.noSpace, "the disk is full: no space is left for the copy", hint: DeltaError.spaceHint)
         }
     }
 }

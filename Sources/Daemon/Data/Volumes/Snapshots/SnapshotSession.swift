@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import FoundationEssentials
+internal import Model
+internal import Sessions
+internal import Synchronization
+
+/// The tar stream of a volume for a client. The snapshot can take minutes, so the first read waits for it, not the request.
+final class SnapshotSession: ReadOnlySession {
+    private typealias Opened = (source: VolumeSource, files: any ContainerSession)
+
+    private let snapshots: VolumeSnapshots
+    private let opening: Task<Opened, any Error>
+    private let owesEnd: Atomic<Bool> = Atomic(false)
+
+    init(_ request: VolumeSnapshots.Request, _ snapshots: VolumeSnapshots) {
+        self.snapshots = snapshots
+        opening = Task {
+            guard let source = try await snapshots.take([request])[request.key]?.get() else {
+                throw CancellationError()
+            }
+            do {
+                try Self.check(source)
+                return (source, try await snapshots.open(source))
+            } catch {
+                await snapshots.discard(source)
+                throw error
+            }
+        }
+    }
+
+    /// The user is present and can choose another way, so a stream fails where a scheduled backup goes on.
+    private static func check(_ source: VolumeSource) throws {
+        if let fault = source.fault { throw Problem(.conflict, fault.message, hint: fault.hint) }
+    }
+
+    func read() async throws -> SessionOutput? {
+        if owesEnd.exchange(false, ordering: .relaxed) { return .ended(code: 0) }
+        let opened: Opened
+        do { opened = try await opening.value } catch {
+            let cause: Reason = VolumeCopy.fault(error)
+            throw error as? Problem ?? Problem(.conflict, cause.message, hint: cause.hint)
+        }
+        let output: SessionOutput? = try await opened.files.read()
+        guard output == .ended(code: 0) else { return output }
+        await snapshots.discard(opened.source)
+        let source: VolumeSource = try await snapshots.review(opened.source)
+        try Self.check(source)
+        owesEnd.store(true, ordering: .relaxed)
+        return .errorOutput(Array(try JSON.encode(source.consistency)))
+    }
+
+    func close() async {
+        opening.cancel()
+        guard case .success(let opened) = await opening.result else { return }
+        await opened.files.close()
+        await snapshots.discard(opened.source)
+    }
+}
