@@ -157,6 +157,7 @@ final class Applier {
         case .switchTraffic(let change): try switchTraffic(change)
         case .putLogTarget(let change): try putLogTarget(change)
         case .removeLogTarget(let change): try removeLogTarget(change)
+        case .importState(let change): try importState(change)
         case .changeRecords(let change): try changeRecords(change)
         case .changeServiceSize(let change): try changeServiceSize(change)
         }

@@ -233,6 +233,7 @@ private struct ApplyBatch {
     private mutating func trim() throws {
         try Requests.trim(db, index: applied, now: logTime)
         try Applier.forgetExpiredUploads(db, now: logTime)
+        try Applier.forgetIdleImports(db, now: logTime)
         if applied % 4_096 == 0 { try Applier.trimTimeline(db) }
         guard applied > StateMachine.eventIndexesKept else { return }
         let through = applied - StateMachine.eventIndexesKept

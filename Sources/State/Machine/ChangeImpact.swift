@@ -206,6 +206,7 @@ extension Change {
             ChangeImpact(
                 namespace: body.quotaNamespace, operation: .changeRecords(body.items),
                 stores: [.resources, .resourceBytes])
+        case .importState(let body): body.impact
 
         // These have quota checks of their own: see `applyWithinQuota` and `refusal(ofQueueingIn:)`.
         case .stageFile, .restoreVolume, .fireCron: ChangeImpact()

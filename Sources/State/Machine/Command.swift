@@ -125,6 +125,7 @@ public enum Change: Hashable, Sendable {
     case removeLogTarget(LogTargetChange)
     case changeRecords(ChangeRecords)
     case changeServiceSize(ChangeServiceSize)
+    case importState(ImportState)
 
     /// Below it a program stops at such a command, or takes it for another: nothing proposes it before the state is there.
     public var level: FeatureLevel {
@@ -165,6 +166,7 @@ public enum Change: Hashable, Sendable {
         case .renameApp, .renameVolume, .recordDevices, .recordNodeKey, .putLogTarget, .removeLogTarget: .level5
         case .stageFile, .changeServiceSize: .level6
         case .changeRecords(let body): body.level
+        case .importState: .level7
         case .putApp(let body): body.level
         // Below it the token would have all rights of its role.
         case .putAPIToken(let body): body.without == nil ? .first : .level5

@@ -139,6 +139,7 @@ extension Command {
         case .recordNodeKey(let body): try encoded(110, body)
         case .putLogTarget(let body): try encoded(126, body)
         case .removeLogTarget(let body): try encoded(127, body)
+        case .importState(let body): try encoded(240, body)
         case .changeRecords(let body): try encoded(230, body)
         case .changeServiceSize(let body): try encoded(231, body)
         }
@@ -278,6 +279,7 @@ extension Command {
         case 119: return try json(SwitchTraffic.self, Change.switchTraffic)
         case 126: return try json(LogTargetRow.self, Change.putLogTarget)
         case 127: return try json(LogTargetChange.self, Change.removeLogTarget)
+        case 240: return try json(ImportState.self, Change.importState)
         case 230: return try json(ChangeRecords.self, Change.changeRecords)
         case 231: return try json(ChangeServiceSize.self, Change.changeServiceSize)
         case 130: return try json(GuideRollout.self, Change.guideRollout)

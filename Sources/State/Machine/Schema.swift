@@ -96,6 +96,7 @@ enum Schema {
     private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
         (VolumeDataTable.statements, VolumeDataTable.tables),
         (DeclaredRouteTable.statements, DeclaredRouteTable.tables),
+        (ImportTables.statements, ImportTables.tables),
     ]
 
     private static let level6Features: [(statements: String, tables: [(name: String, key: String)])] = [

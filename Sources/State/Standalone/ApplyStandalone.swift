@@ -57,6 +57,11 @@ extension Applier {
         try recordRelease(key, release: release)
         try updateVolumeUsers(key)
         if let problem = try claimVolumes(of: spec, in: key.namespace, for: own.node) { return .refused(problem) }
+        try insertStandaloneTask(of: key, spec, own, release: release)
+        return .done(.created)
+    }
+
+    func insertStandaloneTask(of key: ObjectKey, _ spec: ServiceSpec, _ own: StandaloneSpec, release: Int) throws {
         try db.run(
             """
             INSERT INTO tasks (\(TaskRow.insertedColumns))
@@ -72,7 +77,6 @@ extension Applier {
         note(.task, key.namespace, own.task.raw, .created)
         touched.tasks.insert(own.task)
         touched.apps.insert(key)
-        return .done(.created)
     }
 
     private func updateStandalone(_ task: TaskRow, to spec: ServiceSpec) throws -> Applied.Outcome {

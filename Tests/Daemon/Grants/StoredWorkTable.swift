@@ -51,6 +51,7 @@ enum StoredWorkTable {
         ("putAutoscaler", .work(["autoscale"])),
         ("putVolumeBackup", .work(["backup"])),
         ("changeRecords", .inert("see `records`")),
+        ("importState", .inert("the work that it imports comes with its grants")),
         ("renameApp renameVolume", .inert("the state machine copies the grants to the new name")),
         ("putJob putWeights", .inert("it runs once, with a spec that its request has checked")),
         ("guideRollout setCron changeServiceSize beginVolumeMove", .inert("it needs the permissions of its workload")),

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import FoundationEssentials
 import Model
 import TestSupport
 import Testing
@@ -158,6 +159,7 @@ import Testing
                     name: "a.example", source: .local, sealed: "AA==", endsAt: Timestamp(milliseconds: 1),
                     triedAt: Timestamp(milliseconds: 1))),
             .setACME(SetACME(settings: ACMESettings(email: "a@example.com"))),
+            .importState(ImportState(id: "ü", step: .stage(attempt: 7, part: 1, data: Data([0, 10, 255])))),
             .setWebFronts(SetWebFronts(fronts: WebFronts(trustedIps: IPSubnet.everywhere))),
             .changeServiceSize(
                 ChangeServiceSize(

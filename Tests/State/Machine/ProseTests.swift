@@ -15,7 +15,7 @@ import Testing
         "volume_data.namespace", "volume_data.volume", "volume_data.id", "volume_data.disk", "volume_data.fault",
         "tasks.reason_cause", "tasks.reason_subject", "task_incidents.reason_cause", "feature_records.namespace",
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
-        "declared_routes.path",
+        "declared_routes.path", "imports.id", "import_holds.namespace", "import_holds.import",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {

@@ -71,7 +71,7 @@ package final class ControllerRunner: Sendable {
     }
 
     private func distribute(_ touched: Touched?, to loops: [any AnyControllerLoop]) async {
-        if let touched, !touched.changes.contains(where: { if case .raiseLevel = $0 { true } else { false } }) {
+        if let touched, !touched.changes.contains(where: \.concernsAllKeys) {
             let read: Void? = try? await core.state.read { view in for loop in loops { loop.note(touched, in: view) } }
             if read != nil { return }
         }
@@ -110,5 +110,12 @@ package final class ControllerRunner: Sendable {
             case .controllerFailures(let namespace): ControllerCall.Answer(failures: ownFailures(in: namespace))
             }
         }
+    }
+}
+
+extension Change {
+    fileprivate var concernsAllKeys: Bool {
+        if case .importState(let change) = self { return change.changesEverything }
+        return if case .raiseLevel = self { true } else { false }
     }
 }

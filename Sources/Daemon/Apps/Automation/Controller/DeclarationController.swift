@@ -146,6 +146,8 @@ package final class DeclarationController: Controller {
     private func plan(_ namespace: String, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
         let begun = ContinuousClock.now
         if let next = memory.nextPlanAt, next > begun { return .after(next - begun) }
+        // The release of the namespace lists all keys again.
+        if try await backend.state.read({ try $0.namespacesHeldByImport() }).contains(namespace) { return .done }
         // Taken before the state is read, so that a step that ends meanwhile is not repeated.
         let busy = planned.withLock { Set($0.keys.filter { $0.key.namespace == namespace }) }
         let status = try await status(of: namespace)

@@ -172,7 +172,8 @@ package final class SourceController: Controller {
                     known[key]?.version == version
                     ? known[key] : (try? view.get(SourceStore.records, key)).map { (version, $0.value) }
             }
-            let sources: [Source] = current.values.map(\.source)
+            let held: Set<String> = try view.namespacesHeldByImport()
+            let sources: [Source] = current.filter { !held.contains($0.key.namespace) }.map(\.value.source)
             let deployments: [Deployment] = sources.flatMap(\.deployments)
             state.withLock { [current] in ($0.decoded, $0.apps) = (current, Set(deployments.map(\.app))) }
             let waiting: [Deployment] = deployments.filter { $0.head != $0.attempted || $0.failure != nil }

@@ -18,6 +18,7 @@ extension Change {
         case .changeAlerts, .answerAlert, .switchAlertRule, .recordActs: true
         case .recordScalingFault: true
         case .stageFile: false
+        case .importState(let change): if case .abandon = change.step { true } else { false }
         case .changeRecords(let change):
             // The removal of a custom resource also writes an entry for watches.
             change.items.allSatisfy { $0.value == nil }

@@ -113,6 +113,8 @@ struct DatabaseResources: Sendable {
     /// Records a rejected spec in `status.error`. Other failures are tried again.
     private func deploy(_ resource: Resource, _ body: (DatabaseSpec) async throws -> Void) async throws {
         let key: ObjectKey = ObjectKey(namespace: resource.namespace ?? "", name: resource.name)
+        // A deploy would start the app before a cluster restore has brought its data back.
+        if try await backend.state.read({ try $0.namespacesHeldByImport() }).contains(key.namespace) { return }
         let spec: JSONValue = resource.content["spec"] ?? [:]
         var fault: JSONValue = .null
         do { try await body(try JSON.decode(DatabaseSpec.self, from: Data(spec.jsonText.utf8))) } catch let problem

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
+internal import GRDB
+internal import Model
+
+// Reduces a draft to some apps, and cuts their ties to the originals, which may still run in the same cluster.
+extension ImportEditor {
+    func selectCopy(_ apps: Set<String>, _ secrets: Set<String>, of namespace: String) throws {
+        let view: StateView = StateView(db: db)
+        for name in apps.sorted() {
+            let key: ObjectKey = ObjectKey(namespace: namespace, name: name)
+            let services: [ServiceRow] = try view.services(of: key)
+            guard !services.isEmpty else { throw Problem(.notFound, "the backup has no app `\(key)`") }
+            guard services.allSatisfy({ $0.spec.standalone == nil }) else {
+                throw Problem(
+                    .conflict, "cannot copy `\(key)` into another namespace: it is a standalone container",
+                    hint: "restore the whole cluster, or only its volumes")
+            }
+        }
+        var files: Set<FileKey> = Set(secrets.map { FileKey(.secret, $0) })
+        var mounts: Set<String> = []
+        // Earlier releases count too, so that a rollback of the copy works.
+        try db.rewriteSpecs { app, spec in
+            guard app.namespace == namespace, apps.contains(app.name) else { return }
+            files.formUnion(spec.fileKeys)
+            for case .volume(let name) in spec.mounts.map(\.source) { mounts.insert(name) }
+        }
+        let volumes: [String] = try view.volumes(namespace: namespace).map(\.key.name).filter { volume in
+            mounts.contains { ReplicaVolumes.stands($0, for: volume) }
+        }
+        for table in ImportTable.all {
+            let (column, names): (String, [String])
+            switch table.copy {
+            case .records: continue
+            case .none:
+                try db.run("DELETE FROM \(table.name)")
+                continue
+            case .app(let name): (column, names) = (name, Array(apps))
+            case .volume(let name): (column, names) = (name, volumes)
+            case .secret: (column, names) = ("name", files.filter { $0.kind == .secret }.map(\.name))
+            case .config: (column, names) = ("name", files.filter { $0.kind == .config }.map(\.name))
+            }
+            try db.run(
+                "DELETE FROM \(table.name) WHERE namespace != ? OR \(column) NOT IN (SELECT value FROM json_each(?))",
+                [namespace, try encodeText(names)])
+        }
+        try db.run(
+            """
+            DELETE FROM app_files WHERE name NOT IN (
+                SELECT name FROM secret_versions WHERE kind = 'secret' UNION SELECT name FROM configs WHERE kind = 'config')
+            """)
+    }
+
+    /// Every release is edited, so that no rollback brings a route or a backup back.
+    mutating func detachCopy(from old: String, into new: String) throws {
+        var notes: [(text: String, app: ObjectKey)] = []
+        try db.rewriteSpecs { app, spec in
+            let subject: String = "the copy of service `\(spec.name)` of `\(app)`"
+            if !spec.ports.isEmpty { notes.append(("\(subject) publishes no ports", app)) }
+            (spec.ports, spec.routes) = ([], nil)
+            var automation: ServiceAutomation = ServiceAutomation()
+            automation.autoscale = spec.automation?.autoscale
+            spec.automation = automation.normalised
+            for (place, mount) in spec.mounts.enumerated() where !mount.readOnly {
+                switch mount.source {
+                case .bind, .nfs:
+                    spec.mounts[place].readOnly = true
+                    notes.append(
+                        ("\(subject) mounts `\(mount.target)` read-only: the original has the same files", app))
+                case .volume, .tmpfs, .emptyDirectory: break
+                }
+            }
+        }
+        for (text, app) in notes { note(text, about: app) }
+        findings.notes.append(
+            "the copy has no routes, schedules, backups, standbys, git source, network policies or external services")
+        findings.notes.append(
+            "names that end in `\(ImportDraft.domain(of: old))` now end in `\(ImportDraft.domain(of: new))`; "
+                + "all other addresses and credentials are those of the original")
+        let texts: [(table: String, column: String)] = [
+            ("specs", "spec"), ("releases", "services"), ("release_notes", "given_up"), ("configs", "data"),
+            ("config_versions", "data"),
+        ]
+        for (table, column) in texts {
+            try db.run(
+                "UPDATE \(table) SET \(column) = replace(\(column), ?, ?)",
+                [ImportDraft.domain(of: old), ImportDraft.domain(of: new)])
+        }
+        for table in ImportTable.all {
+            switch table.copy {
+            case .none, .records: break
+            case .app, .volume, .secret, .config: try db.run("UPDATE \(table.name) SET namespace = ?", [new])
+            }
+        }
+    }
+}
+
+extension ImportDraft {
+    /// The end of the full DNS names in a namespace. A copy that kept it would connect to the original's database.
+    public static func domain(of namespace: String) -> String { ".\(namespace).hive.internal" }
+}
