@@ -72,7 +72,9 @@ struct Services {
         self.state = state
         self.core = core
         var effects = running.effects
-        effects.volumes = RenamedVolumes(base: effects.volumes, state: state, node: identity.id)
+        effects.volumes = IdentifiedVolumes(
+            base: RenamedVolumes(base: effects.volumes, state: state, node: identity.id), state: state,
+            node: identity.id, report: { await VolumeWatcher.report($0, to: core, log: log) })
         standbyHost = StandbyHost(
             node: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes,
             dataDirectory: configuration.dataDirectory, log: log)
@@ -263,6 +265,7 @@ struct Services {
                 stream: VolumeStream(local: volumes),
                 volumes: effects.volumes, log: log),
             restorer,
+            VolumeWatcher(node: identity.id, core: core, volumes: effects.volumes, log: log),
             VolumeBackupMaker(
                 node: identity.id, core: core, state: state, runtime: effects.runtime, volumes: effects.volumes,
                 places: BackupPlaces(seal: seal), snapshots: volumes.snapshots, log: log,

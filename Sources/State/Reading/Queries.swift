@@ -203,6 +203,11 @@ public struct StateView {
         ).map { try volume(row: $0) }
     }
 
+    public func volumes(on node: NodeID) throws -> [VolumeRow] {
+        try db.rows("SELECT * FROM volumes WHERE node = ? ORDER BY namespace, name", [node.raw])
+            .map { try volume(row: $0) }
+    }
+
     public func volume(_ key: ObjectKey) throws -> VolumeRow? {
         try db.row("SELECT * FROM volumes WHERE namespace = ? AND name = ?", [key.namespace, key.name])
             .map { try volume(row: $0) }

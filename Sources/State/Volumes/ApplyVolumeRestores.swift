@@ -59,7 +59,10 @@ extension Applier {
             if let problem = try refusal(ofRestoring: step, mayBeWhole: hasFault) { return problem }
         }
         for step in steps {
-            _ = try commit(step, origin: " from its standby")
+            let newer: VolumeBackupFile? = try takeover.copiedAt.flatMap { time in
+                try StateView(db: db).ownBackups(of: step.volume).first { $0.at > time }
+            }
+            _ = try commit(step, origin: " from its standby" + (newer.map { "; backup `\($0.path)` is newer" } ?? ""))
             try editData(of: step.volume) { ($0.disk, $0.fault) = (.unlabelled, nil) }
             if let time = takeover.copiedAt { try keepBackups(of: step.volume, after: time) }
         }

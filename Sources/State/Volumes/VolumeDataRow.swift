@@ -46,6 +46,11 @@ public struct VolumeDataRow: Hashable, Sendable {
         self.isFresh = isFresh
     }
 
+    /// The last report of the volume's node; nil if it has yet to report.
+    public var finding: RecordVolumeData.Finding? {
+        fault.map { .lost(fault: $0) } ?? (disk == .labelled ? .found(id: id) : nil)
+    }
+
     /// - Parameter stored: what the volume's node has on its disk.
     public func verdict(on stored: StoredData?) -> Verdict {
         if fault == .imported { return .lost(.imported) }

@@ -45,11 +45,12 @@ struct ProjectVolumes: Sendable {
                 uses.append(
                     Use(
                         path: PathText.clean(source), service: services[service.name] ?? "", target: mount.target,
-                        isVoid: isVoid))
+                        isVoid: isVoid, place: mount.place))
             }
         }
         let paths = PathNames(app: app, directory: project.directory)
         keepNames(uses, paths, ground)
+        keepShortNames(uses, paths, ground)
         // Version 0.2.0 had volumes only for empty directories. They come first, so that they keep their names.
         name(uses.filter(\.isVoid), paths)
         name(uses, paths)
@@ -179,6 +180,7 @@ extension ProjectVolumes {
         var service: String
         var target: String
         var isVoid: Bool
+        var place: Place
     }
 
     /// `shop-data` and `shop-postgres-data` of `./postgres/data`.
@@ -218,6 +220,28 @@ extension ProjectVolumes {
             ofPaths[use.path] = names.former(use.path).first {
                 $0 != names.short(use.path) && ground.volumes.contains($0) && !taken.contains($0)
             }
+        }
+    }
+
+    /// A volume got its short name while one path had it, and a later path with the same last name got a long one. Without a
+    /// release, as after `down`, the volume belongs to the only path that has no volume yet.
+    private mutating func keepShortNames(_ uses: [Use], _ names: PathNames, _ ground: ProjectPlan.Ground) {
+        let groups: [String: [Use]] = Dictionary(grouping: uses.filter { ofPaths[$0.path] == nil }) {
+            names.short($0.path)
+        }
+        let taken: Set<String> = Set(self.names.values).union(ofPaths.values)
+        for (short, group) in groups.sorted(by: { $0.key < $1.key })
+        where ground.volumes.contains(short) && !taken.contains(short) {
+            let paths: [String] = Set(group.map(\.path)).sorted()
+            if paths.count == 1 { ofPaths[paths[0]] = short }
+            // Version 0.2.0 gave the name to the only empty directory, and `name` does so, too.
+            guard paths.count > 1, Set(group.filter(\.isVoid).map(\.path)).count != 1 else { continue }
+            let renames: [String] = paths.map { "`hivemind volume rename \(short) \(names.long($0))` for `\($0)`" }
+            findings.append(
+                KeyFinding(
+                    .refused, nil, "volumes",
+                    "the existing volume `\(short)` may hold the data of several mounted directories; give it to one "
+                        + "of them, or delete it: \(renames.joined(separator: ", or "))", at: group[0].place))
         }
     }
 

@@ -13,11 +13,15 @@ package enum DeclarationWatch {
     /// - Parameter isStrict: a failed declaration is an error instead of a warning.
     package static func wait(for app: ObjectKey, isStrict: Bool, _ client: Client, _ output: Output) async throws {
         let own: [DeclarationView] = try await settled(app, client, output.terminal)
-        for view in own where isStrict && view.state != .failed {
+        for view in own where view.state != .failed {
+            if let reason = view.reason {
+                output.note("warning: \(reason.message.printable)\nhint: \((reason.hint ?? "").printable)")
+            }
+            guard isStrict, view.reason == nil else { continue }
             let state: String = view.state == .waiting ? "starts when a task uses the volume" : "is active"
             output.note("\(view.id) \(state)".printable)
         }
-        let failures: [Reason] = own.compactMap(\.reason)
+        let failures: [Reason] = own.filter { $0.state == .failed }.compactMap(\.reason)
         for reason in failures.dropFirst(isStrict ? 1 : 0) { output.note("warning: \(reason.message.printable)") }
         guard isStrict, let first = failures.first else { return }
         throw CLIError(

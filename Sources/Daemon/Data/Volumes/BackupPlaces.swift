@@ -44,11 +44,11 @@ package struct BackupPlaces: Sendable {
     }
 
     /// Newest first.
-    /// - Parameter anyName: also the backups of the other volumes of the namespace.
+    /// - Parameter start: what their names start with; nil for the backups that are named after the volume.
     package func files(
-        of volume: ObjectKey, in place: String, _ bucket: BucketAccess?, anyName: Bool = false
+        of volume: ObjectKey, in place: String, _ bucket: BucketAccess?, start: String? = nil
     ) async throws -> [VolumeBackupFile] {
-        let start = anyName ? "\(volume.namespace)." : VolumeBackupPlan.nameStart(volume)
+        let start = start ?? VolumeBackupPlan.nameStart(volume)
         let found: [(name: String, bytes: Int64)]
         if let repository = try await repository(place, bucket, volume) {
             found = try await repository.snapshots().map { ($0.name, $0.bytes) }
@@ -58,10 +58,8 @@ package struct BackupPlaces: Sendable {
             found = try await VolumeFile.list(start, in: place)
         }
         return found.compactMap { file in
-            guard file.name.hasPrefix(start), let owner = VolumeBackupPlan.volume(ofFile: file.name),
-                let at = VolumeBackupPlan.time(ofFile: file.name, owner)
-            else { return nil }
-            return VolumeBackupFile(at: at, path: "\(place)/\(file.name)", node: "", bytes: file.bytes)
+            guard file.name.hasPrefix(start) else { return nil }
+            return VolumeBackupPlan.file(at: "\(place)/\(file.name)", bytes: file.bytes)?.file
         }.sorted { $0.at > $1.at }
     }
 

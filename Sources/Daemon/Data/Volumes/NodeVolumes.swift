@@ -36,7 +36,8 @@ package struct NodeVolumes: Sendable {
     package func facts(of call: VolumesCall) async throws -> [VolumeFacts] {
         var facts: [VolumeFacts] = []
         for key in call.keys {
-            let path = try await volumes.ensure(key).path
+            let path: String
+            do { path = try await volumes.ensure(key).path } catch is LostData { continue }
             facts.append(
                 VolumeFacts(
                     key: key, path: path, usedBytes: call.isMeasured ? try await volumes.usedBytes(key) : nil,
@@ -55,16 +56,26 @@ package struct NodeVolumes: Sendable {
         switch purpose {
         case .read, .copy, .changes:
             return try await snapshots.reading.open(key, purpose)
-        case .write:
-            let session = try await runtime.openFiles(below: try await volumes.stage(key), .write)
-            return VolumeReplacement(session) {
-                // Somebody may have started it meanwhile: a running container keeps the files it has.
-                try await state.read { try $0.checkUnused(key) }
-                try await volumes.replaceByStaged(key)
-            } discard: { [volumes] in
-                // Else the next copy or the end of the volume does it.
-                try? await volumes.discardStaged(key)
-            }
+        case .write: return try await replaceFiles(of: key, data: nil)
+        }
+    }
+
+    /// A session that takes the files that replace those of a volume.
+    /// - Parameter data: the data that they continue; nil for new data.
+    func replaceFiles(of key: ObjectKey, data: DataID?) async throws -> any ContainerSession {
+        // The directory of a lost volume may hold other data.
+        _ = try await volumes.ensure(key)
+        let session = try await runtime.openFiles(below: try await volumes.stage(key), .write)
+        return VolumeReplacement(session) {
+            // Somebody may have started it meanwhile: a running container keeps the files it has.
+            try await state.read { try $0.checkUnused(key) }
+            try await volumes.replaceByStaged(
+                key, as: try await state.read { try $0.label(replacing: key, with: data) })
+            // This reports the ID to the cluster.
+            _ = try await volumes.ensure(key)
+        } discard: { [volumes] in
+            // Else the next copy or the end of the volume does it.
+            try? await volumes.discardStaged(key)
         }
     }
 

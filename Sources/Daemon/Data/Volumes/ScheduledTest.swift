@@ -45,7 +45,7 @@ struct ScheduledTest: Sendable {
         let (key, rule): (ObjectKey, VolumeBackupRule) = (row.volume, row.rule)
         do {
             let found: [VolumeBackupFile] = try await places.files(
-                of: key, in: rule.directory, rule.bucket, anyName: true)
+                of: key, in: rule.directory, rule.bucket, start: "\(key.namespace).")
             let present: Set<String> = Set(found.map(\.path))
             let missing: [VolumeBackupFile] = files.filter { !present.contains($0.path) }
             if let first = missing.first {

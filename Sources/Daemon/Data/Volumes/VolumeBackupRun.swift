@@ -32,11 +32,13 @@ struct VolumeBackupRun: Sendable {
         _ key: ObjectKey, _ order: VolumeBackupOrder, at time: Timestamp, count: @Sendable (Int) -> Void = { _ in }
     ) async throws -> VolumeBackupOutcome {
         try await permit()
+        let data: DataID? = try await dataID(of: key)
         // One that is too large to be measured in time is tried.
         let size = try? await volumes.usedBytes(key)
         if !VolumeBackupOrder.isSealed(order.directory) { try await checkRoom(for: key, size, in: order.directory) }
         // Before anything runs in the app: a place that denies is no reason to disturb it.
-        let file = try await places.begin(VolumeBackupPlan.fileName(key, at: time), of: key, order, size: size)
+        let file = try await places.begin(
+            VolumeBackupPlan.fileName(key, at: time, data: data), of: key, order, size: size)
         var result: Result<Written, any Error>
         var fault: Reason?
         do {
@@ -63,11 +65,17 @@ struct VolumeBackupRun: Sendable {
         do {
             let written = try result.get()
             let level = try await state.read { try $0.meta().level }
+            // Files that vanished while they were read must not pass for a backup.
+            guard try await dataID(of: key) == data || data == nil else {
+                throw Problem(
+                    .conflict, "the data of volume `\(key)` was replaced during the backup", hint: "run it again")
+            }
             try await file.finish()
             var outcome = VolumeBackupOutcome(
                 file: VolumeBackupFile(
                     at: time, path: file.path, node: node.name, bytes: written.bytes, sha256: written.digest),
                 reason: fault ?? written.source?.fault.map(Self.kept))
+            outcome.file.dataId = data
             outcome.consistency = written.source?.consistency
             if level >= .level7 { outcome.file.isConsistent = outcome.consistency?.isConsistent }
             return outcome
@@ -75,6 +83,12 @@ struct VolumeBackupRun: Sendable {
             await file.discard()
             throw error
         }
+    }
+
+    /// - Throws: if the volume is lost or no longer on this node.
+    private func dataID(of key: ObjectKey) async throws -> DataID? {
+        try await state.read { try $0.checkHome(of: key, is: node.id) }
+        return try await volumes.ensure(key).dataId
     }
 
     /// An inconsistent backup is better than none, so it is kept and reported.

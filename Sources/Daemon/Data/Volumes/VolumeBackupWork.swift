@@ -26,6 +26,8 @@ package enum VolumeBackupCall: Codable, Sendable {
     case search(ObjectKey, place: String, BucketAccess?)
     /// A session that makes the node the home of a volume that is lost or absent.
     case recover(ObjectKey, RecoverySource)
+    /// The backups of one body of data in one place, whatever volume they are named after. Needs feature level 7.
+    case find(ObjectKey, data: DataID, place: String, BucketAccess?)
     /// A session that gives the files of the volume as a tar stream: see `VolumeSnapshots.stream`. Needs feature level 7.
     case stream(ObjectKey, freeze: Bool?)
 }
@@ -47,6 +49,10 @@ package struct BackupSource: Codable, Sendable {
     package var node: NodeID?
     /// A newer backup that cannot be read.
     package var skipped: VolumeBackupFile?
+    /// The ID that the volume gets; nil for new data.
+    package var continues: DataID?
+    /// See `VolumeRestoreOutcome.others`.
+    package var others: [VolumeBackupFile]?
 
     package init(
         file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil, skipped: VolumeBackupFile? = nil
@@ -95,6 +101,9 @@ package struct VolumeBackupWork: Sendable {
         case .stream(let key, let freeze): return .session(try await local.snapshots.stream(key, freeze: freeze))
         case .look(let key): return .seen(try await look(key))
         case .search(let key, let place, let bucket): return .seen([try await search(key, in: place, bucket)])
+        case .find(let key, let data, let place, let bucket):
+            let all: [VolumeBackupFile] = try await places.files(of: key, in: place, bucket, start: "")
+            return .seen([SeenBackups(place: place, files: all.filter { $0.dataId == data })])
         case .recover(let key, .input): return .session(try await local.restorer.open(key))
         case .recover(let key, .backup(let source)): return .session(restore(key, source, isRecovery: true))
         case .recover(let key, .empty):
@@ -124,14 +133,18 @@ package struct VolumeBackupWork: Sendable {
     private func restore(_ key: ObjectKey, _ source: BackupSource, isRecovery: Bool = false) -> any ContainerSession {
         VolumeWork { count in
             // First, so that closing it also ends a recovery whose backup cannot be opened.
-            let sink = try await isRecovery ? local.restorer.open(key) : local.openVolume(key, .write)
+            let sink =
+                try await isRecovery
+                ? local.restorer.open(key, data: source.continues) : local.replaceFiles(of: key, data: source.continues)
             let reading: BackupReading
             do { reading = try await open(key, source) } catch {
                 await sink.close()
                 throw error
             }
             try await VolumeStream.pour(key, reading, from: "the backup location", into: sink, count: count)
-            return try Self.text(VolumeRestoreOutcome(file: source.file, skipped: source.skipped))
+            var outcome: VolumeRestoreOutcome = VolumeRestoreOutcome(file: source.file, skipped: source.skipped)
+            outcome.others = source.others
+            return try Self.text(outcome)
         }
     }
 
@@ -166,7 +179,8 @@ package struct VolumeBackupWork: Sendable {
         do {
             let own = try await files(of: key, in: place, bucket)
             guard own.isEmpty else { return SeenBackups(place: place, files: own) }
-            return SeenBackups(place: place, files: try await places.files(of: key, in: place, bucket, anyName: true))
+            let all = try await places.files(of: key, in: place, bucket, start: "\(key.namespace).")
+            return SeenBackups(place: place, files: all)
         } catch { return SeenBackups(place: place, files: [], fault: VolumeCopy.fault(error)) }
     }
 
@@ -176,7 +190,7 @@ package struct VolumeBackupWork: Sendable {
         let known = Set(try await state.read { try $0.knownBackups(of: key) }.filter { $0.place == place }.map(\.path))
         let start = "\(place)/\(VolumeBackupPlan.nameStart(key))"
         let isRenamed = known.contains { !$0.hasPrefix(start) }
-        return try await places.files(of: key, in: place, bucket, anyName: isRenamed).filter {
+        return try await places.files(of: key, in: place, bucket, start: isRenamed ? "\(key.namespace)." : nil).filter {
             $0.path.hasPrefix(start) || known.contains($0.path)
         }
     }

@@ -38,18 +38,27 @@ package final class VolumeRestorer: Service {
     // MARK: - Restores
 
     /// A session that takes a tar stream. When it ends with 0, the volume is on this node.
-    func open(_ key: ObjectKey) async throws -> any ContainerSession {
+    /// - Parameter data: the data that the files continue; nil for new data.
+    func open(_ key: ObjectKey, data: DataID? = nil) async throws -> any ContainerSession {
         try await claim(key)
-        let files: any ContainerSession
-        do { files = try await runtime.openFiles(below: try await volumes.stage(key), .write) } catch {
+        let files: any ContainerSession, label: DataLabel?
+        do {
+            label = try await prepare(key, data: data)
+            files = try await runtime.openFiles(below: try await volumes.stage(key), .write)
+        } catch {
             await abandon(key)
             throw error
         }
         let isOver = Flag()
         return VolumeReplacement(files) { [self] in
             try await checkNeedsHome(key)
-            try await volumes.replaceByStaged(key)
-            try await propose(.commit, key)
+            guard label == nil ? true : try await volumes.inspect(key)?.hasFiles != true else {
+                throw Problem(
+                    .conflict, "files appeared in the directory of volume `\(key)` during the restore; they were kept",
+                    hint: "check them with `hivemind volume info \(key.name)`, or run the restore again")
+            }
+            try await volumes.replaceByStaged(key, as: label)
+            try await propose(.commit, key, data: label?.id)
             if isOver.raise() { release(key) }
         } discard: { [self] in
             if isOver.raise() { await abandon(key) }
@@ -60,14 +69,38 @@ package final class VolumeRestorer: Service {
     func startEmpty(_ key: ObjectKey) async throws {
         try await claim(key)
         do {
-            try await volumes.delete(key)
-            _ = try await volumes.ensure(key)
-            try await propose(.commit, key)
+            let label: DataLabel? = try await prepare(key, data: nil)
+            if let label {
+                // An empty disk that is mounted there stays.
+                _ = try await volumes.deleteCopy(of: key)
+                try await volumes.label(key, as: label)
+            } else {
+                try await volumes.delete(key)
+                _ = try await volumes.ensure(key)
+            }
+            try await propose(.commit, key, data: label?.id)
         } catch {
             await abandon(key)
             throw error
         }
         release(key)
+    }
+
+    /// Keeps the files that this node has under the volume's name as an old copy: nobody knows whether they exist elsewhere.
+    /// - Returns: the label of the new files; nil below feature level 7.
+    private func prepare(_ key: ObjectKey, data: DataID?) async throws -> DataLabel? {
+        guard let label = try await core.state.read({ try $0.label(replacing: key, with: data) }) else { return nil }
+        guard try await volumes.inspect(key)?.hasFiles == true else { return label }
+        let directories: [ObjectKey] = try await volumes.list()
+        let name: String = try await core.state.read { view in
+            try OldCopyName.make(for: key.name, at: Clock.now()) { name in
+                let other: ObjectKey = ObjectKey(namespace: key.namespace, name: name)
+                return try directories.contains(other) || view.volume(other) != nil || view.formerVolume(other) != nil
+            }
+        }
+        try await volumes.setAside(key, as: name)
+        try await record(ObjectKey(namespace: key.namespace, name: name))
+        return label
     }
 
     private final class Flag: Sendable {
@@ -91,7 +124,7 @@ package final class VolumeRestorer: Service {
     private func checkNeedsHome(_ key: ObjectKey) async throws {
         guard try await !core.state.read({ try $0.needsHome(key) }) else { return }
         throw Problem(
-            .conflict, "the node of volume `\(key)` is up again; the volume's files were not changed",
+            .conflict, "the node or the data of volume `\(key)` is back; the volume's files were not changed",
             hint: "to replace them, run the restore again with --stop")
     }
 
@@ -119,9 +152,10 @@ package final class VolumeRestorer: Service {
         release(key)
     }
 
-    private func propose(_ step: RestoreVolume.Step, _ key: ObjectKey) async throws {
+    private func propose(_ step: RestoreVolume.Step, _ key: ObjectKey, data: DataID? = nil) async throws {
         try await core.propose(
-            .restoreVolume(RestoreVolume(volume: key, node: node, step: step)), as: .duty("volume restores"),
+            .restoreVolume(RestoreVolume(volume: key, node: node, step: step, dataId: data)),
+            as: .duty("volume restores"),
             deadline: Self.deadline)
     }
 

@@ -52,6 +52,7 @@ struct VolumeFailover: AsyncParsableCommand {
         }
         if before.status.ageSeconds != nil {
             Self.warn(before, output.terminal)
+            try await Self.warnOfNewerBackups(before, client, output.terminal)
             try output.terminal.confirm(
                 "replace \(names) with the copy on `\(node)`, which is \(before.status.ageText)", yes: yes)
         }
@@ -94,11 +95,23 @@ struct VolumeFailover: AsyncParsableCommand {
         return false
     }
 
+    private static func warnOfNewerBackups(_ standby: StandbyView, _ client: Client, _ terminal: Terminal) async throws
+    {
+        guard let copied = standby.status.copiedAt else { return }
+        for volume in try await client.call(VolumeAPI.list).value.items
+        where volume.namespace == standby.namespace && standby.group.contains(volume.name) {
+            guard let time = volume.lastBackupAt, time > copied else { continue }
+            terminal.note(
+                "warning: volume `\(volume.name)` has a backup from \(time), which is newer than the copy\n"
+                    + "hint: to use it instead: hivemind volume restore \(volume.name) --from latest")
+        }
+    }
+
     /// Also printed with --yes and --dry-run, which skip the question.
     private static func warn(_ standby: StandbyView, _ terminal: Terminal) {
         let node: String = standby.source ?? ""
         terminal.note(
-            "warning: node `\(node)` is down, and the copy is \(standby.status.ageText); the apps start without later writes"
+            "warning: node `\(node)` is down or has lost the data, and the copy is \(standby.status.ageText); the apps start without later writes"
         )
         // An automatic failover waits for the lease of the lost node, which stops its apps.
         if standby.status.failover == "auto", standby.status.state == .failingOver { return }

@@ -38,6 +38,7 @@ package struct VolumeInfo: AsyncParsableCommand {
         block.add("node", volume.node)
         block.add("lost", volume.oldCopyOf == nil ? volume.lost?.message : nil)
         block.add("hint", volume.oldCopyOf == nil ? volume.lost?.hint : nil)
+        block.add("data ID", volume.dataId?.raw)
         block.add("old copy of", volume.oldCopyOf)
         volume.standby?.describe(in: &block)
         block.add("path", volume.path)

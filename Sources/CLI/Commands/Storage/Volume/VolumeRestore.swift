@@ -69,7 +69,7 @@ struct VolumeRestore: AsyncParsableCommand {
             if let lost = before?.lost {
                 terminal.note("note: \(lost.message.printable)")
                 let question =
-                    empty ? "recreate volume `\(name)` without its data" : "restore volume `\(name)` on another node"
+                    empty ? "recreate volume `\(name)` without its data" : "restore the lost volume `\(name)`"
                 try terminal.confirm(question, yes: yes)
             }
             do { outcome = try await copy(name, request, client, output, isInPlace: false) } catch let error as CLIError
@@ -84,18 +84,34 @@ struct VolumeRestore: AsyncParsableCommand {
                 "warning: skipped the newer backup `\(skipped.path.printable)` from \(skipped.at), which cannot "
                     + "be read")
         }
+        if let outcome { Self.warn(of: outcome, before: before, name, terminal) }
         try output.show(json: after.body, names: [name]) { _ in
             let place = after.value.node == before?.node ? "" : " on node `\(after.value.node)`"
             guard !empty else { return "volume `\(name)` recreated empty\(place)\n" }
-            let made = outcome.flatMap {
-                $0.file.at.milliseconds > 0 ? Format.age($0.file.at, now: terminal.now()) : nil
-            }
+            let time: Timestamp? = outcome.flatMap { $0.file.at.milliseconds > 0 ? $0.file.at : nil }
+            let made: String? = time.map { ", backed up \(Format.age($0, now: terminal.now()) ?? "0s") ago (\($0))" }
             return "volume `\(name)` restored\(place) from `\(outcome?.file.path ?? file ?? request.from)`"
-                + (made.map { ", backed up \($0) ago" } ?? "") + "\n"
+                + (made ?? "") + "\n"
         }
         if before?.lost != nil { try await awaitApps(of: after.value, client, terminal) }
         if from != nil, before == nil || before?.lost != nil { await noteSchedules(of: name, client, terminal) }
         output.next("volume info \(name)")
+    }
+
+    /// One name may have stood for several bodies of data, and the user may have meant another one.
+    private static func warn(
+        of outcome: VolumeRestoreOutcome, before: VolumeView?, _ name: String, _ terminal: Terminal
+    ) {
+        if let old = before?.dataId, let chosen = outcome.file.dataId, chosen != old {
+            terminal.note("note: the backup is of other data (ID \(chosen)) than volume `\(name)` had (ID \(old))")
+        }
+        for other in outcome.others ?? [] {
+            let kind: String = other.dataId.map { "other data (ID \($0))" } ?? "unknown data, without an ID,"
+            terminal.note(
+                "warning: `\(other.place.printable)` also holds backups of \(kind) under this name; the newest is "
+                    + "from \(other.at)\nhint: to restore that one: hivemind volume restore \(name) --from "
+                    + "\(other.path.printable) --stop")
+        }
     }
 
     private func request(_ name: String) throws(CLIError) -> VolumeRestoreRequest {

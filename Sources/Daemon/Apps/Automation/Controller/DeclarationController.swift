@@ -107,7 +107,7 @@ package final class DeclarationController: Controller {
         let status = try await backend.state.read { try DeclarationStatus($0, namespace: nil, now: now) }
         var seen: Set<ObjectKey> = []
         return status.items.map(\.view).compactMap { (view: DeclarationView) -> Alert? in
-            guard let app = view.app, let reason = view.reason,
+            guard view.state == .failed, let app = view.app, let reason = view.reason,
                 seen.insert(ObjectKey(namespace: view.namespace, name: app)).inserted
             else { return nil }
             return Alert(

@@ -57,7 +57,12 @@ struct DeclarationStatus: Sendable {
                         .waiting, "\(view.id) has no copy, because there is no other node",
                         hint: "the copy starts when a second node joins; until then, only a backup protects the data"))
             case .active: status.notes.append("\(view.id) is active")
-            case .waiting: status.notes.append("\(view.id) starts when a task uses the volume")
+            case .waiting:
+                if let reason = view.reason {
+                    status.warnings.append(reason)
+                } else {
+                    status.notes.append("\(view.id) starts when a task uses the volume")
+                }
             }
         }
         return status

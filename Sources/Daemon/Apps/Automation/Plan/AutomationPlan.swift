@@ -26,8 +26,11 @@ package struct AutomationPlan: Sendable {
     package var declarations: [Declaration] = []
     /// All declared objects, and those of users that have the identity of a declaration.
     package var existing: [DeclarationID: ExistingObject] = [:]
-    /// Volumes without a node. They have no data yet, and no node can check their backup target.
+    /// Volumes without a node or without their data. No node can check their backup target.
     package var unplacedVolumes: Set<ObjectKey> = []
+
+    /// Why a suspended backup rule waits for a restore of its volume, from feature level 7 on.
+    package var waitingBackups: [DeclarationID: Reason] = [:]
 
     package init() {}
 
@@ -43,7 +46,9 @@ package struct AutomationPlan: Sendable {
             }
             owners[wanted.id] = wanted.app
             let (state, step): (DeclarationView.State, Step?) = next(for: wanted, now: now)
-            items.append(Item(view: DeclarationView(wanted.id, app: wanted.app.name, state: state), step: step))
+            let reason: Reason? = state == .waiting ? waitingBackups[wanted.id] : nil
+            items.append(
+                Item(view: DeclarationView(wanted.id, app: wanted.app.name, state: state, reason: reason), step: step))
         }
         let orphans: [DeclarationID] = existing.filter { $0.value.settings.isDeclared && owners[$0.key] == nil }
             .keys.sorted { ($0.key, $0.description) < ($1.key, $1.description) }
@@ -62,8 +67,8 @@ package struct AutomationPlan: Sendable {
         }
         if let object, object.settings.isDeclared {
             // A new rule does not count the backups of the deleted volume, so it does not prune them.
-            if object.isPaused { return (.pending, .remove) }
-            if wanted.isMet(by: object.settings) { return (.active, nil) }
+            if object.isPaused, waitingBackups[wanted.id] == nil { return (.pending, .remove) }
+            if wanted.isMet(by: object.settings) { return (object.isPaused ? .waiting : .active, nil) }
         }
         if wanted.id.kind != .autoscale, unplacedVolumes.contains(wanted.id.key) { return (.waiting, nil) }
         return (.pending, .put(wanted.settings))

@@ -2,6 +2,7 @@
 internal import APIModel
 package import FeatureAPI
 package import Model
+internal import Orchestrator
 internal import StandbyPlan
 package import Store
 
@@ -23,8 +24,13 @@ extension AutomationPlan {
             for var item in Declaration.all(of: service, in: app, nodeNumbers: nodeNumbers) {
                 item.isServiceStopped = isStopped
                 plan.declarations.append(item)
-                if [.backup, .standby].contains(item.id.kind), try view.volume(item.id.key)?.node == nil {
-                    plan.unplacedVolumes.insert(item.id.key)
+                guard [.backup, .standby].contains(item.id.kind) else { continue }
+                let volume: VolumeRow? = try view.volume(item.id.key)
+                if volume?.home ?? .noData == .noData { plan.unplacedVolumes.insert(item.id.key) }
+                if volume?.data != nil, item.id.kind == .backup, let place = item.id.part,
+                    let row = try view.volumeBackup(of: item.id.key, to: place), row.nextAt == nil
+                {
+                    plan.waitingBackups[item.id] = VolumeBackupPlan.waiting(item.id.key, in: place)
                 }
             }
         }

@@ -116,14 +116,31 @@ extension NodeBackend {
         let (before, hasSeveral) = try await state.read {
             (try $0.volumeBackups(of: key).map(\.rule), try $0.meta().level >= .level6)
         }
+        let isWaiting: Bool = try await waitsForRestore(key, rule, on: node)
         let (index, effect) = try await write(
             .putVolumeBackup(
                 PutVolumeBackup(
-                    volume: key, rule: rule, zoneRule: zone.description, nextAt: isFirstNow ? Clock.now() : next,
+                    volume: key, rule: rule, zoneRule: zone.description,
+                    nextAt: isWaiting ? nil : isFirstNow ? Clock.now() : next,
                     place: hasSeveral ? rule.directory : nil)))
         var view = try await volumeBackups(key, looks: false, to: rule.directory)
         view.replaced = before.first { !hasSeveral || $0.directory == rule.directory }
         return Written(value: view, created: effect == .created, index: index)
+    }
+
+    /// Whether a declared schedule would start on a new volume whose earlier data is in the target, as after `down --volumes`
+    /// or on a new cluster. Nobody has decided yet that the empty volume takes the place of that data.
+    private func waitsForRestore(_ key: ObjectKey, _ rule: VolumeBackupRule, on node: NodeRow) async throws -> Bool {
+        let fresh: DataID? = try await state.read { view in
+            guard rule.declared == true, let data = try view.volume(key)?.data, data.isFresh,
+                try view.volumeBackup(of: key, to: rule.directory)?.nextAt == nil, try view.ownBackups(of: key).isEmpty
+            else { return nil }
+            return data.id
+        }
+        guard let fresh else { return false }
+        let files: [VolumeBackupFile] = try await listed(.search(key, place: rule.directory, rule.bucket), on: node)
+            .flatMap(\.files).filter { VolumeBackupPlan.file(at: $0.path)?.volume == key }
+        return !files.isEmpty && !files.contains { $0.dataId == fresh }
     }
 
     /// The files stay.

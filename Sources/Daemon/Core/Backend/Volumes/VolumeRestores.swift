@@ -16,8 +16,48 @@ extension NodeBackend {
         _ key: ObjectKey, _ request: VolumeRestoreRequest
     ) async throws -> (any ContainerSession, node: String) {
         try await catchUp()
+        if request.test != true { try await permit(toOverwrite: key) }
+        return try await startRestore(key, request)
+    }
+
+    /// Runs a restore for the cluster itself, which may also restore the volume of a database.
+    /// - Parameter progress: gets the number of bytes that have been read.
+    /// - Returns: nil for an empty volume.
+    package func completeRestore(
+        _ key: ObjectKey, _ request: VolumeRestoreRequest, progress: @Sendable (Int64) async -> Void = { _ in }
+    ) async throws -> VolumeRestoreOutcome? {
+        try await catchUp()
+        let session: any ContainerSession = try await startRestore(key, request).0
+        var (rest, outcome): ([UInt8], VolumeRestoreOutcome?) = ([], nil)
+        do {
+            while let output = try await session.read() {
+                if output == .ended(code: 0) {
+                    await session.close()
+                    try await catchUp()
+                    return outcome
+                }
+                guard case .output(let bytes) = output else { continue }
+                rest += bytes
+                while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+                    if let count = Int64(String(decoding: rest[..<end], as: UTF8.self)) {
+                        await progress(count)
+                    } else {
+                        outcome = try JSON.decode(VolumeRestoreOutcome.self, from: Data(rest[..<end]))
+                    }
+                    rest.removeSubrange(...end)
+                }
+            }
+            throw Problem(.conflict, "the restore of volume `\(key)` was interrupted", hint: "run it again")
+        } catch {
+            await session.close()
+            throw error
+        }
+    }
+
+    private func startRestore(
+        _ key: ObjectKey, _ request: VolumeRestoreRequest
+    ) async throws -> (any ContainerSession, node: String) {
         let isTest = request.test == true
-        if !isTest { try await permit(toOverwrite: key) }
         let (needsHome, exists, level) = try await state.read {
             (try $0.needsHome(key), try $0.volume(key) != nil, try $0.meta().level)
         }
@@ -30,8 +70,14 @@ extension NodeBackend {
             let source: RecoverySource = request.from == VolumeRestoreRequest.input ? .input : .empty
             return (try await open(.recover(key, source), of: key, on: node, BucketUse()), node.name)
         }
-        let source: BackupSource, use: BucketUse
-        do { (source, use) = try await backupSource(of: request, for: key, on: node, exists: exists) } catch {
+        var source: BackupSource
+        let use: BucketUse
+        do {
+            (source, use) = try await backupSource(of: request, for: key, on: node, exists: exists)
+            source.continues = try await state.read { [file = source.file] in
+                try VolumeRecovery.continuedData(of: file, into: key, in: $0)
+            }
+        } catch {
             let abandon = Change.restoreVolume(RestoreVolume(volume: key, node: node.id, step: .abandon))
             await note(needsHome ? abandon : nil, of: key)
             throw error
@@ -91,7 +137,7 @@ extension NodeBackend {
         let (own, now) = (identity.id, Clock.now())
         let node = try await state.read { view in
             // A path is one of the node that answers, and a new volume is created there.
-            let isLost = try view.volume(key)?.node != nil
+            let isLost = try view.volume(key)?.home != nil
             let preferred = isLost && !request.from.hasPrefix("/") ? nil : own
             return try VolumeRecovery.target(for: key, preferred: preferred, in: view, now: now) ?? view.node(own)
         }
@@ -115,12 +161,27 @@ extension NodeBackend {
                 try view.meta().level
             )
         }
-        func source(_ file: VolumeBackupFile, _ use: BucketUse, skipped: VolumeBackupFile? = nil) -> BackupSource {
+        func source(
+            _ file: VolumeBackupFile, _ use: BucketUse, skipped: VolumeBackupFile? = nil, among: [VolumeBackupFile] = []
+        ) -> BackupSource {
             // A directory of a node that is gone may be a share that this node has, too.
             let owner = file.isRemote ? nil : ready.first { $0.name == file.node && $0.id != node.id }
-            return BackupSource(file: file, bucket: use.access, node: owner?.id, skipped: skipped)
+            var source = BackupSource(file: file, bucket: use.access, node: owner?.id, skipped: skipped)
+            let others: [VolumeBackupFile] = VolumeRecovery.others(than: file, among: among)
+            if !others.isEmpty { source.others = others }
+            return source
         }
-        let search = BackupSearch(volume: key, node: node.name, ready: Set(ready.map(\.name)))
+        let (data, isWaiting): (DataID?, Bool) = try await state.read { view in
+            let data: VolumeDataRow? = try view.volume(key)?.data
+            let isSuspended: Bool = try view.volumeBackups(of: key).contains { $0.nextAt == nil }
+            return (data?.id, data?.isFresh == true && isSuspended && request.test != true)
+        }
+        let search = BackupSearch(
+            volume: key, node: node.name, ready: Set(ready.map(\.name)), data: data, isWaiting: isWaiting)
+        if let id = request.dataId {
+            let (file, use) = try await newestBackup(of: id, request, for: key, on: node, known: all)
+            return (source(file, use), use)
+        }
         if request.from == VolumeRestoreRequest.latest {
             var seen = try await listed(.look(key), on: node)
             // The request brings other credentials, which may open what the remembered ones did not.
@@ -131,9 +192,11 @@ extension NodeBackend {
             }
             let (known, unreadable) = await confirmed(own, of: key, besides: seen, on: node, among: ready)
             let (file, newer) = try search.latest(known: known, seen)
-            let skipped = newer ?? unreadable.first { $0.at > file.at }
+            let present = search.present(known: known, seen)
+            let wanted = search.candidates(among: present + unreadable)
+            let skipped = newer ?? unreadable.first { $0.at > file.at && wanted.contains($0) }
             let use = try await bucketUse(of: file.place, request.bucket, for: key)
-            return (source(file, use, skipped: skipped), use)
+            return (source(file, use, skipped: skipped, among: present), use)
         }
         // Of another volume, perhaps: then what was written is known as well.
         let known = all.first { $0.path == request.from }
@@ -144,7 +207,10 @@ extension NodeBackend {
                 if seen.first?.isFile != true {
                     let (file, skipped) = try search.latest(
                         in: request.from, own: own, all: all, seen, takesOtherName: !exists)
-                    return (source(file, use, skipped: skipped), use)
+                    let present = search.present(known: all.filter { $0.place == request.from }, seen).filter { file in
+                        seen.contains { $0.files.contains { $0.path == file.path } }
+                    }
+                    return (source(file, use, skipped: skipped, among: present), use)
                 }
             } catch {
                 await note(use.undo, of: key)
@@ -152,9 +218,39 @@ extension NodeBackend {
             }
             await note(use.undo, of: key)
         }
-        let file = known ?? VolumeBackupFile(at: Timestamp(milliseconds: 0), path: request.from, node: "", bytes: 0)
+        let file =
+            known ?? VolumeBackupPlan.file(at: request.from)?.file
+            ?? VolumeBackupFile(at: Timestamp(milliseconds: 0), path: request.from, node: "", bytes: 0)
         let use = try await bucketUse(of: file.place, request.bucket, for: key)
-        return (source(file, use), use)
+        return (source(file, use, among: own.filter { $0.place == file.place }), use)
+    }
+
+    private func newestBackup(
+        of data: DataID, _ request: VolumeRestoreRequest, for key: ObjectKey, on node: NodeRow,
+        known: [VolumeBackupFile]
+    ) async throws -> (VolumeBackupFile, BucketUse) {
+        try await core.require(.level7)
+        let use: BucketUse = try await bucketUse(of: request.from, request.bucket, for: key)
+        do {
+            let found: [VolumeBackupFile] = try await listed(
+                .find(key, data: data, place: request.from, use.access), on: node
+            ).flatMap(\.files)
+            guard var file = found.first(where: { $0.at <= request.notAfter ?? $0.at }) else {
+                throw Problem(
+                    .notFound, "`\(request.from)` has no backup of the data `\(data)` of volume `\(key)`",
+                    hint: "start it without data: \(VolumeRecovery.command("restore", key, "--empty"))"
+                ).about(Problem.Subject(kind: "volume", key))
+            }
+            file.sha256 = known.first { $0.path == file.path }?.sha256
+            return (file, use)
+        } catch {
+            await note(use.undo, of: key)
+            // Callers take `notFound` for a target without backups, so a target that is missing gets another code.
+            guard let problem = error as? Problem, problem.code == .notFound, problem.subject?.kind != "volume" else {
+                throw error
+            }
+            throw Problem(.conflict, problem.detail, hint: problem.hint)
+        }
     }
 
     /// Asks other nodes for the backups that the state places in their directories. A file may have been deleted, and a new node
@@ -179,7 +275,7 @@ extension NodeBackend {
         return (files.filter { !missing.contains($0.path) }, files.filter { unreadable.contains($0.path) })
     }
 
-    private func listed(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {
+    func listed(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {
         do { return try await seenBackups(call, on: node) } catch let error as PeerError {
             throw Problem(
                 .runtimeUnavailable, "node `\(node.name)` is not responding: \(error.message)",
@@ -194,6 +290,17 @@ struct BackupSearch {
     /// The node that listed them.
     let node: String
     let ready: Set<String>
+    /// The volume's data, and whether it waits for a restore. See `VolumeRecovery.candidates`.
+    var data: DataID?
+    var isWaiting: Bool = false
+
+    func present(known: [VolumeBackupFile], _ seen: [SeenBackups]) -> [VolumeBackupFile] {
+        VolumeBackupPlan.present(known, seen: NodeBackend.byPlace(seen), on: node)
+    }
+
+    func candidates(among files: [VolumeBackupFile]) -> [VolumeBackupFile] {
+        VolumeRecovery.candidates(among: files, for: data, isWaiting: isWaiting)
+    }
 
     /// Whether the name alone shows that a path is a file.
     static func isArchive(_ path: String) -> Bool {
@@ -203,8 +310,11 @@ struct BackupSearch {
     func latest(
         known: [VolumeBackupFile], _ seen: [SeenBackups]
     ) throws(Problem) -> (file: VolumeBackupFile, skipped: VolumeBackupFile?) {
+        let wanted: Set<String> = Set(candidates(among: present(known: known, seen)).map(\.path))
         let (file, skipped) = VolumeRecovery.latest(
-            known: known, seen: NodeBackend.byPlace(seen), on: node, ready: ready)
+            known: known.filter { wanted.contains($0.path) },
+            seen: NodeBackend.byPlace(seen).mapValues { $0.filter { wanted.contains($0.path) } }, on: node, ready: ready
+        )
         if let file { return (file, skipped) }
         let other =
             "specify another source with --from or a FILE, or use --empty to recreate a lost volume without data"

@@ -64,7 +64,9 @@ extension NodeBackend {
         let statuses: [ObjectKey: StandbyStatus] = try await standbys.all()
         return try await state.read { state in
             let copies = try state.oldCopies(), backedUp = try state.volumesWithBackups()
-            return try rows.map { row in
+            return try rows.map { listed in
+                // The node may just have reported that the data is lost or back.
+                let row: VolumeRow = try state.volume(listed.key) ?? listed
                 let home = row.node ?? unbound, loss = try state.loss(of: row)
                 var view = VolumeView(
                     name: row.key.name, namespace: row.key.namespace, driver: row.driver,
@@ -75,11 +77,12 @@ extension NodeBackend {
                 view.oldCopyOf = copies.first { $0.volume == row.key }?.directory.name
                 let origin = try state.origin(of: row)
                 (view.project, view.anonymous) = (origin.project, origin.anonymous)
+                view.dataId = row.data?.id
                 view.standby = statuses[row.key]
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
                 if backedUp.contains(row.key) {
                     // `node remove` shows this time, so a backup that outlives the node comes first.
-                    let backups = try state.knownBackups(of: row.key)
+                    let backups = try state.ownBackups(of: row.key)
                     view.lastBackupAt = (backups.first { $0.isRemote || $0.node != view.node } ?? backups.first)?.at
                 }
                 return view
@@ -87,7 +90,7 @@ extension NodeBackend {
         }
     }
 
-    /// - Throws: `conflict` with the way to restore the volume, if its node is down or was removed.
+    /// - Throws: `conflict` with the way to restore the volume, if it is lost.
     static func refuseLost(_ key: ObjectKey, in state: StateView) throws {
         guard let loss = try state.volume(key).flatMap(state.loss) else { return }
         let reason = try VolumeRecovery.reason(loss, in: state, now: Clock.now())
@@ -113,11 +116,11 @@ extension NodeBackend {
             where problem.code == .volumeInUse && loss != nil
         {
             throw Problem(
-                .volumeInUse, "\(problem.detail), and its node is gone",
+                .volumeInUse, "\(problem.detail), and \(loss?.fault == nil ? "its node is gone" : "its data is lost")",
                 hint: "to get the app running again: \(VolumeRecovery.command("restore", key, "--from latest")), "
                     + "or --empty to start without data")
         }
-        if let loss, !loss.isNodeRemoved {
+        if let loss, loss.isNodeDown {
             throw Problem(
                 .timeout, "volume `\(key)` will be deleted when node `\(loss.nodeName)` is up again",
                 hint: "if the node is permanently gone: hivemind node remove \(loss.nodeName)")

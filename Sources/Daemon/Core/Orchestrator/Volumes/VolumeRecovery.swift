@@ -47,16 +47,19 @@ public enum VolumeRecovery {
                 + command("restore", key, "--from latest"))
     }
 
-    /// What has happened to the volume.
-    public static func fact(of lost: LostVolume) -> String {
+    private static func fact(of lost: LostVolume) -> String {
         let (key, node): (ObjectKey, String) = (lost.volume.key, lost.nodeName)
-        switch lost.fault {
-        case .missing?: return "volume `\(key)` is lost: its data is missing on node `\(node)`"
-        case .foreign?: return "volume `\(key)` is lost: its directory on node `\(node)` holds other data"
-        case .imported?: return "volume `\(key)` is lost: its data has not been restored since the cluster restore"
-        case nil where lost.volume.node?.isBeforeRestore == true:
-            return "volume `\(key)` is lost: node `\(node)` was restored from a cluster backup without its data"
-        case nil: return "volume `\(key)` is on node `\(node)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
+        if let fault = lost.fault { return fact(fault, of: key, on: node) }
+        return lost.volume.node?.isBeforeRestore == true
+            ? "volume `\(key)` is lost: node `\(node)` was restored from a cluster backup without its data"
+            : "volume `\(key)` is on node `\(node)`, which \(lost.isNodeRemoved ? "was removed" : "is down")"
+    }
+
+    public static func fact(_ fault: VolumeDataRow.Fault, of key: ObjectKey, on node: String) -> String {
+        switch fault {
+        case .missing: "volume `\(key)` is lost: its data is missing on node `\(node)`"
+        case .foreign: "volume `\(key)` is lost: its directory on node `\(node)` holds other data"
+        case .imported: "volume `\(key)` is lost: its data has not been restored since the cluster restore"
         }
     }
 
@@ -84,14 +87,15 @@ public enum VolumeRecovery {
         return seconds < 172_800 ? "\(seconds / 3_600)h" : "\(seconds / 86_400)d"
     }
 
-    /// One alert for each lost volume that an app uses or that has backups. Model files are fetched again instead.
+    /// One alert for each lost volume that an app uses, that has backups, or whose node is up. Model files are fetched again instead.
     static func alerts(_ state: StateView, now: Timestamp) throws -> [Alert] {
         let lost = try state.lostVolumes()
         guard !lost.isEmpty else { return [] }
         let (models, backedUp) = (Set(try state.weightsVolumes().map(\.key)), try state.volumesWithBackups())
         return try lost.compactMap { lost in
             let key = lost.volume.key
-            guard !models.contains(key), !lost.volume.users.isEmpty || backedUp.contains(key) else { return nil }
+            let isWanted: Bool = lost.fault != nil || !lost.volume.users.isEmpty || backedUp.contains(key)
+            guard !models.contains(key), isWanted else { return nil }
             let why = try reason(lost, in: state, now: now)
             return Alert(
                 rule: "volume_lost", kind: "volume", namespace: key.namespace, name: key.name, message: why.message,
@@ -156,8 +160,12 @@ public enum VolumeRecovery {
 
     /// The backups that `latest` chooses from. If the volume's data has backups, those of other data do not count.
     /// A backup without an ID may be of any data.
-    public static func candidates(among files: [VolumeBackupFile], for data: DataID?) -> [VolumeBackupFile] {
+    /// - Parameter isWaiting: the volume is new and waits for a restore, so the backups of earlier data come first.
+    public static func candidates(
+        among files: [VolumeBackupFile], for data: DataID?, isWaiting: Bool = false
+    ) -> [VolumeBackupFile] {
         guard let data, files.contains(where: { $0.dataId == data }) else { return files }
+        if isWaiting, files.contains(where: { $0.dataId != data }) { return files.filter { $0.dataId != data } }
         return files.filter { $0.dataId ?? data == data }
     }
 

@@ -75,8 +75,10 @@ final class ChangeSession: ReadOnlySession {
         var sources: [(path: String, base: CopyState)] = []
         for (member, base) in zip(volumes, request.bases) {
             let path: String = try await host.volumes(forContainers: false).ensure(member.volume).path
-            guard
-                try await blocking({ try SourceMark.ensure(besideData: path, isRequired: member.record.isFromSource) })
+            // After a restore the directory is new on purpose, and its ID protects the copy.
+            let isRestored: Bool = try await host.driver.inspect(member.volume)?.label?.replaces != nil
+            let isRequired: Bool = member.record.isFromSource && !isRestored
+            guard try await blocking({ try SourceMark.ensure(besideData: path, isRequired: isRequired) })
             else {
                 throw Problem(
                     .preconditionFailed, "the directory or disk of volume `\(member.volume)` was lost or replaced",

@@ -247,6 +247,9 @@ actor CopyKeeper {
                 try await host.driver.replaceByStaged(member.volume)
             } else {
                 try await host.driver.delete(member.volume)
+                if let data = try await host.state.read({ try $0.volume(member.volume)?.data }) {
+                    try await host.driver.label(member.volume, as: DataLabel(data.id))
+                }
             }
             try await blocking { try store.forget(id) }
         }

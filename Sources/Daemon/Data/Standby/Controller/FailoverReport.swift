@@ -31,9 +31,13 @@ extension StateView {
             guard let last: StandbyFailover = standby.record.lastFailover, now - last.at < 86_400_000,
                 standby.volume.namespace == app.namespace, try volume(standby.volume)?.users.contains(app.name) == true
             else { return nil }
+            let newer: VolumeBackupFile? = try ownBackups(of: standby.volume).first {
+                $0.at > last.copiedAt && $0.at < last.at
+            }
             let message: String =
                 "failed over at \(last.at) because node `\(last.from)` was lost; "
                 + "it lacks that node's writes after \(last.copiedAt)"
+                + (newer.map { "; backup `\($0.path)` is newer (\($0.at))" } ?? "")
             let old: OldCopyRow? = try oldCopies().last {
                 try $0.directory == standby.volume && volume($0.volume)?.node.flatMap(node)?.name == last.from
             }
@@ -42,7 +46,13 @@ extension StateView {
                     ? "shut `\(last.from)` down or reconnect it; it then keeps its data as volume `\(copy.volume.name)`"
                     : "to recover writes, mount or back up that node's old copy, volume `\(copy.volume.name)`"
             }
-            return WhyView.Item(about: "volume \(standby.volume.name)", reason: Reason(.replaced, message, hint: hint))
+            let restore: String? = newer.map {
+                "to read that backup: hivemind volume restore NEW_NAME --from \($0.path)"
+            }
+            let hints: [String] = [restore, hint].compactMap { $0 }
+            return WhyView.Item(
+                about: "volume \(standby.volume.name)",
+                reason: Reason(.replaced, message, hint: hints.isEmpty ? nil : hints.joined(separator: "; ")))
         }
     }
 }

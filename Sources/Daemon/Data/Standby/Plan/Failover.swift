@@ -38,6 +38,9 @@ extension StandbyGroup {
         }
         var change: ChangeRecords? = try StoredStandby.change(next.members)
         change?.takeover = VolumeTakeover(volumes: members.map(\.volume), from: home, to: node)
+        if try view.meta().level >= .level7 {
+            change?.takeover?.copiedAt = records.compactMap(\.copy?.taken.wall).min()
+        }
         return change
     }
 
@@ -62,6 +65,12 @@ extension StandbyGroup {
     /// Why the failover of a lost volume is left to the user: it would be unsafe, or lose writes without starting the app.
     func automaticObstacle(_ view: StateView, now: Timestamp) throws -> Reason? {
         let command: String = VolumeRecovery.command("failover", members[0].volume, "")
+        if let loss = try loss(view), let fault = loss.fault {
+            // A disk that is mounted again has all writes.
+            return Reason(
+                .volumeElsewhere, VolumeRecovery.fact(fault, of: loss.volume.key, on: loss.nodeName),
+                hint: "bring its directory back, or start the app from the copy: \(command)")
+        }
         guard records.allSatisfy(\.isArmed) else {
             return Reason(
                 .waiting, "the node went down before automatic failover was in force, so the app may still run there",

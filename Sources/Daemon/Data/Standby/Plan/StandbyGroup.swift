@@ -172,7 +172,10 @@ package struct StandbyGroup: Sendable {
         users.compactMap { scheduler.refusal(of: $0, on: node, with: Set(members.map(\.volume))) }.first
     }
 
-    func loss(_ view: StateView) throws -> LostVolume? { try view.volume(members[0].volume).flatMap(view.loss) }
+    /// Of the node, or of one volume's data.
+    func loss(_ view: StateView) throws -> LostVolume? {
+        try members.compactMap { try view.volume($0.volume).flatMap(view.loss) }.first
+    }
 
     /// - Parameter new: nil turns the volume's own rule off.
     package mutating func setRule(_ new: StandbyRule?, of key: ObjectKey, _ view: StateView) throws {
@@ -186,7 +189,8 @@ package struct StandbyGroup: Sendable {
             try check(new, of: key, view)
         } else if members[index].record.copy != nil, let loss = try loss(view) {
             throw Problem(
-                .conflict, "node `\(loss.nodeName)` is lost, so the standby may be the only copy of volume `\(key)`",
+                .conflict,
+                "\(loss.fault == nil ? "node" : "data on node") `\(loss.nodeName)` is lost, so the standby may be the only copy of volume `\(key)`",
                 hint: "delete the volume, or fail over first: \(VolumeRecovery.command("failover", key, ""))")
         }
         members[index].record.ownRule = new

@@ -82,7 +82,7 @@ extension StandbyGroup {
     private func nextStep(_ member: StoredStandby, _ view: StateView, now: Timestamp) throws -> Reason? {
         if let reason = try missingCopy(view) { return reason }
         if let failure = member.record.failure, failure.code == .startFailed { return failure }
-        if member.record.claim == nil, member.record.rule.failover == .manual {
+        if member.record.claim == nil, member.record.rule.failover == .manual, try loss(view)?.fault == nil {
             return Reason(
                 .volumeElsewhere, "the volume's node is lost, and failover is manual",
                 hint: "start the app from the copy: \(VolumeRecovery.command("failover", member.volume, ""))")

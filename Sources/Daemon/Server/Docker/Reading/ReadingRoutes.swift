@@ -82,7 +82,8 @@ package enum ReadingRoutes {
         var paths: [String: String] = [:]
         for key in try await backend.effects.volumes.list() where key.namespace == container.namespace {
             guard container.spec.mounts.contains(where: { $0.source == .volume(key.name) }) else { continue }
-            paths[key.name] = try await backend.effects.volumes.ensure(key).path
+            // A container can be inspected also while its volume is lost.
+            paths[key.name] = try? await backend.effects.volumes.ensure(key).path
         }
         return paths
     }

@@ -1,0 +1,116 @@
+package import Model
+// SPDX-License-Identifier: Apache-2.0
+internal import Orchestrator
+package import Store
+
+/// A volume of this node does not have its data.
+package struct LostData: ReasonError {
+    package var reason: Reason
+}
+
+/// The volumes of this node, each available only while its directory has the data that the state expects. See ADR 46.
+///
+/// Everything that starts, reads or copies a volume calls `ensure`, so the check needs no leader and cannot come too late.
+package struct IdentifiedVolumes: VolumeDriver {
+    private let base: any VolumeDriver
+    private let state: StateMachine
+    private let node: NodeID
+    private let report: @Sendable (RecordVolumeData) async -> Void
+
+    /// - Parameter report: may fail without an error, because the next check reports again.
+    package init(
+        base: any VolumeDriver, state: StateMachine, node: NodeID,
+        report: @escaping @Sendable (RecordVolumeData) async -> Void
+    ) {
+        (self.base, self.state, self.node, self.report) = (base, state, node, report)
+    }
+
+    /// - Throws: `LostData`.
+    package func ensure(_ key: ObjectKey) async throws -> VolumeState {
+        while let volume = try await row(key), let data = volume.data, volume.node == node || data.fault == .imported {
+            let finding: RecordVolumeData.Finding = try await examine(volume, data)
+            if finding != data.finding, data.fault != .imported {
+                await report(RecordVolumeData(volume: volume.key, version: volume.version, finding: finding))
+            }
+            switch finding {
+            case .found(let id):
+                var found: VolumeState = try await base.ensure(key)
+                found.dataId = id
+                return found
+            case .lost(let fault):
+                // A rename, move or restore may have changed the directory since the row was read.
+                guard try await row(key)?.version == volume.version else { continue }
+                throw LostData(reason: try await explain(fault, of: volume))
+            }
+        }
+        return try await base.ensure(key)
+    }
+
+    /// Without a label, the files become the data that the volume has in the state: they come from a move, clone or standby.
+    package func replaceByStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
+        let id: DataID? = try await row(key)?.data?.id
+        try await base.replaceByStaged(key, as: label ?? id.map { DataLabel($0) })
+    }
+
+    private func examine(_ volume: VolumeRow, _ data: VolumeDataRow) async throws -> RecordVolumeData.Finding {
+        let stored: StoredData? = try await base.inspect(volume.key)
+        let label: DataLabel
+        switch data.verdict(on: stored) {
+        case .found(let id): return .found(id: id)
+        case .adopt: label = DataLabel(data.id)
+        case .lost(let fault):
+            guard fault != .imported, try await state.read({ try $0.isRebuilt(volume) }) else {
+                return .lost(fault: fault)
+            }
+            // Its owner checks the files itself. With a new ID, backups of the empty volume expire no real ones.
+            if let id = stored?.label?.id { return .found(id: id) }
+            label = DataLabel(.random(), replaces: data.id)
+        }
+        // A volume that was deleted or moved meanwhile must not get a directory again.
+        guard try await row(volume.key)?.version == volume.version else { return .lost(fault: .missing) }
+        try await base.label(volume.key, as: label)
+        return .found(id: label.id)
+    }
+
+    private func explain(_ fault: VolumeDataRow.Fault, of volume: VolumeRow) async throws -> Reason {
+        let name: String = try await state.read { [node] in try $0.node(node)?.name ?? node.raw }
+        return Reason(
+            .volumeFailed, VolumeRecovery.fact(fault, of: volume.key, on: name),
+            hint: "to see how to restore it: \(VolumeRecovery.command("info", volume.key, ""))")
+    }
+
+    /// Also by a former name. Nil while the volume is being deleted.
+    private func row(_ key: ObjectKey) async throws -> VolumeRow? {
+        let found: VolumeRow? = try await state.read { view in
+            try view.volume(key) ?? view.formerVolume(key).flatMap { try view.volume($0.volume) }
+        }
+        return found?.deleting == false ? found : nil
+    }
+
+    package func markSeeded(_ key: ObjectKey) async throws { try await base.markSeeded(key) }
+    package func stage(_ key: ObjectKey) async throws -> String { try await base.stage(key) }
+    package func inspect(_ key: ObjectKey) async throws -> StoredData? { try await base.inspect(key) }
+    package func label(_ key: ObjectKey, as label: DataLabel) async throws { try await base.label(key, as: label) }
+    package func discardStaged(_ key: ObjectKey) async throws { try await base.discardStaged(key) }
+    package func delete(_ key: ObjectKey) async throws { try await base.delete(key) }
+    package func rename(_ key: ObjectKey, to name: String) async throws { try await base.rename(key, to: name) }
+    package func setAside(_ key: ObjectKey, as name: String) async throws { try await base.setAside(key, as: name) }
+    package func list() async throws -> [ObjectKey] { try await base.list() }
+    package func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(key) }
+}
+
+extension DataID {
+    fileprivate static func random() -> DataID {
+        var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
+        return DataID(IdentifierMaker.make(using: &generator))
+    }
+}
+
+extension StateView {
+    /// The label for files that replace those of a volume on purpose; nil below feature level 7.
+    /// - Parameter id: the data that they continue; nil for new data.
+    func label(replacing key: ObjectKey, with id: DataID?) throws -> DataLabel? {
+        guard try meta().level >= .level7 else { return nil }
+        return DataLabel(id ?? .random(), replaces: try volume(key)?.data?.id)
+    }
+}
