@@ -19,6 +19,7 @@ extension ImportEditor {
         }
         var files: Set<FileKey> = Set(secrets.map { FileKey(.secret, $0) })
         var mounts: Set<String> = []
+        try db.run("DELETE FROM crons")
         // Earlier releases count too, so that a rollback of the copy works.
         try db.rewriteSpecs { app, spec in
             guard app.namespace == namespace, apps.contains(app.name) else { return }
@@ -54,10 +55,11 @@ extension ImportEditor {
     /// Every release is edited, so that no rollback brings a route or a backup back.
     mutating func detachCopy(from old: String, into new: String) throws {
         var notes: [(text: String, app: ObjectKey)] = []
-        try db.rewriteSpecs { app, spec in
+        try db.rewriteSpecs { [db] app, spec in
             let subject: String = "the copy of service `\(spec.name)` of `\(app)`"
             if !spec.ports.isEmpty { notes.append(("\(subject) publishes no ports", app)) }
             (spec.ports, spec.routes) = ([], nil)
+            try Self.keepGrants(of: spec, in: app, from: old, into: new, db)
             var automation: ServiceAutomation = ServiceAutomation()
             automation.autoscale = spec.automation?.autoscale
             spec.automation = automation.normalised
@@ -91,6 +93,35 @@ extension ImportEditor {
             case .none, .records: break
             case .app, .volume, .secret, .config: try db.run("UPDATE \(table.name) SET namespace = ?", [new])
             }
+        }
+    }
+
+    /// The key of a grant has a hash of its command, whose DNS names change. Work without a grant has all permissions.
+    private static func keepGrants(
+        of spec: ServiceSpec, in app: ObjectKey, from old: String, into new: String, _ db: Database
+    ) throws {
+        var commands: [(kind: WorkKind, words: [String]?)] = [
+            (.hook, spec.beforeRelease?.command), (.autoscale, spec.automation?.autoscale?.command),
+        ]
+        for options in spec.containers.compactMap(\.options) {
+            for hook in (options.postStartHooks ?? []) + (options.preStopHooks ?? []) {
+                commands.append((.hook, hook.command))
+            }
+        }
+        for case (let kind, let words?) in commands {
+            let changed: [String] = words.map {
+                $0.replacing(ImportDraft.domain(of: old), with: ImportDraft.domain(of: new))
+            }
+            try db.run(
+                """
+                INSERT OR IGNORE INTO feature_records
+                SELECT kind, ?, version, updated_at, sealed, value, namespace, owner, format FROM feature_records
+                WHERE kind = ? AND name = ?
+                """,
+                [
+                    kind.grantKey(of: app, content: changed).recordName, StoredGrant.records.kind,
+                    kind.grantKey(of: app, content: words).recordName,
+                ])
         }
     }
 }

@@ -280,6 +280,33 @@ import Testing
         #expect(try live.refusal(again)?.detail.contains("already has the app `shop`") == true)
     }
 
+    @Test func `the hook of a copy keeps the limits of its author, although its command changes`() throws {
+        let live = try cluster()
+        var spec = F.service("web")
+        spec.beforeRelease = ReleaseCommand(command: ["migrate", "db.default.hive.internal"])
+        let grant = StoredGrant(kind: "token", name: "team", role: .operator, namespace: "default")
+        let key = WorkKind.hook.grantKey(of: Self.shop, content: ["migrate", "db.default.hive.internal"])
+        try done(.changeRecords(ChangeRecords([try StoredGrant.records.put(key, grant)])), in: live)
+        try done(F.put("shop", [spec]), in: live)
+        let scope = ImportDraft.Scope.copy(apps: ["shop"], secrets: [], from: "default", into: "drill")
+        try done(try stage(try draft(of: live, scope, for: live), in: live), in: live)
+        let copied = WorkKind.hook.grantKey(
+            of: ObjectKey(namespace: "drill", name: "shop"), content: ["migrate", "db.drill.hive.internal"])
+        #expect(try live.state.read { try $0.get(StoredGrant.records, copied)?.value.namespace } == "drill")
+    }
+
+    @Test func `a standalone container is created again on a node of the new cluster`() throws {
+        let (old, new) = (try cluster(), try cluster())
+        var former = F.node("node2", subnet: "10.210.1.0/24")
+        former.version = BuildInfo.version
+        try done(.putNode(former), in: old)
+        var spec = F.service("box")
+        spec.standalone = StandaloneSpec(task: "abcdefghijkm", node: former.id, name: "box")
+        try done(F.put("box", [spec]), in: old)
+        try done(try stage(try draft(of: old, for: new), in: new), in: new)
+        #expect(try new.tasks("box").map(\.node) == [new.node] && new.services("box").first?.vip == nil)
+    }
+
     @Test func `a state of an earlier feature level can be imported`() throws {
         let (old, new) = (try F(), try cluster())
         try done(.putVolume(PutVolume(volume: ObjectKey(name: "data"), node: old.node)), in: old)
