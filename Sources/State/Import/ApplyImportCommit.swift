@@ -11,6 +11,7 @@ extension Applier {
         /// Those of them that the import also has.
         var sharedSecrets: Set<ObjectKey> = []
         var apps: [ObjectKey] = []
+        var models: [ObjectKey] = []
         var namespaces: Set<String> = []
     }
 
@@ -24,6 +25,7 @@ extension Applier {
         if let problem = try insertStagedRows(commit, &arrivals) { return problem }
         try keepOwnSecrets(arrivals)
         for app in arrivals.apps { if let problem = try finishImport(of: app) { return problem } }
+        for model in arrivals.models { try settleWeights(model) }
         if commit.namespace == nil {
             for namespace in arrivals.namespaces.sorted() {
                 try db.run("INSERT OR IGNORE INTO import_holds VALUES (?, ?)", [namespace, id])
@@ -101,6 +103,7 @@ extension Applier {
         guard db.changesCount > 0 else { return namespace == nil ? nil : Self.taken(row) }
         switch table.name {
         case "apps": arrivals.apps.append(row.key)
+        case "weights": arrivals.models.append(row.key)
         case "configs": note(.config, row.key, .created)
         case "crons": note(.cron, row.key, .created)
         case "feature_records": touched.records.insert(RecordID(kind: row.text("kind"), name: row.text("name")))
@@ -130,10 +133,12 @@ extension Applier {
         }
     }
 
-    /// No old node comes back, so a volume arrives without one.
+    /// No old node comes back, so only the volume of a model arrives with one.
     private func insertVolume(_ row: ImportedRow) throws -> Problem? {
         guard try StateView(db: db).volume(row.key) == nil else { return Self.taken(row) }
-        if case .refused(let problem) = try putVolume(PutVolume(volume: row.key, node: nil)) { return problem }
+        let node: NodeID? = row.values["node"] == nil ? nil : NodeID(row.text("node"))
+        if let node, try StateView(db: db).node(node) == nil { return Self.noNode(node) }
+        if case .refused(let problem) = try putVolume(PutVolume(volume: row.key, node: node)) { return problem }
         // Records tell a volume from a later one of the same name by this time.
         try db.run(
             "UPDATE volumes SET created_at = ? WHERE namespace = ? AND name = ?",

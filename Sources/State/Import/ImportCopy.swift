@@ -29,6 +29,8 @@ extension ImportEditor {
         let volumes: [String] = try view.volumes(namespace: namespace).map(\.key.name).filter { volume in
             mounts.contains { ReplicaVolumes.stands($0, for: volume) }
         }
+        let models: [String] = try view.weightsVolumes()
+            .filter { $0.key.namespace == namespace && volumes.contains($0.key.name) }.map(\.weights)
         for table in ImportTable.all {
             let (column, names): (String, [String])
             switch table.copy {
@@ -38,6 +40,7 @@ extension ImportEditor {
                 continue
             case .app(let name): (column, names) = (name, Array(apps))
             case .volume(let name): (column, names) = (name, volumes)
+            case .model: (column, names) = ("name", models)
             case .secret: (column, names) = ("name", files.filter { $0.kind == .secret }.map(\.name))
             case .config: (column, names) = ("name", files.filter { $0.kind == .config }.map(\.name))
             }
@@ -91,7 +94,7 @@ extension ImportEditor {
         for table in ImportTable.all {
             switch table.copy {
             case .none, .records: break
-            case .app, .volume, .secret, .config: try db.run("UPDATE \(table.name) SET namespace = ?", [new])
+            case .app, .volume, .secret, .config, .model: try db.run("UPDATE \(table.name) SET namespace = ?", [new])
             }
         }
     }

@@ -27,10 +27,8 @@ struct ImportEditor {
         try noteLeftOut()
         for table in ["tasks", "task_replicas", "task_devices", "volume_moves"] { try db.run("DELETE FROM \(table)") }
         try endWork(apply)
-        for row in try db.rows("SELECT DISTINCT node FROM volumes WHERE node IS NOT NULL") {
-            try applier.endWeights(of: NodeID(row.text("node")))
-        }
         try loseVolumes(apply)
+        try placeModels()
         try db.execute(sql: Self.cleanUp)
         if case .copy(let apps, let secrets, let from, let into) = scope {
             try selectCopy(apps, secrets, of: from)
@@ -199,6 +197,29 @@ struct ImportEditor {
                 AND (namespace, volume) IN (SELECT namespace, name FROM volumes WHERE node IS NULL)
             """)
         try db.run("UPDATE volumes SET node = NULL")
+    }
+
+    /// Backups leave out the files of models, so nodes of the new cluster download them again.
+    private mutating func placeModels() throws {
+        let active: [NodeRow] = nodes.filter { $0.availability == .active && $0.liveness == .ready }
+            .sorted { ($1.memoryBytes, $0.name) < ($0.memoryBytes, $1.name) }
+        for row in try db.rows("SELECT namespace, volume, weights, place FROM weights_volumes ORDER BY 1, 2") {
+            let key: ObjectKey = ObjectKey(namespace: row.text("namespace"), name: row.text("volume"))
+            let node: NodeRow? =
+                active.first { $0.name == findings.volumeNodes[key] }
+                ?? (active.isEmpty ? nil : active[row.integer("place") % active.count])
+            try Applier(db: db).forgetData(of: key)
+            try db.run(
+                "UPDATE volumes SET node = ? WHERE namespace = ? AND name = ?",
+                [(node?.id ?? home).raw, key.namespace, key.name])
+            let user: String = try view.volume(key)?.users.first ?? ""
+            note(
+                "model `\(row.text("weights"))` is downloaded again, and its apps fail until that is done: "
+                    + "see `hivemind model ls`", about: ObjectKey(namespace: key.namespace, name: user))
+        }
+        try db.run(
+            "UPDATE weights_volumes SET phase = 'waiting', reason_code = NULL, reason_message = NULL, reason_hint = NULL"
+        )
     }
 }
 

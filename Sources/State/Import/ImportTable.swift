@@ -7,8 +7,8 @@ struct ImportTable: Sendable {
     /// Which rows come along when apps are copied into another namespace.
     enum Copy: Sendable {
         case none
-        /// Those whose column names one of the apps, or one of their volumes, secrets or configs.
-        case app(String), volume(String), secret, config
+        /// Those whose column names one of the apps, or one of their volumes, secrets, configs or models.
+        case app(String), volume(String), secret, config, model
         case records
     }
 
@@ -84,8 +84,8 @@ struct ImportTable: Sendable {
         Self("further_volume_backups", "\(backup) place"),
         Self("backup_places", "namespace volume place bucket files used_at"),
         Self("volume_proofs", "namespace volume proof"),
-        Self("weights", "namespace name model endpoint revision commit_id files @version created_at"),
-        Self("weights_volumes", "namespace volume weights place phase \(reason) changed_at"),
+        Self("weights", "namespace name model endpoint revision commit_id files @version created_at", copy: .model),
+        Self("weights_volumes", "namespace volume weights place phase \(reason) changed_at", copy: .volume("volume")),
     ]
 
     private static let network: [ImportTable] = [

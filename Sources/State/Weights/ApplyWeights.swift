@@ -176,7 +176,7 @@ extension Applier {
     }
 
     /// Who gets the files from where, once something has changed.
-    private func settleWeights(_ key: ObjectKey) throws {
+    func settleWeights(_ key: ObjectKey) throws {
         let volumes = try StateView(db: db).weightsVolumes(of: key)
         if volumes.contains(where: { $0.phase == .ready }) {
             for volume in volumes where volume.phase == .waiting { try set(volume.key, .copying, nil) }

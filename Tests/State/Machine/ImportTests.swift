@@ -307,6 +307,20 @@ import Testing
         #expect(try new.tasks("box").map(\.node) == [new.node] && new.services("box").first?.vip == nil)
     }
 
+    @Test func `a model is downloaded again instead of being lost`() throws {
+        let (old, new) = (try cluster(), try cluster())
+        let model = PutWeights(
+            weights: ObjectKey(name: "m"),
+            source: WeightsSource(model: "a/m", endpoint: "https://hub.example", revision: "main", commit: "c1"),
+            files: [WeightsFile(path: "a", sizeBytes: 5, digest: nil)],
+            places: ["m-1", "m-2"].map { PutWeights.Place(volume: $0, node: old.node) }, sealedToken: nil)
+        try done(.putWeights(model), in: old)
+        try done(try stage(try draft(of: old, for: new), in: new), in: new)
+        #expect(try new.state.read { try $0.weightsVolumes() }.map(\.phase) == [.fetching, .waiting])
+        let volumes = try new.state.read { try $0.volumes() }
+        #expect(volumes.map(\.node) == [new.node, new.node] && volumes.compactMap(\.data?.fault).isEmpty)
+    }
+
     @Test func `a state of an earlier feature level can be imported`() throws {
         let (old, new) = (try F(), try cluster())
         try done(.putVolume(PutVolume(volume: ObjectKey(name: "data"), node: old.node)), in: old)

@@ -30,7 +30,7 @@ struct ImportReport: Hashable, Codable, Sendable {
         var source: ObjectKey
         /// The data whose backups restore it.
         var sourceData: DataID?
-        /// False if no task had used it yet.
+        /// False if no task had used it yet, or if it holds a model, which is downloaded again.
         var hasData: Bool
         var oldNode: String?
     }
