@@ -10,20 +10,27 @@ internal import Store
 struct ScheduledTest: Sendable {
     private static let pause: Duration = .seconds(5)
 
+    /// The name of this node.
+    let node: String
     let core: CoreOwner
     let state: StateMachine
     let restore: TestRestore
     let places: BackupPlaces
     let log: Logger
 
-    /// - Parameter files: newest first. None of them expires during the test.
+    /// - Parameter files: newest first. This node expires none of them during the test.
     func run(_ row: VolumeBackupRow, _ files: [VolumeBackupFile]) async throws {
         guard let newest = files.first else { return }
         var proof: VolumeProof = await prove(newest, among: files, of: row)
         if proof.reason != nil {
-            // A repository that is locked for a moment is no reason for an alert.
+            // A brief outage is no reason for an alert, nor is a backup that the leader has just expired.
             try await Task.sleep(for: Self.pause)
-            proof = await prove(newest, among: files, of: row)
+            let current: VolumeBackupRow? = try await state.read {
+                try $0.volumeBackup(of: row.volume, to: row.rule.directory)
+            }
+            guard let current, case let files = BackupTestPlan.files(of: current, on: node), let newest = files.first
+            else { return }
+            proof = await prove(newest, among: files, of: current)
         }
         if let reason = proof.reason {
             log.warning("test restore failed", metadata: ["volume": "\(row.volume)", "reason": "\(reason.message)"])

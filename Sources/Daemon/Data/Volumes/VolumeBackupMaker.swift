@@ -139,9 +139,11 @@ package struct VolumeBackupMaker: Service {
     private func test(_ row: VolumeBackupRow, _ files: [VolumeBackupFile]) async {
         do {
             try await permit(row)
+            guard let name = try await state.read({ try $0.node(node) })?.name else { return }
             let restore = TestRestore(runtime: runtime, volumes: volumes, log: log)
-            try await ScheduledTest(core: core, state: state, restore: restore, places: places, log: log).run(
-                row, files)
+            try await ScheduledTest(node: name, core: core, state: state, restore: restore, places: places, log: log)
+                .run(
+                    row, files)
         } catch { log.debug("cannot test a backup", metadata: ["reason": "\(failureText(error))"]) }
     }
 

@@ -4,7 +4,8 @@ internal import Glibc
 
 /// Makes the content of one file equal to that of another, with a reflink or by writing the parts that differ.
 final class FileMirror {
-    private static let chunkBytes: Int = 256 << 10
+    /// The allocator maps larger blocks each time, which makes a comparison four times as slow.
+    private static let chunkBytes: Int = 64 << 10
     /// SEEK_DATA and SEEK_HOLE, which Swift does not see.
     private static let seekData: Int32 = 3
     private static let seekHole: Int32 = 4

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Backups of running apps, and their test restores. slow_consistent_backups.py has the real servers and the faults."""
+
+import json
+import mmap
+import tarfile
+import time
+from pathlib import Path
+
+from nodes import Network, NodeTest, eventually, image_archive
+from standbys import describe, files
+
+from volumes.test_standby import fill
+
+# At any instant, the sizes of the three files differ by at most one.
+WRITER = "while :; do echo >>/data/a; echo >>/more/z; echo >>/data/z; sleep 0.01; done"
+
+
+class ConsistentBackups(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.net = cls.enterClassContext(Network())
+        cls.home = cls.net.node().start()
+        cls.home.cli("image", "import", image_archive())
+
+    def up(self, name, script, volumes):
+        service = {"image": "hivemind/hello:1.0", "entrypoint": ["sh", "-c", script], "stop_signal": "SIGKILL"}
+        service["volumes"] = [f"{volume}:/{volume}" for volume in volumes]
+        path = self.home.directory / f"{name}.yaml"
+        path.write_text(json.dumps({"name": name, "services": {"db": service}, "volumes": volumes}))
+        self.addCleanup(self.home.discard, "rm", name, "--yes")
+        self.home.cli("up", "--file", path)
+
+    def backups(self, volume):
+        return self.home.api("GET", f"/v1/volumes/{volume}/backups")
+
+    def test_a_snapshot_has_all_metadata_and_the_writes_to_mapped_files(self):
+        node = self.home
+        self.up("idle", "sleep 1000", {"data": {}})
+        root = files(node, "idle-data")
+        fill(root, node.directory)
+        with (root / "large").open("r+b") as file, mmap.mmap(file.fileno(), 0) as memory:
+            memory[:5] = b"first"
+            # The copy relies on a file's ctime once that is a second old.
+            time.sleep(1.2)
+            memory[:5] = b"again"
+            node.cli("volume", "backup", "idle-data", "idle.tar")
+        node.cli("volume", "restore", "idle-copy", "idle.tar", "--yes")
+        self.assertEqual(describe(files(node, "idle-copy")), describe(root))
+        plain = node.cli("volume", "backup", "idle-data", "plain.tar", "--no-freeze")
+        self.assertIn("may be inconsistent", plain.stderr)
+
+    def test_volumes_of_one_task_are_from_one_instant_and_a_missing_backup_raises_an_alert(self):
+        node, target = self.home, self.home.directory / "backups"
+        target.mkdir()
+        declared = {"schedule": "@yearly", "to": str(target), "test_schedule": "@yearly", "freeze": True}
+        self.up("shop", WRITER, {"data": {}, "more": {"x-hivemind": {"backup": declared}}})
+        eventually(lambda: self.backups("shop-more")["rule"]["test_schedule"], "the declared schedule")
+        fill(files(node, "shop-data"), node.directory)
+        schedule = ["volume", "backup", "shop-data", "--schedule", "@yearly", "--to", target]
+        node.cli(*schedule, "--test-schedule", "often", code=2)
+        node.cli(*schedule, "--now")
+
+        sizes = []
+        for volume in ("shop-data", "shop-more"):
+            (made,) = eventually(lambda volume=volume: self.backups(volume)["files"], f"the backup of {volume}")
+            self.assertTrue(made["is_consistent"])
+            with tarfile.open(made["path"]) as archive:
+                sizes += [member.size for member in archive if Path(member.name).name in ("a", "z")]
+        self.assertTrue(len(sizes) == 3 and max(sizes) - min(sizes) <= 1, sizes)
+        proof = eventually(lambda: self.backups("shop-more")["schedules"][0].get("test"), "the first test")
+        self.assertEqual((proof["is_compared"], proof.get("reason")), (True, None))
+        self.assertIn("all contents verified", node.cli("volume", "backup", "ls", "shop-more").stdout)
+
+        Path(self.backups("shop-data")["files"][0]["path"]).unlink()
+        node.cli(*schedule, "--test-schedule", "@weekly")
+
+        def alerts():
+            return [alert for alert in node.api("GET", "/v1/alerts")["items"] if alert["rule"] == "backup_test_failed"]
+
+        (alert,) = eventually(alerts, "the alert")
+        self.assertRegex(alert["message"], "shop-data.* missing from the target")
+        self.assertEqual(list((node.data / "volumes").glob("hivemind-scratch/*")), [])
