@@ -3,6 +3,7 @@ internal import APIModel
 internal import Automation
 internal import Backend
 internal import Builds
+internal import ClusterBackups
 internal import Compliance
 internal import Controllers
 internal import CustomResources
@@ -53,9 +54,11 @@ extension RouteTable {
             PageRoutes.routes(backend),
             MetricsRoutes.routes(backend),
             SourceReports.extending(
-                NodeRoutes.routes(backend).explainingDatabases(backend).explainingFailovers(backend), backend),
+                NodeRoutes.routes(backend).explainingDatabases(backend).explainingFailovers(backend)
+                    .explainingRestores(backend), backend),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
+            ClusterRestoreRoutes.routes(backend),
             MembershipRoutes.routes(backend),
             DiscoveryRoutes.routes(backend),
             ComplianceRoutes.routes(backend),

@@ -4,6 +4,7 @@ internal import Alerts
 internal import Automation
 internal import Backend
 internal import Builds
+internal import ClusterBackups
 internal import ClusterMembership
 internal import Compliance
 internal import Control
@@ -198,6 +199,7 @@ struct Services {
         backend.registerReleaseCalls()
         MetricsCall.register(with: calls, store: history)
         ProfileRoutes.register(backend)
+        ClusterRestoreRoutes.register(backend)
         backend.controllers.register(with: calls)
         metrics.include { [runner = backend.controllers] in runner.metricsText }
         let upgrades = UpgradeAgent(
@@ -243,6 +245,8 @@ struct Services {
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, log: log),
+            RestoreController(backend: backend),
+            RestoreCopier(backend: backend),
             VolumeMoveController(core: core, log: log),
             StandbyController(core: core),
             databases,

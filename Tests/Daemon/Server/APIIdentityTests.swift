@@ -271,7 +271,7 @@ import Testing
             #expect(try await listener.request("PUT", "/v1/apps/web", token: worker.text, body: spec).status == 202)
             for (method, target) in [
                 ("GET", "/v1/tokens"), ("DELETE", "/v1/nodes/n1"), ("POST", "/v1/snapshots"), ("POST", "/v1/backup"),
-                ("POST", "/v1/cluster/tokens"),
+                ("POST", "/v1/cluster/tokens"), ("POST", "/v1/cluster/restores"),
             ] {
                 let answer = try await listener.request(method, target, token: worker.text)
                 #expect(

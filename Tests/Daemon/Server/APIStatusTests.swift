@@ -108,6 +108,7 @@ import Testing
                 ("GET", "/v1/system/prune?volumes=all", "", 400), ("POST", "/v1/system/prune", #"{"items":[]}"#, 200),
                 ("POST", "/v1/system/prune", "{}", 400),
                 ("GET", "/v1/snapshots", "", 200), ("POST", "/v1/snapshots", "", 201), ("POST", "/v1/backup", "", 200),
+                ("POST", "/v1/cluster/restores", "{}", 400), ("GET", "/v1/cluster/restores/cluster", "", 404),
                 ("POST", "/v1/query", #"{"sql":"select 1"}"#, 200),
                 // A single node issues no certificates and has no other voter.
                 ("POST", "/v1/renew", #"{"certificate":"","request":"","signature":""}"#, 409),

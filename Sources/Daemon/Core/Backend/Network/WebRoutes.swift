@@ -17,7 +17,7 @@ extension NodeBackend {
     }
 
     /// Also those that the app shares with others.
-    func webRoutes(leadingTo app: ObjectKey) async throws -> [WebRouteView] {
+    package func webRoutes(leadingTo app: ObjectKey) async throws -> [WebRouteView] {
         try await webRoutes { view in
             try view.webRoutes(namespace: app.namespace).filter { $0.spec.goals.contains { $0.app == app.name } }
         }.items

@@ -10,17 +10,16 @@ internal import VolumeData
 
 /// What a restore does with the target that it reads. Only a voter can call these.
 extension NodeBackend {
-    /// The key under which the source of a restore is stored. Delete that record when the restore ends.
-    static let restoreSourceKey: String = "restore-source"
-
     /// A record that lets `BucketAccess.ofCluster` open the target for reading, on every node.
     /// - Parameter readers: see `StoredTarget.readers`.
-    func sourceRecord(_ connection: TargetConnection, _ manifest: ClusterManifest, readers: [String: String])
+    func sourceRecord(
+        _ key: String, _ connection: TargetConnection, _ manifest: ClusterManifest, readers: [String: String]
+    )
         async throws -> ChangeRecords.Item
     {
         let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: manifest.dataKey)
         return try StoredTarget.records.put(
-            Self.restoreSourceKey, StoredTarget(target: connection.target, secret: connection.secret, readers: readers),
+            key, StoredTarget(target: connection.target, secret: connection.secret, readers: readers),
             sealed: try keys.sealed(with: try await backupKey()))
     }
 

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+/// Follows a cluster restore and shows its progress.
+struct RestoreWatch {
+    /// The restore survives a restart of the daemon and an election, so this command waits for them too.
+    private static let outageMax: Duration = .seconds(60)
+    private static let hint: String = "the restore continues; run the same command again to follow it"
+
+    let client: Client
+    let output: Output
+    let limit: Duration?
+
+    /// - Returns: the first answer in which the restore no longer runs.
+    func follow(_ first: Answer<ClusterRestoreView>) async throws -> Answer<ClusterRestoreView> {
+        guard first.value.state == .running else { return first }
+        output.note("restored the state of \(first.value.backup.at)")
+        guard let last = try await output.terminal.untilInterrupted({ try await poll(first) }) else {
+            throw CLIError(.interrupted, "stopped waiting for the restore", hint: Self.hint)
+        }
+        return last
+    }
+
+    private func poll(_ first: Answer<ClusterRestoreView>) async throws -> Answer<ClusterRestoreView> {
+        let terminal: Terminal = output.terminal
+        let start: Duration = terminal.elapsed()
+        var (answer, answeredAt, progress) = (first, start, Progress(terminal: terminal))
+        defer { progress.clear() }
+        while answer.value.state == .running {
+            if !output.format.isForPrograms { progress.update(answer.value.progress) }
+            if let limit, terminal.elapsed() - start > limit {
+                throw CLIError(.timeout, "timed out waiting for the restore", hint: Self.hint)
+            }
+            try await terminal.sleep(.milliseconds(300))
+            do {
+                answer = try await client.call(ClusterRestoreAPI.get, first.value.name)
+                answeredAt = terminal.elapsed()
+            } catch let error as CLIError where ![.authentication, .permission, .notFound].contains(error.exit) {
+                guard terminal.elapsed() - answeredAt > Self.outageMax else { continue }
+                throw CLIError(error.exit, "cannot follow the restore: \(error.message)", hint: Self.hint)
+            }
+        }
+        return answer
+    }
+}
+
+extension ClusterRestoreView {
+    private static let failuresMax: Int = 10
+
+    /// A count, and then the items that have started. Those that still run come first.
+    fileprivate var progress: [(key: String, text: String)] {
+        let ended: [Item] = items.filter { $0.state != .waiting && $0.state != .running }
+        let lines: [(key: String, text: String)] = (items.filter { $0.state == .running } + ended).map { item in
+            let facts: [String?] = [
+                item.status, item.node.map { "on node `\($0)`" }, item.bytes.map(Format.bytes), item.reason?.message,
+            ]
+            return (item.title, "  \(item.title): \(facts.compactMap(\.self).joined(separator: ", "))".printable)
+        }
+        return [("", "\(ended.count) of \(plural(items.count, "item")) finished")] + lines
+    }
+
+    /// The result, with the time and the age of each piece of data.
+    func report(now: Timestamp, _ style: Style) -> String {
+        func times(_ time: Timestamp?) -> [Cell] { [Cell(time?.description), Cell(Format.age(time, now: now))] }
+        let first: [Cell] = [
+            "state", Cell(nil), Cell(backup.id), state == .planned ? "planned" : "restored", Cell(nil),
+        ]
+        var rows: [[Cell]] = [first + times(backup.at) + [Cell(nil)]]
+        for item in items {
+            let status: Cell = state == .planned ? "planned" : Cell(item.status, item.paint)
+            let start: [Cell] = [Cell(item.kind.rawValue), Cell(item.namespace), Cell(item.name), status]
+            rows.append(start + [Cell(item.node)] + times(item.dataAt) + [Cell(item.reason?.message)])
+        }
+        var text: String = Table(["KIND", "NAMESPACE", "NAME", "STATUS", "NODE", "DATA AS OF", "AGE", "NOTE"], rows)
+            .rendered(style)
+        if let backups {
+            text +=
+                "\n" + Table(["BACKUP", "TIME", "AGE"], backups.map { [Cell($0.id)] + times($0.at) }).rendered(style)
+        }
+        return text + (ownsTarget ? "this cluster now backs up to `\(from.printable)`\n" : "")
+    }
+
+    /// Names each failure with its own way out.
+    var failure: CLIError {
+        var causes: [(title: String, reason: Reason?)] = items.filter { $0.state == .failed }.map {
+            ($0.title, $0.reason)
+        }
+        if let reason { causes.append(("the cluster", reason)) }
+        var lines: [String] = causes.prefix(Self.failuresMax).flatMap { title, reason -> [String] in
+            ["  \(title): \(reason?.message ?? "failed")"] + (reason?.hint.map { ["    \($0)"] } ?? [])
+        }
+        if causes.count > Self.failuresMax { lines.append("  and \(causes.count - Self.failuresMax) more") }
+        return CLIError(
+            .general, (["the restore is incomplete"] + lines.map(\.printable)).joined(separator: "\n"),
+            hint: "fix the cause and run the same command again; it retries only what has failed")
+    }
+}
+
+extension ClusterRestoreView.Item {
+    fileprivate var status: String {
+        switch state {
+        case .running: kind == .app ? "starting" : "restoring"
+        case .done: kind == .app ? "running" : "restored"
+        case .waiting, .failed, .skipped: state.rawValue
+        }
+    }
+
+    fileprivate var paint: Paint { state == .done ? .good : state == .failed ? .bad : .busy }
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import Databases
+internal import FeatureAPI
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Finds out what has become of the objects of a restore.
+struct RestoreFacts {
+    let backend: NodeBackend
+    let record: RestoreRecord
+
+    /// It also advances the restores of the databases whose services were started.
+    func of(_ parts: [RestorePart]) async throws -> [String: RestorePlan.Fact] {
+        let open: [RestorePart] = parts.filter { !$0.isOver }
+        var facts: [String: RestorePlan.Fact] = try await backend.state.read { view in
+            let databases: [DatabaseSummary] = try DatabaseSummary.all(view)
+            var facts: [String: RestorePlan.Fact] = [:]
+            for part in open {
+                switch part.item.kind {
+                case .image: break
+                case .app: if try view.app(part.key)?.deleting != false { facts[part.id] = .gone }
+                case .volume: facts[part.id] = try Self.fact(ofVolume: part.key, databases, view)
+                case .database:
+                    facts[part.id] =
+                        databases.first { $0.key == part.key }.map { $0.isLost ? .lost(nil) : .present(nil) } ?? .gone
+                }
+            }
+            return facts
+        }
+        for part in open where facts[part.id] != .gone {
+            if part.app?.isStarted == true { facts[part.id] = try await fact(ofApp: part.key) }
+            if let database = part.database, part.item.state == .running {
+                facts[part.id] = try await advance(part, database, isLost: facts[part.id] == .lost(nil))
+            }
+        }
+        return facts
+    }
+
+    static func fact(ofVolume key: ObjectKey, _ databases: [DatabaseSummary], _ view: StateView) throws
+        -> RestorePlan.Fact
+    {
+        let database: DatabaseSummary? = databases.first { $0.volumes.contains(key) }
+        // A user may have restored the database from another source, or started it empty.
+        if database?.isLost == false { return .present(nil) }
+        guard let volume = try view.volume(key), !volume.deleting else { return database == nil ? .gone : .lost(nil) }
+        return try volume.node == nil || view.loss(of: volume) != nil ? .lost(nil) : .present(nil)
+    }
+
+    private func fact(ofApp key: ObjectKey) async throws -> RestorePlan.Fact {
+        let app: AppView = try await backend.app(key)
+        let reason: Reason = app.reason ?? Reason(.waiting, "its replicas are not ready")
+        let why: String = "run `hivemind why \(key.name)\(Self.scope(of: key))`"
+        let cause: Reason = Reason(reason.code, reason.message, hint: reason.hint ?? why)
+        switch app.status {
+        case .stopped: return .stopped
+        case .deleting: return .gone
+        case .completed, .asleep: return .ready
+        case .degraded, .deploying, .failed:
+            let serves: Bool = app.services.allSatisfy {
+                $0.stopped == true || $0.replicas.ready > 0 || $0.replicas.expected == 0
+            }
+            return serves ? .incomplete(cause) : .unavailable(cause)
+        case .running:
+            let routes: [WebRouteView] = try await backend.webRoutes(leadingTo: key)
+            guard let route = routes.first(where: { $0.state != .ready }) else { return .ready }
+            let text: String = "route \(route.url) is not served: \(route.reason?.message ?? route.state.rawValue)"
+            return .incomplete(Reason(.networkFailed, text, hint: route.reason?.hint ?? why))
+        }
+    }
+
+    private func advance(_ part: RestorePart, _ database: RestorePart.Database, isLost: Bool) async throws
+        -> RestorePlan.Fact
+    {
+        let (key, scope): (ObjectKey, String) = (part.key, Self.scope(of: part.key))
+        let app: AppView = try await backend.app(ObjectKey(namespace: key.namespace, name: database.app))
+        if isLost, let service = app.services.first(where: { $0.name == database.service }),
+            service.replicas.running == 0
+        {
+            return .lost(service.reason ?? app.reason)
+        }
+        let place: String = record.target.databasePlace(database.sourceNamespace, id: database.sourceId)
+        let source: DatabaseControl.Source =
+            database.isVolumeCopy
+            ? .volumeCopy : .cluster(DatabaseRepository(url: place, bucket: .ofCluster, authority: nil))
+        let hint: String =
+            "for an earlier state add --to-time TIME; `hivemind database restore \(key.name)\(scope)` restores it from a "
+            + "bucket of its own, and with --empty starts it without data"
+        do {
+            switch try await DatabaseControl(backend).restore(
+                key, from: source, until: database.isVolumeCopy ? nil : record.toTime, retries: database.retries)
+            {
+            case .running(let words): return isLost ? .restoring(words) : .incomplete(Reason(.replicasPerNode, words))
+            case .failed(let text): return .failed(Reason(.volumeFailed, text, hint: hint))
+            case .done(let result): return .present(result?.reachedAt)
+            }
+        } catch let problem as Problem where !problem.isTransient { return .lost(Reason(restoreFailure: problem)) }
+    }
+
+    static func scope(of key: ObjectKey) -> String {
+        key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
+    }
+}

@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
+internal import Databases
+internal import FeatureAPI
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Turns the report of an import into the parts of a restore. Pure.
+struct RestoreInventory: Sendable {
+    /// What the old state says beyond the report. All keys are those of the old cluster.
+    struct History: Sendable {
+        var excluded: Set<ObjectKey> = []
+        /// The volumes with a backup target of their own.
+        var withOwnBackups: Set<ObjectKey> = []
+        /// The volumes of which each replica has one. They go to different nodes.
+        var ofReplicas: Set<ObjectKey> = []
+        /// For the databases that are backed up as volumes: the data of their replicas.
+        var copiedDatabases: [ObjectKey: [DataID]] = [:]
+        var models: Set<ObjectKey> = []
+        var failingApps: Set<ObjectKey> = []
+        /// Apps that look stopped only because an earlier restore had not started them yet.
+        var heldApps: [ObjectKey: RestorePart.App] = [:]
+    }
+
+    var history: History
+    /// The images in the backup, and those that this cluster has already.
+    var images: [ClusterBackupImage]
+    var presentImages: [ClusterBackupImage]
+    var isCopy: Bool
+    var now: Timestamp
+
+    func parts(of report: ImportReport) -> [RestorePart] {
+        let images: [RestorePart] = imageParts(report)
+        var volumes: [RestorePart] = volumeParts(report)
+        let apps: [ObjectKey: ImportReport.App] = Dictionary(report.apps.map { ($0.key, $0) }) { first, _ in first }
+        func imageNeeds(_ app: ImportReport.App?) -> [String] {
+            images.filter { image in app?.images.contains { $0.digest == image.digest } == true }.map(\.id)
+        }
+        var databases: [RestorePart] = []
+        for database in report.databases {
+            var part: RestorePart = RestorePart(.database, database.key, at: now)
+            let copied: [DataID]? = history.copiedDatabases[database.source]
+            part.database = RestorePart.Database(
+                app: database.app, service: database.service, sourceNamespace: database.source.namespace,
+                sourceId: database.sourceId, isVolumeCopy: copied != nil)
+            part.needs = imageNeeds(apps[ObjectKey(namespace: database.key.namespace, name: database.app)])
+            if let copied {
+                let name: String = ReplicaVolumes.name(database.volume, of: 1)
+                var copy: RestorePart = RestorePart(
+                    .volume, ObjectKey(namespace: database.key.namespace, name: name), at: now)
+                copy.volume = RestorePart.Volume(
+                    sourceNamespace: database.source.namespace, data: copied, group: copy.id)
+                copy.volume?.database = database.key.name
+                volumes.append(copy)
+                part.needs.append(copy.id)
+            }
+            databases.append(part)
+        }
+        let known: Set<String> = Set((volumes + databases).map(\.id))
+        return images + volumes + databases
+            + report.apps.map { app in
+                func id(_ kind: ClusterRestoreView.Item.Kind, _ name: String) -> String {
+                    RestorePart.id(kind, ObjectKey(namespace: app.key.namespace, name: name))
+                }
+                var part: RestorePart = RestorePart(.app, app.key, at: now)
+                let data: [String] = app.volumes.map { id(.volume, $0) } + app.databases.map { id(.database, $0) }
+                part.needs = imageNeeds(app) + data.filter(known.contains)
+                part.app =
+                    history.heldApps[app.source]
+                    ?? RestorePart.App(
+                        staysStopped: app.staysStopped, stoppedServices: app.stoppedServices,
+                        wasRunning: !history.failingApps.contains(app.source))
+                return part
+            }
+    }
+
+    /// A tag that this cluster has given to another image stays there. Services find their images by digest.
+    private func imageParts(_ report: ImportReport) -> [RestorePart] {
+        var wanted: [(name: String, digest: String)] = images.map { ($0.name, $0.digest) }
+        if isCopy {
+            wanted = report.apps.flatMap(\.images).compactMap { image in
+                guard let digest = image.digest, images.contains(where: { $0.digest == digest }) else { return nil }
+                return ((try? ImageReference(image.name))?.description ?? image.name, digest)
+            }
+        }
+        var seen: Set<String> = []
+        return wanted.compactMap { name, digest in
+            let isTaken: Bool = presentImages.contains { $0.name == name && $0.digest != digest }
+            let stored: String = isTaken ? "\((try? ImageReference(name))?.name ?? name)@\(digest)" : name
+            guard !presentImages.contains(where: { $0.name == stored && $0.digest == digest }) else { return nil }
+            let part: RestorePart = RestorePart(image: stored, digest: digest, at: now)
+            return seen.insert(part.id).inserted ? part : nil
+        }
+    }
+
+    private func volumeParts(_ report: ImportReport) -> [RestorePart] {
+        let replicas: Set<ObjectKey> = Set(report.volumes.filter { history.ofReplicas.contains($0.source) }.map(\.key))
+        // Apps that share a volume form one group.
+        var groups: [ObjectKey: String] = [:]
+        var pinned: [ObjectKey: NodeID] = [:]
+        for app in report.apps {
+            let own: [ObjectKey] = app.volumes.map { ObjectKey(namespace: app.key.namespace, name: $0) }
+            let joined: Set<String> = Set(own.compactMap { groups[$0] })
+            let others: [ObjectKey] = joined.isEmpty ? [] : groups.filter { joined.contains($0.value) }.map(\.key)
+            for key in own + others where !replicas.contains(key) { groups[key] = RestorePart.id(.app, app.key) }
+            if let node = app.node { for key in own { pinned[key] = node } }
+        }
+        return report.volumes.compactMap { volume in
+            let isDatabase: Bool = report.databases.contains {
+                $0.key.namespace == volume.key.namespace && ReplicaVolumes.stands($0.volume, for: volume.key.name)
+            }
+            guard !isDatabase, volume.hasData else { return nil }
+            var part: RestorePart = RestorePart(.volume, volume.key, at: now)
+            var facts: RestorePart.Volume = RestorePart.Volume(
+                sourceNamespace: volume.source.namespace, data: volume.sourceData.map { [$0] } ?? [],
+                group: groups[volume.key] ?? part.id, pinnedNode: pinned[volume.key])
+            facts.isExcluded = history.excluded.contains(volume.source)
+            if history.withOwnBackups.contains(volume.source) {
+                // A copy has neither the volume's own targets nor their keys.
+                facts.withoutBackup = isCopy ? .stayLost : .useOwnBackups
+            } else if facts.isExcluded {
+                facts.withoutBackup = .startEmpty
+            }
+            part.volume = facts
+            guard history.models.contains(volume.source) else { return part }
+            let reason: Reason = Reason(
+                .volumeElsewhere, "it held a model, which backups leave out; install the model again",
+                hint: "run `\(VolumeRecovery.command("restore", volume.key, "--empty"))`, then `hivemind model install`"
+            )
+            return part.with(.skipped, reason, at: now)
+        }
+    }
+}
+
+extension RestoreInventory.History {
+    init(_ old: StateView, target: ClusterTarget) throws {
+        self.init()
+        excluded = Set(try old.keys(ClusterBackupRule.exclusions))
+        models = Set(try old.weightsVolumes().map(\.key))
+        let rules: [VolumeBackupRow] = try old.volumeBackups()
+        for volume in try old.volumes() {
+            let places: [BackupPlaceRow] = try old.backupPlaces(
+                namespace: volume.key.namespace, volume: volume.key.name)
+            if places.contains(where: { $0.bucket?.isOfCluster != true }) { withOwnBackups.insert(volume.key) }
+        }
+        withOwnBackups.formUnion(rules.filter { !$0.rule.isOfCluster }.map(\.volume))
+        let copied: Set<ObjectKey> = Set(rules.filter(\.rule.isOfCluster).map(\.volume))
+        for database in try DatabaseSummary.all(old) where database.clusterRule == nil {
+            guard !target.isBucket || database.volumes.contains(where: copied.contains) else { continue }
+            copiedDatabases[database.key] = try database.volumes.compactMap { try old.volume($0)?.data?.id }
+        }
+        for service in try old.services() where !service.removed {
+            let all: [String] = service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas))
+            for name in Set(all).subtracting(service.spec.volumes(of: [Int]())) {
+                ofReplicas.insert(ObjectKey(namespace: service.app.namespace, name: name))
+            }
+            for name in (service.spec.automation?.noClusterBackup ?? []).compactMap(service.spec.volume(at:)) {
+                let names: [String] = all.filter { ReplicaVolumes.stands(name, for: $0) }
+                excluded.formUnion(names.map { ObjectKey(namespace: service.app.namespace, name: $0) })
+            }
+            guard service.replicas > 0, try !old.stoppedServices(of: service.app).contains(service.name) else {
+                continue
+            }
+            let works: Bool = try old.tasks(app: service.app).contains {
+                $0.service == service.name && $0.goal == .run && ($0.status.ready || $0.status.state == .stopped)
+            }
+            if !works { failingApps.insert(service.app) }
+        }
+        for part in try old.list(RestorePart.records).map(\.value) where !part.isOver {
+            if let app = part.app, !app.isStarted { heldApps[part.key] = app }
+        }
+    }
+}

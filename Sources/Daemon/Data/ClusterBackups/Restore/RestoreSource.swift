@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import ClusterMembership
+internal import DaemonSupport
+internal import FeatureAPI
+internal import FoundationEssentials
+internal import Model
+internal import Orchestrator
+internal import Replication
+internal import Secrets
+internal import Store
+internal import VolumeData
+
+/// The keys with which the leader reads a cluster backup. They are stored only in the sealed part of a `RestoreRecord`.
+struct RestoreSource: Codable, Sendable {
+    var connection: TargetConnection
+    var recoveryCode: Secret
+
+    func open() async throws -> ClusterRepository {
+        try await ClusterRepository(connection, key: try ClusterRepository.key(ofRecoveryCode: recoveryCode.text))
+    }
+
+    func sealed(_ backend: NodeBackend) async throws -> String {
+        try await backend.backupKey().seal(String(decoding: try JSON.encode(self), as: UTF8.self))
+    }
+}
+
+extension RestoreSource {
+    init(_ record: StoredRecord<String, RestoreRecord>, _ backend: NodeBackend) async throws {
+        self = try JSON.decode(Self.self, from: Data(try await backend.backupKey().open(record.sealed ?? "").utf8))
+    }
+
+    /// Without credentials, a request for this cluster's own target uses the stored ones.
+    /// - Parameter namespace: where to look for the secret, before the default namespace.
+    init(_ request: ClusterRestoreRequest, namespace: String, _ backend: NodeBackend) async throws {
+        let target: ClusterTarget = try ClusterTarget(
+            url: request.from, endpoint: request.endpoint, region: request.region
+        ).validated()
+        self.init(
+            connection: TargetConnection(
+                target, credentials: request.keys.map { SecretBytes(Array($0.text.utf8)) }, secret: nil),
+            recoveryCode: request.recoveryCode)
+        let known = try await backend.state.read { try $0.get(StoredTarget.records, StoredTarget.key(of: target)) }
+        if let known, target.endpoint == nil { connection.target = known.value.target }
+        if let name = request.credentials {
+            (connection.secret, connection.credentials) = try await Self.secret(name, in: namespace, backend)
+        } else if request.keys == nil, let known, known.value.target == connection.target {
+            connection.credentials = try TargetKeys(sealed: known.sealed, key: try await backend.backupKey())
+                .credentials
+        }
+        if target.isBucket, connection.credentials == nil {
+            throw Problem(
+                .badRequest, "the keys of `\(target)` are required",
+                hint: "add --credentials-file FILE or --credentials SECRET")
+        }
+    }
+
+    private static func secret(_ name: String, in namespace: String, _ backend: NodeBackend) async throws
+        -> (ObjectKey?, SecretBytes?)
+    {
+        try Validation.secretName(name)
+        for key in [ObjectKey(namespace: namespace, name: name), ObjectKey(name: name)] {
+            let row: SecretVersionRow? = try await backend.state.read { view in
+                try view.newestSecret(key).flatMap { try view.secret(key, version: $0.version) }
+            }
+            if let row { return (key, try SecretResponder(state: backend.state, files: backend.seal.files).open(row)) }
+        }
+        throw Problem(
+            .notFound, "this cluster has no secret `\(name)`",
+            hint: "pass the keys with --credentials-file FILE, or create it: hivemind secret set \(name)")
+    }
+}
+
+extension NodeBackend {
+    /// Lists the backups of a namespace's volumes in the source of a restore.
+    /// - Parameter namespace: of this cluster; `source` is its name in the backup.
+    /// - Returns: the time of the newest backup of each body of data.
+    func newestBackups(of restore: RestoreRecord, namespace: String, source: String) async throws -> [DataID: Timestamp]
+    {
+        let access: TargetAccess = try await seal.openTarget(
+            restore.target.volumesPlace(source), for: namespace, toWrite: false)
+        return try await access.connection.newestBackups(in: source, password: access.password, until: restore.toTime)
+    }
+
+    /// Downloads go below the data directory, because /tmp may be small or in memory.
+    var restoreScratch: String { "\(membership.dataDirectory)/restore-downloads" }
+
+    /// Runs `body` with an empty directory that only root can read, and deletes it afterwards.
+    func withRestoreScratch<Value>(_ body: (String) async throws -> Value) async throws -> Value {
+        let directory: String = "\(restoreScratch)/\(newID())"
+        do {
+            try FileManager.default.createDirectory(
+                atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+        } catch {
+            throw Problem(
+                .noSpace, "cannot create `\(directory)` on node `\(identity.name)`", hint: "free some space on its disk"
+            )
+        }
+        // The next start of the daemon deletes what is left.
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        return try await body(directory)
+    }
+}
+
+extension TargetConnection {
+    func newestBackups(in namespace: String, password: Secret, until limit: Timestamp?) async throws -> [DataID:
+        Timestamp]
+    {
+        var times: [DataID: Timestamp] = [:]
+        do {
+            for snapshot in try await repository(ClusterTarget.volumesPath(namespace), password: password).snapshots() {
+                guard let file = VolumeBackupPlan.file(at: snapshot.name)?.file, let id = file.dataId,
+                    file.at <= limit ?? file.at
+                else { continue }
+                times[id] = max(file.at, times[id] ?? file.at)
+            }
+        } catch let problem as Problem where problem.code == .notFound { return [:] }
+        return times
+    }
+}
+
+extension Reason {
+    /// - Parameter hint: replaces that of the error.
+    init(restoreFailure error: any Error, hint: String? = nil) {
+        let own: String? = (error as? Problem)?.hint ?? (error as? any ReasonError)?.reason.hint
+        self.init(.volumeFailed, String(failureText(error).prefix(1_000)), hint: hint ?? own)
+    }
+}

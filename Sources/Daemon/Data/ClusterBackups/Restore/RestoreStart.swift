@@ -1,0 +1,282 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Model
+internal import Replication
+internal import Store
+internal import VolumeData
+
+/// Handles a request for a restore on the leader. It checks the backup and imports its state, or resumes the restore
+/// that has done so. Until the import commits, nothing changes in the cluster or in the target.
+struct RestoreStart: Sendable {
+    private static let listedBackupsMax: Int = 20
+
+    let backend: NodeBackend
+    let request: ClusterRestoreRequest
+    /// That of the app in the backup.
+    let namespace: String
+
+    func run() async throws -> ClusterRestoreView {
+        try await backend.core.require(.level7)
+        let scope: StateImporter.Scope = try scope()
+        var name: String = RestoreRecord.wholeName
+        if case .app(let app, let into) = scope {
+            name = RestoreRecord.name(ofCopy: ObjectKey(namespace: into, name: app.name))
+        }
+        try await backend.readBarrier(.linearizable)
+        let source: RestoreSource = try await RestoreSource(request, namespace: namespace, backend)
+        let repository: ClusterRepository = try await source.open()
+        let (earlier, hasObjects): (StoredRestore?, Bool) = try await backend.state.read { [name] view in
+            let stored: StoredRestore? = try StoredRestore(name, view)
+            return (stored, try stored?.hasObjects(in: view) ?? false)
+        }
+        if let earlier, hasObjects { return try await resume(earlier, source, repository) }
+        return try await backend.withRestoreScratch { directory in
+            try await begin(name, scope, source, repository, replacing: earlier, in: directory)
+        }
+    }
+
+    private func scope() throws -> StateImporter.Scope {
+        guard request.credentials == nil || request.keys == nil else {
+            throw Problem(.badRequest, "cannot use both `credentials` and `keys`", hint: "use only one of them")
+        }
+        if request.app == nil, request.intoNamespace == nil { return .everything }
+        guard let app = request.app, let into = request.intoNamespace else {
+            throw Problem(.badRequest, "`app` and `into_namespace` must be used together", hint: "add the other one")
+        }
+        try Validation.name(app, kind: "app")
+        try Validation.name(into, kind: "namespace")
+        return .app(ObjectKey(namespace: namespace, name: app), into: into)
+    }
+
+    private var app: ObjectKey? { request.app.map { ObjectKey(namespace: namespace, name: $0) } }
+    private var readers: [String: String] { request.intoNamespace.map { [$0: namespace] } ?? [:] }
+
+    /// - Parameter backups: newest first.
+    static func choose(among backups: [ClusterBackupEntry], _ request: ClusterRestoreRequest) throws(Problem)
+        -> ClusterBackupEntry
+    {
+        let found: ClusterBackupEntry? = backups.first { backup in
+            request.backup.map { $0 == backup.id } ?? (backup.at <= request.toTime ?? backup.at)
+        }
+        if let found { return found }
+        let wanted: String =
+            request.backup.map { " \(Validation.shown($0))" } ?? request.toTime.map { " from \($0) or earlier" } ?? ""
+        let known: [String] = backups.prefix(listedBackupsMax).map { "\($0.id) (\($0.at))" }
+        throw Problem(
+            .notFound, "`\(request.from)` has no backup\(wanted)",
+            hint: known.isEmpty
+                ? "specify the target that `hivemind cluster backup --to` was given"
+                : "its backups are \(known.joined(separator: ", "))")
+    }
+
+    // MARK: - A new restore
+
+    private func begin(
+        _ name: String, _ scope: StateImporter.Scope, _ source: RestoreSource, _ repository: ClusterRepository,
+        replacing earlier: StoredRestore?, in directory: String
+    ) async throws -> ClusterRestoreView {
+        let backup: ClusterBackupEntry = try Self.choose(among: repository.backups, request)
+        let own: String = try await backend.state.read { try $0.meta().clusterID }
+        let needsDeadOwner: Bool = scope == .everything && request.force != true
+        // It waits for the next sign of life, so it runs beside the download.
+        async let owner: TargetNote? = needsDeadOwner ? source.connection.livingOwner(besides: own) : nil
+        let (manifest, old): (ClusterManifest, OldState) = try await download(backup, repository, into: directory)
+        defer { try? old.state.close() }
+        let record: RestoreRecord = RestoreRecord(
+            id: newID(), target: source.connection.target,
+            backup: ClusterRestoreView.Backup(id: backup.id, at: backup.at), toTime: request.toTime, app: app,
+            startedAt: Clock.now())
+        let importer: StateImporter = StateImporter(
+            backend: backend, old: old, key: try ClusterRepository.key(ofRecoveryCode: manifest.recoveryCode.text),
+            scope: scope, id: record.id)
+        let planned: ImportReport = try await importer.check()
+        let (history, cluster): (RestoreInventory.History, OldCluster) = try await old.state.read {
+            (try RestoreInventory.History($0, target: record.target), try OldCluster($0))
+        }
+        if needsDeadOwner, cluster.id != own, let node = await cluster.runningNode() {
+            throw Self.stillRunning("its node `\(node.name)` answers at \(node.apiAddress)")
+        }
+        if let sign = try await owner { throw Self.stillRunning("it wrote to `\(record.target)` at \(sign.at)") }
+        let inventory: RestoreInventory = RestoreInventory(
+            history: history, images: manifest.images,
+            presentImages: try await LocalImages(backend).images.map(\.image),
+            isCopy: scope != .everything, now: Clock.now())
+        if request.dryRun == true {
+            return try await plan(name, record, planned, inventory, repository, manifest)
+        }
+        if let earlier { try await backend.forget(earlier) }
+        let sealed: String = try await source.sealed(backend)
+        let target: ChangeRecords.Item = try await backend.sourceRecord(
+            record.sourceKey, source.connection, manifest, readers: readers)
+        _ = try await importer.run { report in
+            var record: RestoreRecord = record
+            record.notes = Array(report.notes.prefix(100))
+            return try [target, RestoreRecord.records.put(name, record, sealed: sealed, if: .absent)]
+                + inventory.parts(of: report).map {
+                    try RestorePart.records.put(StoredRestore.key(of: $0, in: name), $0)
+                }
+        }
+        return try await backend.restoreView(name)
+    }
+
+    private func download(_ backup: ClusterBackupEntry, _ repository: ClusterRepository, into directory: String)
+        async throws -> (ClusterManifest, OldState)
+    {
+        do {
+            async let manifest: ClusterManifest = repository.manifest(of: backup)
+            let file: String = try await repository.downloadState(of: backup, into: directory)
+            return (try await manifest, try await OldState(backup: file, scratch: directory))
+        } catch {
+            try Task.checkCancellation()
+            let problem: Problem? = error as? Problem
+            let older: ClusterBackupEntry? = repository.backups.drop { $0 != backup }.dropFirst().first
+            let hints: [String?] = [
+                problem?.hint, older.map { "to restore the state of \($0.at), add --backup \($0.id)" },
+            ]
+            let hint: String = hints.compactMap(\.self).joined(separator: "; ")
+            throw Problem(
+                problem?.code ?? .conflict,
+                "cannot read the backup \(backup.id) of \(backup.at): \(failureText(error))",
+                hint: hint.isEmpty ? "repair the target, then run the same command again" : hint)
+        }
+    }
+
+    private static func stillRunning(_ evidence: String) -> Problem {
+        Problem(
+            .conflict, "the cluster that wrote the backup is still running: \(evidence)",
+            hint: "stop it first, or both clusters will run the apps; add --force to restore anyway, or restore a copy "
+                + "of one app with --app and --into-namespace")
+    }
+
+    /// The reply to a dry run. It shows which backup each volume would get.
+    private func plan(
+        _ name: String, _ record: RestoreRecord, _ report: ImportReport, _ inventory: RestoreInventory,
+        _ repository: ClusterRepository, _ manifest: ClusterManifest
+    ) async throws -> ClusterRestoreView {
+        var parts: [RestorePart] = inventory.parts(of: report)
+        let keys: TargetKeys = TargetKeys(credentials: nil, dataKey: manifest.dataKey)
+        var times: [DataID: Timestamp] = [:]
+        for source in Set(parts.compactMap(\.volume?.sourceNamespace)) {
+            let found: [DataID: Timestamp] = try await repository.connection.newestBackups(
+                in: source, password: keys.password(of: ClusterTarget.volumesPath(source)), until: record.toTime)
+            times.merge(found, uniquingKeysWith: max)
+        }
+        for index in parts.indices {
+            guard let volume = parts[index].volume else { continue }
+            parts[index].item.dataAt = volume.data.compactMap { times[$0] }.max()
+            if parts[index].item.dataAt == nil {
+                parts[index].item.reason = Reason(.waiting, volume.withoutBackup.text)
+            }
+        }
+        var view: ClusterRestoreView = ClusterRestoreView(
+            name: name, from: record.target.url, state: .planned, backup: record.backup, items: parts.map(\.item))
+        view.notes = report.notes
+        view.backups = repository.backups.prefix(Self.listedBackupsMax).map { .init(id: $0.id, at: $0.at) }
+        return view
+    }
+
+    // MARK: - The same command again
+
+    /// Takes the request's keys and time, and retries the parts that have failed.
+    private func resume(_ earlier: StoredRestore, _ source: RestoreSource, _ repository: ClusterRepository) async throws
+        -> ClusterRestoreView
+    {
+        let before: RestoreRecord = earlier.record.value
+        let isFinished: Bool = before.finishedAt != nil
+        // Another time is the way out of a failure. Otherwise it would mix data of two times unnoticed.
+        let hasFailed: Bool = earlier.parts.contains { $0.value.item.state == .failed }
+        guard before.target.url == source.connection.target.url, before.app == app,
+            request.backup ?? before.backup.id == before.backup.id, hasFailed || request.toTime == before.toTime
+        else {
+            throw Problem(
+                .conflict,
+                "\(request.intoNamespace.map { "namespace `\($0)`" } ?? "this cluster") is not empty: it has the restore "
+                    + "of backup \(before.backup.id) from `\(before.target)`"
+                    + (before.toTime.map { " with --to-time \($0)" } ?? ""),
+                hint:
+                    "use \(app == nil ? "an empty cluster" : "another namespace"), or delete the restored apps and volumes"
+            )
+        }
+        if isFinished { return try await backend.restoreView(earlier.name) }
+        if request.dryRun == true {
+            var view: ClusterRestoreView = try await backend.restoreView(earlier.name)
+            (view.state, view.items) = (.planned, view.items.filter { $0.state != .done && $0.state != .skipped })
+            return view
+        }
+        let sealed: String = try await source.sealed(backend)
+        let target: ChangeRecords.Item = try await backend.sourceRecord(
+            before.sourceKey, source.connection, try await repository.manifest(for: before), readers: readers)
+        _ = try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
+            guard let stored = try await backend.state.read({ try StoredRestore(earlier.name, $0) }),
+                stored.record.value.finishedAt == nil
+            else { return (nil, ()) }
+            var record: RestoreRecord = stored.record.value
+            (record.target, record.toTime) = (source.connection.target, request.toTime)
+            (record.adoptionFault, record.adoptionFailedAt) = (nil, nil)
+            let retried: [ChangeRecords.Item] = try stored.parts.filter { $0.value.item.state == .failed }.map {
+                try $0.replaced(by: $0.value.retried(at: Clock.now()))
+            }
+            let head: ChangeRecords.Item = try RestoreRecord.records.put(
+                stored.name, record, sealed: sealed, over: stored.record)
+            return (ChangeRecords([head, target] + retried), ())
+        }
+        return try await backend.restoreView(earlier.name)
+    }
+}
+
+extension RestorePart {
+    /// An app that was started already only gets more time.
+    func retried(at now: Timestamp) -> RestorePart {
+        var part: RestorePart = with(app?.isStarted == true ? .running : .waiting, nil, at: now)
+        (part.node, part.term, part.item.node, part.item.bytes) = (nil, nil, nil, nil)
+        part.database?.retries = true
+        return part
+    }
+}
+
+extension RestorePart.Volume.Fallback {
+    fileprivate var text: String {
+        switch self {
+        case .stayLost: "the target has no backup of it, so it stays lost"
+        case .startEmpty: "it was excluded from the cluster's backups, so it starts empty"
+        case .useOwnBackups: "it is restored from its own backups"
+
+        }
+    }
+}
+
+extension StoredRestore {
+    /// False once a user has deleted all that it restored. Another restore can then replace it.
+    fileprivate func hasObjects(in view: StateView) throws -> Bool {
+        let objects: [RestorePart] = parts.map(\.value).filter { $0.item.kind == .app || $0.item.kind == .volume }
+        return try objects.isEmpty && record.value.finishedAt == nil
+            || objects.contains { try $0.item.kind == .app ? view.app($0.key) != nil : view.volume($0.key) != nil }
+    }
+}
+
+extension ClusterRepository {
+    /// The manifest of the restored backup, or the newest one if that has expired. All have the same data key.
+    func manifest(for restore: RestoreRecord) async throws -> ClusterManifest {
+        guard let backup = backups.first(where: { $0.id == restore.backup.id }) ?? backups.first else {
+            throw Problem(.notFound, "`\(connection.target)` no longer contains a backup", hint: "repair the target")
+        }
+        return try await manifest(of: backup)
+    }
+}
+
+extension NodeBackend {
+    func restoreView(_ name: String) async throws -> ClusterRestoreView {
+        guard let stored = try await state.read({ try StoredRestore(name, $0) }) else {
+            throw Problem(
+                .notFound, "no restore \(Validation.shown(name))", hint: "start one with `hivemind cluster restore`")
+        }
+        return stored.plan(now: Clock.now()).view(named: name)
+    }
+
+    func forget(_ restore: StoredRestore) async throws {
+        try await releaseImport(restore.record.value.id)
+        try await writePrerequisite(.changeRecords(ChangeRecords(restore.deletion)))
+    }
+}

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+import FeatureAPI
+import Model
+import Testing
+
+@testable import ClusterBackups
+
+@Suite struct RestorePlanTests {
+    private static let nodes = [NodeID("a"), NodeID("b")]
+    private static let image = ClusterBackupImage(name: "docker.io/library/shop:1", digest: "sha256:1", sizeBytes: 1)
+
+    private static func at(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1_000) }
+
+    private static func app(_ name: String, volumes: [String] = [], databases: [String] = []) -> ImportReport.App {
+        let images = name == "shop" ? [ImportReport.Image(name: image.name, digest: image.digest)] : []
+        return ImportReport.App(
+            key: ObjectKey(name: name), source: ObjectKey(name: name), staysStopped: false, stoppedServices: [],
+            volumes: volumes, databases: databases, images: images)
+    }
+
+    private static func report(_ apps: [ImportReport.App]) -> ImportReport {
+        let volumes = Set(apps.flatMap(\.volumes)).sorted().map {
+            ImportReport.Volume(
+                key: ObjectKey(name: $0), source: ObjectKey(name: $0), sourceData: DataID($0), hasData: true)
+        }
+        let databases = apps.flatMap(\.databases).map {
+            ImportReport.Database(
+                key: ObjectKey(name: $0), source: ObjectKey(name: $0), app: "shop", service: "db",
+                volume: "rows-{replica}", sourceId: "old", id: "old")
+        }
+        return ImportReport(apps: apps, volumes: volumes, databases: databases)
+    }
+
+    private static func parts(
+        _ apps: [ImportReport.App], _ history: RestoreInventory.History = .init(), present: [ClusterBackupImage] = [],
+        isCopy: Bool = false
+    ) -> [RestorePart] {
+        RestoreInventory(history: history, images: [image], presentImages: present, isCopy: isCopy, now: at(0))
+            .parts(of: report(apps))
+    }
+
+    /// The image is back already.
+    private static func plan(_ apps: [ImportReport.App], isCopy: Bool = false) -> RestorePlan {
+        let record = RestoreRecord(
+            id: "r", target: ClusterTarget(url: "/backups"), backup: .init(id: "1", at: at(0)),
+            app: isCopy ? ObjectKey(name: "shop") : nil, startedAt: at(0))
+        return RestorePlan(record: record, parts: parts(apps, present: [image]), nodes: nodes, now: at(1))
+    }
+
+    private static let shopAndBlog = [
+        app("shop", volumes: ["files"], databases: ["rows"]), app("blog", volumes: ["posts"]),
+    ]
+
+    @Test func `an app starts when its own data is back, and not before`() {
+        var plan = Self.plan(Self.shopAndBlog)
+        #expect(plan.words == ["copy files to a", "copy posts to b", "start database rows"])
+        plan.set(["files": .done, "posts": .done, "rows": .running])
+        #expect(plan.words == ["start blog"])
+        #expect(plan.item("shop")?.reason?.message == "waits for the restore of database `rows`")
+        plan.set(["rows": .done, "blog": .running])
+        #expect(plan.words == ["start shop"])
+    }
+
+    @Test func `a failed volume holds only its own app, and the restore fails when the rest is done`() {
+        var plan = Self.plan(Self.shopAndBlog)
+        plan.set(["files": .failed, "posts": .done, "rows": .done])
+        #expect(plan.words == ["start blog"])
+        #expect(plan.state == .running)
+        plan.set(["blog": .done])
+        #expect(plan.state == .failed)
+        #expect(plan.item("shop")?.reason?.message.hasSuffix("volume `files` has failed") == true)
+        #expect(plan.words == ["release"], "the target stays untouched")
+        plan.record.isReleased = true
+        plan.now = Self.at(602)
+        #expect(plan.words == ["adopt"], "the apps that run need backups")
+    }
+
+    @Test func `a volume that a user restores by hand releases its app`() {
+        var plan = Self.plan([Self.app("blog", volumes: ["posts"])])
+        plan.set(["posts": .failed])
+        plan.facts = ["volume/default/posts": .present(nil)]
+        #expect(plan.words == ["posts is skipped"])
+        plan.set(["posts": .skipped])
+        #expect(plan.words == ["start blog"])
+    }
+
+    @Test func `a retry keeps the finished parts, and does not start an app twice`() throws {
+        var plan = Self.plan(Self.shopAndBlog)
+        plan.set(["files": .failed, "posts": .done, "rows": .failed, "blog": .failed])
+        plan.parts = plan.parts.map { $0.item.state == .failed ? $0.retried(at: Self.at(1)) : $0 }
+        #expect(plan.words == ["copy files to a", "start database rows"])
+        #expect(plan.parts.compactMap(\.database?.retries) == [true])
+    }
+
+    @Test func `the volumes of an app follow its first one, a few at a time`() {
+        var plan = Self.plan([Self.app("blog", volumes: ["v1", "v2", "v3", "v4"])])
+        #expect(plan.words == ["copy v1 to a"])
+        plan.set(["v1": .running])
+        plan.parts[0].node = NodeID("b")
+        #expect(plan.words == ["copy v2 to b"])
+    }
+
+    @Test func `apps that share a volume form one group, and the volumes of replicas form none`() {
+        var history = RestoreInventory.History()
+        history.ofReplicas = [ObjectKey(name: "own-1"), ObjectKey(name: "own-2")]
+        let apps = [
+            Self.app("one", volumes: ["a", "shared"]), Self.app("two", volumes: ["b", "shared", "own-1", "own-2"]),
+        ]
+        let groups = Dictionary(grouping: Self.parts(apps, history).filter { $0.volume != nil }, by: \.volume?.group)
+        #expect(Set(groups.values.map { $0.map(\.item.name) }) == [["a", "b", "shared"], ["own-1"], ["own-2"]])
+    }
+
+    @Test func `only a volume that its user excluded from every backup may start empty`() {
+        var history = RestoreInventory.History()
+        history.excluded = [ObjectKey(name: "cache"), ObjectKey(name: "own")]
+        history.withOwnBackups = [ObjectKey(name: "own")]
+        let apps = [Self.app("blog", volumes: ["cache", "own", "posts"])]
+        #expect(
+            Self.parts(apps, history).compactMap(\.volume?.withoutBackup) == [.startEmpty, .useOwnBackups, .stayLost])
+        let copies = Self.parts(apps, history, isCopy: true)
+        #expect(copies.compactMap(\.volume?.withoutBackup) == [.startEmpty, .stayLost, .stayLost])
+    }
+
+    @Test func `a database without WAL waits for the copy of its volume, and is as old as that copy`() throws {
+        var history = RestoreInventory.History()
+        history.copiedDatabases = [ObjectKey(name: "rows"): [DataID("x"), DataID("y")]]
+        var plan = Self.plan([])
+        plan.parts = Self.parts([Self.app("shop", databases: ["rows"])], history, present: [Self.image])
+        #expect(plan.words == ["copy rows-1 to a"])
+        plan.set(["rows-1": .done, "rows": .running])
+        plan.parts[0].item.dataAt = Self.at(-60)
+        plan.facts = ["database/default/rows": .present(nil)]
+        guard case .record(let part) = try #require(plan.steps.first) else { throw Problem(.internal, "no result") }
+        #expect(part.item.state == .done && part.item.dataAt == Self.at(-60))
+    }
+
+    @Test func `an image does not take the tag of another image`() {
+        let newer = ClusterBackupImage(name: Self.image.name, digest: "sha256:2", sizeBytes: 1)
+        let parts = Self.parts([Self.app("shop")], present: [newer], isCopy: true)
+        #expect(parts.map(\.item.name) == ["docker.io/library/shop@sha256:1", "shop"])
+        #expect(parts[1].needs == [parts[0].id])
+    }
+
+    @Test func `an app that an unfinished restore held back is not taken for a stopped one`() {
+        var (held, history) = (Self.app("blog"), RestoreInventory.History())
+        held.staysStopped = true
+        #expect(Self.parts([held]).last?.app?.staysStopped == true)
+        history.heldApps = [held.source: RestorePart.App()]
+        #expect(Self.parts([held], history).last?.app?.staysStopped == false)
+    }
+
+    @Test func `an app that cannot run fails the restore, unless it failed before or only lacks replicas`() {
+        var plan = Self.plan([Self.app("blog")])
+        plan.set(["blog": .running])
+        plan.record.ownsTarget = true
+        let reason = Reason(.constraintUnmet, "no node has the label")
+        plan.parts[0].item.reason = reason
+        plan.facts = ["app/default/blog": .unavailable(reason)]
+        #expect(plan.words == [])
+        plan.now = Self.at(30)
+        #expect(plan.words == ["blog is failed"])
+        plan.parts[0].app?.wasRunning = false
+        #expect(plan.words == ["blog is skipped"])
+        plan.facts = ["app/default/blog": .incomplete(reason)]
+        #expect(plan.words == ["blog is done"])
+    }
+
+    @Test(arguments: [false, true]) func `only a whole restore takes over the target`(isCopy: Bool) {
+        var plan = Self.plan([Self.app("blog", volumes: ["posts"])], isCopy: isCopy)
+        plan.set(["posts": .done, "blog": .done])
+        plan.record.isReleased = true
+        #expect(plan.words == [isCopy ? "finish" : "adopt"])
+        guard !isCopy else { return }
+        (plan.record.adoptionFault, plan.record.adoptionFailedAt) = (Reason(.noSpace, "the bucket is full"), plan.now)
+        #expect(plan.words == [] && plan.state == .failed)
+        (plan.record.adoptionFault, plan.record.ownsTarget) = (nil, true)
+        #expect(plan.words == ["finish"])
+    }
+
+    @Test func `a backup is chosen by its ID or by a time`() throws {
+        let backups = [30, 20, 10].map { ClusterBackupEntry(id: "\($0)", at: Self.at($0), kind: .scheduled) }
+        var request = ClusterRestoreRequest(from: "/backups", recoveryCode: Secret("code"))
+        #expect(try RestoreStart.choose(among: backups, request).id == "30")
+        request.toTime = Self.at(29)
+        #expect(try RestoreStart.choose(among: backups, request).id == "20")
+        request.backup = "10"
+        #expect(try RestoreStart.choose(among: backups, request).id == "10")
+        (request.backup, request.toTime) = (nil, Self.at(9))
+        #expect(throws: Problem.self) { try RestoreStart.choose(among: backups, request) }
+    }
+}
+
+extension RestorePlan {
+    fileprivate mutating func set(_ states: [String: ClusterRestoreView.Item.State]) {
+        for index in parts.indices {
+            guard let state = states[parts[index].item.name] else { continue }
+            parts[index] = parts[index].with(state, nil, at: now)
+            parts[index].app?.isStarted = true
+        }
+    }
+
+    fileprivate func item(_ name: String) -> ClusterRestoreView.Item? { items.first { $0.name == name } }
+
+    fileprivate var words: [String] {
+        steps.map { step in
+            switch step {
+            case .record(let part): "\(part.item.name) is \(part.item.state.rawValue)"
+            case .transfer(let part, let node): "copy \(part.item.name) to \(node?.raw ?? "the leader")"
+            case .startDatabase(let part): "start database \(part.item.name)"
+            case .start(let part): "start \(part.item.name)"
+            case .release: "release"
+            case .adopt: "adopt"
+            case .finish: "finish"
+            }
+        }
+    }
+}
