@@ -254,7 +254,7 @@ class Writer:
 
 
 @contextlib.contextmanager
-def bucket_server(network):
+def bucket_server(network, gigabytes=2):
     """SeaweedFS with the bucket `backups` and the keys test and sesame, on port 8333 and with TLS on port 8443."""
     host = network.node()
     keys = [{"accessKey": "test", "secretKey": "sesame"}]
@@ -277,7 +277,8 @@ def bucket_server(network):
         "-out",
         "ca",
     )
-    flags = "-dir=. -s3 -s3.config=users -master.volumeSizeLimitMB=64 -volume.max=32 -master.telemetry=false"
+    flags = "-dir=. -s3 -s3.config=users -master.volumeSizeLimitMB=64 -master.telemetry=false"
+    flags += f" -volume.max={16 * gigabytes}"
     flags += f" -ip={host.address} -s3.port.https=8443 -s3.key.file=key -s3.cert.file=ca"
     command = [*host.enter, CACHE / "backup-tools/bin/weed", "server", *flags.split()]
     with (host.directory / "daemon.log").open("w") as log:

@@ -308,12 +308,7 @@ class Cluster:
         self.nodes, self.flags, self.options = [], flags, options
         self.network = Network() if real else None
         try:
-            for node in [self.new_node().start(wait=False) for _ in range(count)]:
-                node.wait_ready()
-            self[0].cli("cluster", "init", *self.address_flags(self[0]), *init)
-            for node in self.nodes[1:]:
-                self.join(node)
-            self.settled()
+            self.form([self.new_node() for _ in range(count)], init)
         except BaseException as error:
             error.add_note(log_tails(self.nodes))
             self.remove()
@@ -327,6 +322,14 @@ class Cluster:
 
     def __getitem__(self, index):
         return self.nodes[index]
+
+    def form(self, nodes, init=()):
+        for node in [node.start(wait=False) for node in nodes]:
+            node.wait_ready()
+        self.init_output = nodes[0].cli("cluster", "init", *self.address_flags(nodes[0]), *init).stdout
+        for node in nodes[1:]:
+            self.join(node)
+        return self.settled()
 
     def new_node(self, **options):
         """One more node, neither started nor joined."""
