@@ -319,7 +319,10 @@ extension BlackBox {
 
         @Test func `every command about backing up and restoring works`() async throws {
             let path = "docs/how-to/back-up-and-restore.md"
-            let (make, restore) = (try Document(path, below: "## Back up"), try Document(path, below: "## Restore"))
+            let (make, restore) = (
+                try Document(path, below: "## Back up the state to a file"),
+                try Document(path, below: "## Restore the state from a file")
+            )
             try #require(make.script.contains("hivemind admin backup") && restore.script.contains("admin restore"))
             try await withDevCluster("vault", nodes: 2, runtime: "simulated") { cluster in
                 let node = cluster.nodes[0]
