@@ -129,6 +129,15 @@ extension NodeBackend {
         }
     }
 
+    /// The name of a ready node whose names, balancing rules or web proxy do not follow the present state yet.
+    package func nodeBehindState() async throws -> String? {
+        let (nodes, index): ([NodeRow], UInt64) = try await state.read {
+            (try $0.nodes().filter { $0.liveness == .ready }, try $0.meta().appliedIndex)
+        }
+        let answers = await calls.answers(to: ReleaseCall.servesState(index), of: nodes, deadline: .seconds(2))
+        return answers.first { (try? $0.answer.get())?.isServing != true }?.node.name
+    }
+
     package func operation(_ id: String) async throws -> OperationView {
         let minHealthy = Int64(minHealthy / .milliseconds(1))
         let found = try await state.read { state -> (view: OperationView, current: RolloutRow?)? in

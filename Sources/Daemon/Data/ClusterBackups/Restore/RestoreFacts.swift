@@ -36,7 +36,10 @@ struct RestoreFacts {
                 facts[part.id] = try await advance(part, database, isLost: facts[part.id] == .lost(nil))
             }
         }
-        return facts
+        guard facts.values.contains(.ready), let node = try await backend.nodeBehindState() else { return facts }
+        let late: Reason = Reason(
+            .waiting, "node `\(node)` does not serve it yet", hint: "run `hivemind why node \(node)`")
+        return facts.mapValues { $0 == .ready ? .incomplete(late) : $0 }
     }
 
     static func fact(ofVolume key: ObjectKey, _ databases: [DatabaseSummary], _ view: StateView) throws
