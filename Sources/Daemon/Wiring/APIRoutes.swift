@@ -59,6 +59,7 @@ extension RouteTable {
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             ClusterRestoreRoutes.routes(backend),
+            ClusterBackupService(backend).routes,
             MembershipRoutes.routes(backend),
             DiscoveryRoutes.routes(backend),
             ComplianceRoutes.routes(backend),

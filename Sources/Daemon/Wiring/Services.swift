@@ -228,6 +228,7 @@ struct Services {
                     { _, _ in try await databases.alerts() },
                     { try await fleet.alerts(known: $0, now: $1) },
                     { _, _ in try await standbys.alerts() },
+                    { _, _ in try await ClusterBackupService(backend).alerts() },
                     { try await declarations.alerts(known: $0, now: $1) },
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
@@ -296,6 +297,7 @@ struct Services {
                     names: effects.names, api: metrics, store: history))
         }
         controllers.append(declarations)
+        controllers += ClusterBackupService(backend).controllers()
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)

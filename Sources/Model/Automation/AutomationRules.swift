@@ -147,7 +147,7 @@ extension Validation {
             hint: "remove the declaration; a database has its own standbys")
     }
 
-    static func cronExpression(_ text: String) throws(Problem) -> String {
+    public static func cronExpression(_ text: String) throws(Problem) -> String {
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(text) } catch {
             throw Problem(.invalidSpec, "the schedule \(error.message)", hint: error.hint)

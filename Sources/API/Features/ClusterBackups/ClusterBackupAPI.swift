@@ -24,6 +24,9 @@ package enum ClusterBackupAPI {
 }
 
 package struct ClusterBackupRule: Hashable, Codable, Sendable {
+    /// Less than for a volume's own rule, whose list must also hold the backups that wait for their expiry.
+    package static let keepMax: Int = 366
+
     package var target: ClusterTarget
     /// A cron expression; nil if backups are made only on request.
     package var schedule: String?
@@ -55,6 +58,39 @@ package struct ClusterBackupRequest: Hashable, Codable, Sendable {
     package var takeOver: Bool?
 
     package init() {}
+
+    /// - Parameter known: the targets that the cluster has used. They supply an endpoint and a region that are omitted.
+    package func rule(replacing old: ClusterBackupRule?, known: [ClusterTarget]) throws(Problem) -> ClusterBackupRule {
+        guard var chosen = try target?.validated() ?? old?.target else {
+            throw Problem(
+                .badRequest, "the cluster has no backup target",
+                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET, --to DIRECTORY or --to restic:LOCATION")
+        }
+        if chosen.endpoint == nil, let saved = known.last(where: { $0.url == chosen.url }) {
+            (chosen.endpoint, chosen.region) = (saved.endpoint, chosen.region ?? saved.region)
+        }
+        if let credentials {
+            try Validation.name(credentials.namespace, kind: "namespace")
+            try Validation.secretName(credentials.name)
+        }
+        var rule: ClusterBackupRule = ClusterBackupRule(
+            target: chosen, schedule: old?.schedule, zone: zone ?? old?.zone, keep: keep ?? old?.keep ?? 7)
+        if let schedule {
+            do throws(Problem) { rule.schedule = try Validation.cronExpression(schedule) } catch {
+                throw Problem(.badRequest, error.detail, hint: error.hint)
+            }
+        } else if let old, old.schedule != nil, old.target.url != chosen.url {
+            throw Problem(
+                .conflict, "the cluster is backed up to `\(old.target)` on a schedule, and can have only one target",
+                hint: "omit --to for a backup to that target, or add --schedule to move the schedule to the new one")
+        }
+        guard (1...ClusterBackupRule.keepMax).contains(rule.keep) else {
+            throw Problem(
+                .badRequest, "keep: \(rule.keep) is not between 1 and \(ClusterBackupRule.keepMax)",
+                hint: "use 7 to keep a week of daily backups")
+        }
+        return rule
+    }
 }
 
 /// One backup of the state.

@@ -9,7 +9,8 @@ package struct ClusterCommand: ParsableCommand {
         commandName: "cluster", abstract: "Create, join and manage a cluster.",
         subcommands: [
             ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,
-            ClusterSet.self, ClusterTransferLeader.self, ClusterSnapshotCommand.self, ClusterRestore.self,
+            ClusterSet.self, ClusterTransferLeader.self, ClusterSnapshotCommand.self, ClusterBackup.self,
+            ClusterRestore.self,
             ClusterRecover.self,
             ClusterUpgrade.self, ClusterDiscoveryCommand.self,
         ])

@@ -143,4 +143,10 @@ package struct ImageArchiveStream: Sendable {
     package let parts: [ImageArchivePart]
     /// Bytes of a blob from an offset on; nil when it is not there.
     package let read: @Sendable (_ digest: String, _ offset: Int64, _ count: Int) async throws -> [UInt8]?
+
+    package init(
+        parts: [ImageArchivePart], read: @escaping @Sendable (String, Int64, Int) async throws -> [UInt8]?
+    ) {
+        (self.parts, self.read) = (parts, read)
+    }
 }

@@ -8,9 +8,16 @@ internal import VolumeData
 /// Calls between nodes for the cluster's backups. They need feature level 7.
 enum ClusterBackupCall: NodeCall {
     case listLocalImages
+    case listImageParts(ClusterBackupImage)
+    /// To the leader: see `TargetClaim`.
+    case claimBackupTarget(TargetClaim)
+    /// Fails unless the node sees the same directory as the leader.
+    case checkBackupDirectory(ClusterTarget, owner: String)
 
     struct Answer: Codable, Sendable {
         var images: [ClusterBackupImage]?
+        var parts: [ImageArchives.Part]?
+        var claim: TargetClaim.Result?
     }
 
     static func register(_ backend: NodeBackend) {
@@ -18,6 +25,12 @@ enum ClusterBackupCall: NodeCall {
         backend.calls.register(Self.self) { call, _ in
             switch call {
             case .listLocalImages: return Answer(images: try await LocalImages.own(backend.effects.runtime))
+            case .listImageParts(let image):
+                return Answer(parts: try await ImageArchives.parts(of: image, backend.effects.runtime))
+            case .claimBackupTarget(let claim): return Answer(claim: try await claim.carryOut(backend))
+            case .checkBackupDirectory(let target, let owner):
+                try await TargetConnection(target, credentials: nil, secret: nil).requireOwner(owner)
+                return Answer()
             }
         }
     }

@@ -20,6 +20,27 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
         var failure: Reason?
     }
 
+    /// Work of the leader whose failure no piece of data shows.
+    enum Work: Hashable, Codable, Sendable, CustomStringConvertible {
+        case rules(namespace: String)
+        case expiry(namespace: String)
+        case stateExpiry
+
+        /// Completes "cannot".
+        var description: String {
+            switch self {
+            case .rules(let namespace): "start the backups of the volumes in namespace `\(namespace)`"
+            case .expiry(let namespace): "delete the expired backups of the volumes in namespace `\(namespace)`"
+            case .stateExpiry: "delete the expired backups of the state"
+            }
+        }
+    }
+
+    struct TaskFailure: Hashable, Codable, Sendable {
+        var task: Work
+        var reason: Reason
+    }
+
     static let records: RecordType<NoKey, ClusterBackupStatus> = RecordType(
         "cluster_backup_status", coding: .snakeCase, level: .level7)
 
@@ -36,15 +57,22 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var failure: Reason?
     /// Set while another cluster owns the target.
     var takeover: Reason?
-    /// By namespace: why its volumes have no repository, or why their backups do not expire.
-    var repositoryFailures: [RepositoryFailure] = []
+    var taskFailures: [TaskFailure] = []
     var test: Test?
     var run: ClusterBackupRun?
+    /// The start of the run whose volumes and databases are done. Its state and images follow.
+    var dataDoneFor: Timestamp?
 
-    struct RepositoryFailure: Hashable, Codable, Sendable {
-        var namespace: String
-        var isOfExpiry: Bool
-        var reason: Reason
+    func failure(of task: Work) -> Reason? { taskFailures.first { $0.task == task }?.reason }
+
+    /// The state and the images.
+    var pieces: [ClusterBackupPiece] {
+        let at: Timestamp? = backups.first?.at
+        let state: ClusterBackupPiece = ClusterBackupPiece(
+            .state, "cluster", failure != nil ? .failed : at == nil ? .pending : .done, at: at, bytes: stateBytes,
+            reason: failure)
+        return [state] + images.map { ClusterBackupPiece(.image, $0.name, .done, at: at, bytes: $0.sizeBytes) }
+            + missingImages
     }
 
     /// The start of the complete backup that a user waits for.

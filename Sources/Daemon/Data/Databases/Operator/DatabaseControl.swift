@@ -107,6 +107,21 @@ package struct DatabaseControl: Sendable {
         return backup.error.map(Progress.failed) ?? .done(nil)
     }
 
+    /// Starts `database verify`, or joins the one that is running.
+    /// - Returns: the ticket for `verification(_:of:)`.
+    package func startVerification(of key: ObjectKey) async throws -> Int {
+        try await change(key) { state, view in
+            try state.requestVerification(view, now: Clock.now())
+            return state.verification?.id ?? 0
+        }
+    }
+
+    package func verification(_ ticket: Int, of key: ObjectKey) async throws -> Progress {
+        let state: DatabaseState? = try await backend.state.read { try Database.named(key, $0).stored?.state }
+        guard let test = state?.verification, test.id >= ticket else { return .failed("its backups were turned off") }
+        return test.running ? .running("verifying") : test.error.map(Progress.failed) ?? .done(nil)
+    }
+
     // MARK: - Restores
 
     /// Takes the next step of the restore of a lost database. Call it about once a second, after starting the service.

@@ -1,0 +1,165 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct ClusterBackup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup", abstract: "Back up the whole cluster, once or on a schedule.",
+        discussion: """
+            Backs up the state with its secrets, every volume and database, and every image
+            that no registry has. Everything is encrypted before it leaves a node. To
+            restore, `cluster restore` needs only the target's credentials and the recovery
+            code. A standalone node prints its recovery code here.
+
+            Without --schedule, the command makes one backup and waits for it. With
+            --schedule, the backups also cover volumes and databases that are created later,
+            the state is saved about a minute after each change, and the backups are tested
+            daily. An alert fires if a backup or a test fails.
+
+            `ls` shows the backups. `exclude VOLUME` leaves a volume out, and `include VOLUME`
+            undoes that.
+
+            Examples:
+              hivemind cluster backup --to s3://backups/prod --credentials backup-keys --schedule @daily --now
+              hivemind cluster backup --to /mnt/backup
+              hivemind cluster backup
+              hivemind cluster backup ls
+              hivemind cluster backup --test
+              hivemind cluster backup exclude cache
+              hivemind cluster backup --schedule off
+            """)
+
+    enum Action: String, CaseIterable, ExpressibleByArgument { case ls, exclude, include }
+
+    struct Options: ParsableArguments {
+        @Option(
+            help: ArgumentHelp(
+                "Backup target: s3://bucket/prefix, a directory that all nodes share, or restic:LOCATION (default: "
+                    + "the last one).", valueName: "place"))
+        var to: String?
+        @Option(
+            help: ArgumentHelp(
+                "Back up on a cron schedule (minute, hour, day, month, weekday), or `off` to stop the backups.",
+                valueName: "0 3 * * *"))
+        var schedule: String?
+        @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
+        var keep: Int?
+        @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
+        var zone: String?
+        @Flag(help: "With --schedule, also make a complete backup now and wait for it.")
+        var now = false
+        @Option(help: ArgumentHelp("Secret that contains the target's access keys.", valueName: "secret"))
+        var credentials: String?
+        @Option(
+            help: ArgumentHelp(
+                "URL of an S3-compatible service (default: Amazon S3). Use {bucket} if the host name includes the "
+                    + "bucket.", valueName: "URL"))
+        var endpoint: String?
+        @Option(help: ArgumentHelp("Region of the bucket (default: us-east-1).", valueName: "region"))
+        var region: String?
+        @Flag(name: .customLong("init"), help: "Also create the missing parents of the directory in --to.")
+        var creates = false
+        @Flag(help: "Claim a target that a restored or earlier copy of this cluster owns. That cluster stops writing.")
+        var takeOver = false
+
+        /// Whether an option other than --schedule and --to is set.
+        var hasDetails: Bool {
+            [zone, credentials, endpoint, region].contains { $0 != nil } || keep != nil || now || creates || takeOver
+        }
+
+        func request(namespace: String?) throws(CLIError) -> ClusterBackupRequest {
+            guard schedule != nil || keep == nil && zone == nil else {
+                throw .usage("--keep and --zone require --schedule", hint: "add --schedule \"0 3 * * *\"")
+            }
+            guard to != nil || endpoint == nil && region == nil else {
+                throw .usage("--endpoint and --region require --to", hint: "add --to s3://BUCKET/PREFIX")
+            }
+            var request: ClusterBackupRequest = ClusterBackupRequest()
+            request.target = to.map { ClusterTarget(url: $0, endpoint: endpoint, region: region) }
+            request.credentials = credentials.map {
+                ObjectKey(namespace: namespace ?? ObjectKey.defaultNamespace, name: $0)
+            }
+            (request.schedule, request.zone, request.keep) = (schedule, zone, keep)
+            (request.now, request.creates, request.takeOver) = (now, creates, takeOver)
+            return request
+        }
+    }
+
+    @Argument(help: "List the backups, or exclude or include a volume.")
+    var action: Action?
+    @Argument(help: "Volume to exclude or include.")
+    var volume: String?
+    @Flag(help: "Read the newest backup of each piece of data back from the target.")
+    var test = false
+    @Flag(help: "Return when the backup or test has started.")
+    var noWait = false
+    @OptionGroup(title: "Targets and schedules") var options: Options
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let client: Client = global.client(namespace: scope.namespace)
+        let report: ClusterBackupReport = ClusterBackupReport(client: client, output: output)
+        let hasOptions: Bool = options.hasDetails || options.to != nil || options.schedule != nil
+        guard [action != nil, test, hasOptions].count(where: \.self) <= 1, action != .ls || volume == nil else {
+            throw CLIError.usage(
+                "cannot combine `ls`, `exclude`, `include`, --test and the options of a backup",
+                hint: "run them as separate commands")
+        }
+        if action == .ls { return try await report.list() }
+        if let action { return try await setExclusion(action == .exclude, client, output) }
+        if test { return try await report.follow(try await client.call(ClusterBackupAPI.test), waits: !noWait) }
+        if options.schedule == "off" { return try await turnOff(client, output) }
+        let request: ClusterBackupRequest = try options.request(namespace: client.namespace)
+        let answer: Answer<ClusterBackupView> = try await client.call(
+            ClusterBackupAPI.put, body: request, timeout: .seconds(180))
+        let (view, startsRun): (ClusterBackupView, Bool) = (answer.value, options.schedule == nil || options.now)
+        let code: String? = view.recoveryCode.map {
+            "recovery code (a restore needs it; store it outside this machine):\n  \($0)\n\n"
+        }
+        let next: String = view.nextAt.map { ", next at \($0)" } ?? ""
+        let text: String =
+            (code ?? "")
+            + (options.schedule == nil ? "" : "scheduled backups of the cluster to `\(view.rule.target)`\(next)\n")
+        // Before the wait, which may be interrupted. A format for programs has the code in its only document.
+        if !output.format.isForPrograms || !startsRun {
+            try output.show(json: answer.body, names: [view.rule.target.url]) { _ in text }
+        }
+        if code == nil, options.to != nil {
+            output.note("note: a restore needs the recovery code that `hivemind cluster init` has printed")
+        }
+        if startsRun { try await report.follow(answer, waits: !noWait) }
+        output.next("cluster backup ls")
+    }
+
+    private func turnOff(_ client: Client, _ output: Output) async throws {
+        guard !options.hasDetails else {
+            throw CLIError.usage("--schedule off accepts only --to", hint: "hivemind cluster backup --schedule off")
+        }
+        let target: ClusterTarget = try await client.call(ClusterBackupAPI.get).value.rule.target
+        if let to = options.to, (try? ClusterTarget(url: to).validated())?.url != target.url {
+            throw CLIError(
+                .notFound, "the cluster is not backed up to `\(to.printable)`, but to `\(target)`", hint: "omit --to")
+        }
+        let reply = try await client.send(ClusterBackupAPI.delete)
+        try output.show(json: reply.body, names: [target.url]) { _ in
+            "backups of the cluster to `\(target)` stopped; existing backups are kept\n"
+        }
+    }
+
+    private func setExclusion(_ isExcluded: Bool, _ client: Client, _ output: Output) async throws {
+        guard let volume else {
+            throw CLIError.usage(
+                "the name of the volume is missing", hint: "run `hivemind volume ls` to list the volumes")
+        }
+        let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, volume)
+        try output.show(json: reply.body, names: [volume]) { _ in
+            "cluster backups now \(isExcluded ? "leave out" : "include") volume `\(volume)`\n"
+        }
+    }
+}
