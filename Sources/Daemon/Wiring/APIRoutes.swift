@@ -32,6 +32,7 @@ extension RouteTable {
             TaskRoutes.routes(backend),
             VolumeRoutes.routes(backend),
             StandbyRoutes.routes(backend),
+            RiskRoutes.routes(backend),
             ImageRoutes.routes(backend),
             BuildRoutes.routes(builder),
             ScanRoutes.routes(backend),

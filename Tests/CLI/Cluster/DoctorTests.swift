@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import FeatureAPI
 import FoundationEssentials
 import Model
 import Testing
@@ -29,6 +30,19 @@ import Testing
         .on("GET /v1/security/certificates", .problem(Problem(.conflict, "no authority is the cluster's own")))
         .on("GET /v1/alerts", .ok(ItemList(items: alerts, index: 7)))
         .on("GET /v1/apps", .ok(Sample.list(app)))
+    }
+
+    @Test func `data without a backup is one problem`() async {
+        let all = DataRisk.Loss(.everything, text: "everything")
+        let items = ["a", "b", "excluded"].map { name in
+            var risk = DataRisk(.volume, ObjectKey(name: name), ifNodeDies: all, ifAllDie: all)
+            (risk.unprotected, risk.hint) = (name != "excluded", "hivemind cluster backup --now")
+            return risk
+        }
+        let result = await hivemind(
+            "doctor", daemon: daemon().on("GET /v1/risks", .ok(RiskReport(items: items, state: nil, index: 7))))
+        #expect(result.status == 1 && result.out.contains("no backup of volume `a`, volume `b`;"), "\(result)")
+        #expect(result.out.contains("cluster backup --now"), "\(result)")
     }
 
     @Test func `a clock that is apart has a line`() async {

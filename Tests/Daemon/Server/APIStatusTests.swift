@@ -346,7 +346,8 @@ import Testing
             let path = "/v1/databases/db"
             try await server.expect([
                 ("PUT", path, "{}", 201), ("PUT", path, "{}", 409), ("GET", path, "", 200),
-                ("GET", "/v1/databases", "", 200),
+                ("GET", "/v1/databases", "", 200), ("GET", "/v1/risks", "", 200),
+                ("GET", "/v1/risks?node=absent", "", 404),
                 ("POST", "\(path)/switchover", "{}", 409), ("POST", "\(path)/backup", "{}", 400),
                 ("POST", "\(path)/restore", "{}", 409), ("DELETE", "\(path)/backup", "", 204),
                 ("DELETE", "\(path)/data", "", 409),

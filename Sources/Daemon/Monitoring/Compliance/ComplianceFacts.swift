@@ -34,6 +34,7 @@ struct ComplianceFacts: Sendable {
     var volumes: [VolumeRow] = []
     var volumeBackups: [VolumeBackupRow] = []
     var hasRecentBackup: Bool = false
+    var databases: [DataRisk] = []
     var retention: AuditRetention = AuditRetention(prunedThrough: nil, prunedEntries: nil)
     var logTargets: [LogTargetView] = []
     var scans: Result<[ImageScan], Unavailable> = .failure(Unavailable(reason: "they were not read"))
@@ -51,6 +52,10 @@ extension ComplianceFacts {
         do { facts.scans = .success(try reply.json(ItemList<ImageScan>.self).items) } catch {
             facts.scans = .failure(Unavailable(reason: failureText(error)))
         }
+        let risks: RiskReport = try await request.api.call(
+            LocalCall("GET", RiskAPI.list.description.path), as: request.caller
+        ).json(RiskReport.self)
+        facts.take(risks)
         // The images that are left at the deadline, or that this node lacks, count as unknown.
         let end: ContinuousClock.Instant = ContinuousClock.now + Duration.seconds(10)
         var seen: Set<String> = []
@@ -92,6 +97,16 @@ extension ComplianceFacts {
         facts.retention = try view.auditRetention()
         facts.hasScanner = try view.version(ScannerSettings.record, NoKey()) != nil
         return facts
+    }
+
+    /// A database has its own backups, so its volumes need none.
+    mutating func take(_ risks: RiskReport) {
+        databases = risks.items.filter { $0.kind == .database }
+        let replicas: [ObjectKey] = databases.flatMap { database in
+            database.volumes.map { ObjectKey(namespace: database.namespace, name: $0) }
+        }
+        volumes.removeAll { replicas.contains($0.key) }
+        if let seconds = risks.state?.ifAllDie.seconds, seconds * 1_000 < 7 * Self.day { hasRecentBackup = true }
     }
 
     /// Pure.

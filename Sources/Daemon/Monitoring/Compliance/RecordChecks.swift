@@ -29,6 +29,14 @@ extension ComplianceFacts {
                 [command(words + ["--schedule", "@daily", "--to", "/var/backups", "--now"])])
             return [Finding(.medium, Self.subject(volume.key), "it has no backup schedule", fix: fix)]
         }
+        report.check("backups.databases", "Every database has backups that work", databases) { (risk: DataRisk) in
+            guard risk.warning != nil || risk.ifAllDie.amount == .everything else { return [] }
+            let fix: Fix = Fix("Back up the database to a bucket that works.", [risk.hint], isManual: true)
+            let subject: String = "database \(risk.namespace)/\(risk.name)"
+            return [
+                Finding(risk.warning == nil ? .medium : .high, subject, risk.warning ?? "it has no backup", fix: fix)
+            ]
+        }
     }
 
     private static func subject(_ volume: ObjectKey) -> String { "volume \(volume.namespace)/\(volume.name)" }
@@ -38,6 +46,7 @@ extension ComplianceFacts {
         var words: [String] = ["volume", "backup", row.volume.name, "--namespace", row.volume.namespace]
         words += ["--schedule", rule.schedule, "--to", rule.directory, "--keep", "\(rule.keep)"]
         if let zone = rule.zone { words += ["--zone", zone] }
+        if rule.isOfCluster { words = ["cluster", "backup"] }
         var fix: Fix = Fix("Remove the cause, if there is one, and run the backup now.", [command(words + ["--now"])])
         if rule.before != nil || rule.after != nil {
             // The hooks may contain passwords, so the report does not repeat them.

@@ -108,6 +108,9 @@ static const unsigned char file_profile_js[] = {
 static const unsigned char file_quotas_js[] = {
 #embed "Assets/quotas.js"
 };
+static const unsigned char file_risks_js[] = {
+#embed "Assets/risks.js"
+};
 static const unsigned char file_resources_js[] = {
 #embed "Assets/resources.js"
 };
@@ -204,6 +207,7 @@ static const struct page_file files[] = {
     FILE_OF("profile.js", file_profile_js),
     FILE_OF("quotas.js", file_quotas_js),
     FILE_OF("resources.js", file_resources_js),
+    FILE_OF("risks.js", file_risks_js),
     FILE_OF("registries.js", file_registries_js),
     FILE_OF("replica.js", file_replica_js),
     FILE_OF("routes.js", file_routes_js),

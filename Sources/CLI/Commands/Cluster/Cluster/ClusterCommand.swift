@@ -10,7 +10,7 @@ package struct ClusterCommand: ParsableCommand {
         subcommands: [
             ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,
             ClusterSet.self, ClusterTransferLeader.self, ClusterSnapshotCommand.self, ClusterBackup.self,
-            ClusterRestore.self,
+            ClusterRestore.self, ClusterRisks.self,
             ClusterRecover.self,
             ClusterUpgrade.self, ClusterDiscoveryCommand.self,
         ])

@@ -33,7 +33,7 @@ package struct NodeInfo: AsyncParsableCommand {
         let view = try await client.call(NodeAPI.get, name, query: read.query)
         let now = output.terminal.now()
         try output.show(json: view.body, names: [view.value.name]) { Self.block(view.value, now: now).rendered($0) }
-        output.next("ps", "status", afterReading: true)
+        output.next("ps", "cluster risks --node \(view.value.name)", afterReading: true)
     }
 
     private static func block(_ node: NodeView, now: Timestamp) -> Block {

@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import FeatureAPI
 internal import Model
 
 struct NodeRemove: AsyncParsableCommand {
@@ -15,8 +16,8 @@ struct NodeRemove: AsyncParsableCommand {
             was removed. For a node that is still running, prefer `hivemind cluster leave`
             on that node.
 
-            The command lists the volumes on the node. They are lost unless you restore
-            them from a backup with `hivemind volume restore`.
+            The command first lists the data that you lose with the node, as
+            `hivemind cluster risks --node NAME` does.
 
             Example:
               hivemind node remove beta --yes
@@ -33,14 +34,30 @@ struct NodeRemove: AsyncParsableCommand {
         let output = try global.result()
         let client = global.client()
         let kind = names.count == 1 ? "node" : "nodes"
-        let lost = try await Self.volumes(on: names, client)
-        for volume in lost { output.terminal.note(Self.warning(volume, now: output.terminal.now())) }
+        for line in try await Self.warnings(for: names, client, now: output.terminal.now()) {
+            output.terminal.note(line.printable)
+        }
         try output.terminal.confirm("permanently remove \(kind) \(EachOf.list(names))", yes: yes)
         try await EachOf.run(names) { name in
             let reply = try await client.send(NodeAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "node `\(name)` removed\n" }
         }
         output.next("node ls", "cluster status")
+    }
+
+    private static func warnings(for names: [String], _ client: Client, now: Timestamp) async throws -> [String] {
+        do {
+            let query: [(String, String)] = [("node", names.joined(separator: ","))]
+            return try await client.call(RiskAPI.list, query: query).value.items.compactMap { risk in
+                let loss: DataRisk.Loss = risk.ifNodeDies
+                guard loss.amount != .nothing, let node = risk.node else { return nil }
+                let way: String = loss.recovery.map { "; afterwards, run: \($0)" } ?? ""
+                return "warning: of \(risk.subject) on node `\(node)`, you lose \(loss.text)\(way)"
+            }
+        } catch let error as CLIError where error.exit == .notFound {
+            // Nodes before 0.4.0 have no such route.
+            return try await volumes(on: names, client).map { warning($0, now: now) }
+        }
     }
 
     private static func volumes(on names: [String], _ client: Client) async throws -> [VolumeView] {

@@ -55,8 +55,10 @@ package struct Checkup: Sendable {
         async let routes = part("routes", routes)
         async let fleet = part("fleet", fleet)
         async let controllers = part("controllers", controllers)
+        async let backups = part("backups", backups)
         async let unlimited = unlimitedWork()
-        let looked = await [nodes, network, disks, certificates, apps, routes, fleet, controllers].flatMap(\.self)
+        let looked = await [nodes, network, disks, certificates, apps, routes, fleet, controllers, backups].flatMap(
+            \.self)
         // Where a line sends people to the same command already, an alert adds nothing.
         let open = await alerts.filter { alert in
             guard let remedy = alert.remedy else { return true }
@@ -225,6 +227,25 @@ package struct Checkup: Sendable {
                 about: path.isEmpty ? failure.kind : "\(failure.kind) `\(path)`", problem: failure.explanation.message,
                 remedy: failure.explanation.hint)
         }
+    }
+
+    /// One finding for all data without a backup, because one command protects it all.
+    private func backups() async throws -> [Finding] {
+        let risks: [DataRisk]
+        do {
+            risks = try await client.call(RiskAPI.list).value.items.filter(\.unprotected)
+        } catch let error as CLIError where error.exit == .notFound {
+            // Nodes before 0.4.0 have no such route.
+            return []
+        }
+        guard let first = risks.first else { return [] }
+        let names: String = risks.prefix(5).map(\.subject).joined(separator: ", ")
+        let rest: String = risks.count > 5 ? " and \(risks.count - 5) more" : ""
+        return [
+            Finding(
+                about: "backups", problem: "there is no backup of \(names)\(rest); see `hivemind cluster risks`",
+                remedy: first.hint)
+        ]
     }
 
     private func unlimitedWork() async -> [Finding] {

@@ -7,9 +7,9 @@ package struct DoctorCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "doctor", abstract: "Check the cluster for problems.",
         discussion: """
-            Checks nodes, the network between them, disks, certificates and apps. Prints
-            each problem with the command that fixes it. Exits with code 1 if there is a
-            problem.
+            Checks nodes, the network between them, disks, certificates, apps and backups.
+            Prints each problem with the command that fixes it. Exits with code 1 if there
+            is a problem.
 
             Example:
               hivemind doctor

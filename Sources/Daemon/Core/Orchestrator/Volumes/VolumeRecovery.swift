@@ -80,7 +80,7 @@ public enum VolumeRecovery {
             hint: "\(hint); see `hivemind database info \(database)\(scope)`")
     }
 
-    static func age(_ milliseconds: Int64) -> String {
+    public static func age(_ milliseconds: Int64) -> String {
         let seconds = max(0, milliseconds / 1_000)
         if seconds < 120 { return "\(seconds)s" }
         if seconds < 7_200 { return "\(seconds / 60)m" }

@@ -22,7 +22,7 @@ struct LocalImages: Sendable {
     /// What the apps, their kept releases, the schedules and the jobs need.
     var needs: Needs
 
-    init(_ backend: NodeBackend) async throws {
+    init(_ backend: NodeBackend, deadline: Duration = .seconds(20)) async throws {
         typealias Specs = [(app: ObjectKey, spec: ServiceSpec)]
         let (current, earlier, nodes): (Specs, Specs, [NodeRow]) = try await backend.state.read { view in
             let services: Specs = try view.services().filter { !$0.removed }.map { ($0.app, $0.spec) }
@@ -35,7 +35,7 @@ struct LocalImages: Sendable {
         silent = nodes.filter { $0.liveness == .down }
         var holders: [ClusterBackupImage: [NodeRow]] = [:]
         for (node, answer) in await backend.calls.answers(
-            to: ClusterBackupCall.listLocalImages, of: nodes.filter { $0.liveness != .down }, deadline: .seconds(20))
+            to: ClusterBackupCall.listLocalImages, of: nodes.filter { $0.liveness != .down }, deadline: deadline)
         {
             guard let found = try? answer.get().images else {
                 silent.append(node)

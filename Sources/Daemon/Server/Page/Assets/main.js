@@ -57,6 +57,7 @@ const views = {
   secrets: { nav: 'volumes', title: 'Secrets', list: secretList, detail: secretView, size: 2 },
   configs: { nav: 'volumes', title: 'Configs', list: configList, detail: configView, size: 2 },
   resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
+  risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
   images: { title: 'Images', list: imageList },
   models: { title: 'Models', list: modelList, detail: modelView, size: 2 },
   weights: { title: 'Weights', list: weightsList, detail: weightsView, size: 2 },

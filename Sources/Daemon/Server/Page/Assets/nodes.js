@@ -45,6 +45,17 @@ const rebalance = () => attempt('rebalance', async () => {
     submit: async () => { await ask('POST', '/v1/rebalance'); tell('Moving the replicas, one at a time.'); } });
 });
 
+/** Names the data that only this node has in full. */
+const remove = node => attempt(`remove/${node.name}`, async () => {
+  const { items } = await get('/v1/risks', { node: node.name });
+  const losses = items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => ` Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`);
+  askDelete({ what: 'node', name: node.name, text: `The node is permanently removed from the cluster. If it still runs replicas, drain it first.${losses.join('')}`, run: async () => {
+    await ask('DELETE', at('nodes', node));
+    forget('node', node.name);
+    location.hash = '#/nodes';
+  } });
+});
+
 const lead = node => askFirst({ title: `Make ${node.name} the leader?`, action: 'Make leader', text: 'Changes are delayed briefly. Apps keep running.', run: async () => {
   const { leader } = await ask('POST', '/v1/cluster/transfer-leader', { body: { to: node.name } });
   tell(`\`${leader}\` is now the leader.`);
@@ -125,11 +136,7 @@ export function nodeView(name) {
       !isOut && button('Cordon', { icon: 'pause', title: 'Place no new replicas on this node; running replicas stay', busy: `node/${name}`, 'data-test': 'cordon', onclick: () => cordon(node) }),
       button('Drain', { icon: 'leave', title: 'Move all replicas to other nodes', 'data-test': 'drain', onclick: () => drain(node) }),
       may('admin') && button('Profile', { title: 'Record CPU and memory profiles of the daemon', 'data-test': 'profile', onclick: () => profile(node) }),
-      may('admin') && all('node').length > 1 && button('Remove', { icon: 'delete', bare: true, kind: 'quiet', onclick: () => askDelete({ what: 'node', name, text: 'The node is permanently removed from the cluster. If it still runs replicas, drain it first.', run: async () => {
-        await ask('DELETE', at('nodes', node));
-        forget('node', name);
-        location.hash = '#/nodes';
-      } }) })],
+      may('admin') && all('node').length > 1 && button('Remove', { icon: 'delete', bare: true, kind: 'quiet', busy: `remove/${name}`, 'data-test': 'remove-node', onclick: () => remove(node) })],
     body: h('div.pad', held && why({ ...held, message: `This node ${held.message}.` }, isOut ? 'idle' : 'warn'), (node.obstacles ?? []).map(reason => why(reason)), member?.refusal && note('bad', h('p', member.refusal)),
       h('section', h('h3', 'Resource usage'), nodeCharts(node)),
       h('section', h('h3', `Replicas (${here.length})`), here.length ? small(['App', 'Replica', 'State', 'Started'], here.slice(0, 300).map(task => ({ key: task.id, cells: [

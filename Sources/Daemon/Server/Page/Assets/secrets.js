@@ -8,7 +8,7 @@ import { all, keyOf, known, may, need, renew } from './state.js';
 import { table } from './table.js';
 import { bytes, plural, state, when } from './words.js';
 
-export const dataTabs = here => tabs([['volumes', 'Volumes', '#/volumes'], ['secrets', 'Secrets', '#/secrets'], ['configs', 'Configs', '#/configs'], ['resources', 'Resources', '#/resources']], here, 'Data');
+export const dataTabs = here => tabs([['volumes', 'Volumes', '#/volumes'], ['secrets', 'Secrets', '#/secrets'], ['configs', 'Configs', '#/configs'], ['resources', 'Resources', '#/resources'], ['risks', 'Risks', '#/risks']], here, 'Data');
 
 const none = [];
 export const link = (kind, object) => `#/${kind}/${encodeURIComponent(object.namespace)}/${encodeURIComponent(object.name)}`;

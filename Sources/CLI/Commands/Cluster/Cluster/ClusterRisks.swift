@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import ArgumentParser
+internal import CommandSupport
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct ClusterRisks: AsyncParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "risks", abstract: "Show what you lose if one node, or every node, dies now.",
+        discussion: """
+            Lists each volume, each database, and each image in use that no registry has.
+            For each, it shows the loss, the copy that is left, and the command that closes
+            the gap. Without --node, it assumes the node whose loss costs most.
+
+            Examples:
+              hivemind cluster risks
+              hivemind cluster risks --node beta
+            """)
+
+    @Option(help: ArgumentHelp("The node that dies, or several with commas.", valueName: "node")) var node: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let answer: Answer<RiskReport> = try await global.client(namespace: scope.namespace).call(
+            RiskAPI.list, query: node.map { [("node", $0)] } ?? [])
+        let risks: [DataRisk] = answer.value.items + [answer.value.state].compactMap(\.self)
+        try output.show(json: answer.body, names: answer.value.items.map(\.name)) { style in
+            risks.isEmpty
+                ? "no data is at risk\n" : risks.map { Self.block($0).rendered(style) }.joined(separator: "\n")
+        }
+    }
+
+    /// Sentences do not fit into columns.
+    private static func block(_ risk: DataRisk) -> Block {
+        var block: Block = Block()
+        block.add("data", risk.subject.printable)
+        let losses: [(String?, DataRisk.Loss)] = [
+            (risk.node.map { "if \($0) dies" }, risk.ifNodeDies), ("if all nodes die", risk.ifAllDie),
+        ]
+        for case (let label?, let loss) in losses {
+            block.add(label, "you lose \(loss.text)".printable, loss.amount == .everything ? .bad : .plain)
+        }
+        block.add("note", risk.warning?.printable)
+        block.add("fix", risk.hint.isEmpty ? nil : risk.hint.printable)
+        return block
+    }
+}

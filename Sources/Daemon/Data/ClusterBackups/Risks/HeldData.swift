@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import FeatureAPI
+internal import Model
+internal import Orchestrator
+
+/// A volume, database or image with all of its copies. It computes what the loss of nodes would cost. Pure.
+struct HeldData: Sendable {
+    struct Copy: Sendable {
+        enum Place: Hashable, Sendable {
+            case node(String)
+            /// A path on a node, which may be a share.
+            case directory(String, node: String)
+            case remote
+        }
+
+        var place: Place
+        /// 0 if it has every write; nil if it lags by an unknown short time.
+        var seconds: Int64?
+        /// Such as "standby on `beta`".
+        var label: String
+        var recovery: String?
+
+        var node: String? {
+            switch place {
+            case .node(let name), .directory(_, let name): name
+            case .remote: nil
+            }
+        }
+    }
+
+    var kind: DataRisk.Kind
+    var key: ObjectKey
+    /// The copy in use comes first.
+    var copies: [Copy] = []
+    var volumes: [String] = []
+    /// Whether `doctor` expects a backup of it.
+    var needsBackup: Bool = false
+    /// Why the user or the cluster leaves it out of the backups.
+    var exclusion: String?
+    var warning: Reason?
+    /// The commands that add a copy outside the cluster, and a recent one on another node.
+    var backupCommand: String = ""
+    var copyCommand: String?
+    /// What to do because the copy in use is gone already.
+    var rescue: String?
+
+    /// - Parameters:
+    ///   - dying: the nodes that die together; if it is empty, the one whose loss costs most.
+    ///   - down: the nodes that are down or removed. Their copies do not count.
+    /// - Returns: nil if none of `dying` has a copy.
+    func risk(of dying: Set<String>, down: Set<String>) -> DataRisk? {
+        let holders: [String] = copies.compactMap(\.node).filter { dying.isEmpty || dying.contains($0) }
+        guard dying.isEmpty || !holders.isEmpty else { return nil }
+        var worst: (node: String?, loss: DataRisk.Loss)?
+        for candidate in holders {
+            let cost: DataRisk.Loss = loss { $0 == candidate || dying.contains($0) || down.contains($0) }
+            if worst.map({ $0.loss.rank < cost.rank }) ?? true { worst = (candidate, cost) }
+        }
+        let all: DataRisk.Loss = loss { _ in true }
+        var risk: DataRisk = DataRisk(kind, key, ifNodeDies: worst?.loss ?? all, ifAllDie: all)
+        (risk.node, risk.volumes, risk.warning) = (worst?.node, volumes, warning?.message)
+        risk.unprotected = needsBackup && exclusion == nil && rescue == nil && all.amount == .everything
+        let first: String? = risk.node.map { "if node `\($0)` dies, you lose \(risk.ifNodeDies.text)" }
+        risk.risk = [first, "if all nodes die, you lose \(all.text)", exclusion, warning?.message].compactMap(\.self)
+            .joined(separator: "; ")
+        if let hint = rescue ?? warning?.hint {
+            risk.hint = hint
+        } else if all.amount == .everything || all.amount == .uncertain {
+            risk.hint = backupCommand
+        } else if risk.ifNodeDies.amount != .nothing {
+            risk.hint = copyCommand ?? ""
+        }
+        return risk
+    }
+
+    private func loss(where isDead: (String) -> Bool) -> DataRisk.Loss {
+        func best(_ list: [Copy]) -> Copy? {
+            list.min { ($0.seconds.map { $0 * 2 } ?? 1) < ($1.seconds.map { $0 * 2 } ?? 1) }
+        }
+        if let copy = best(copies.filter { $0.node.map(isDead) != true }) {
+            return DataRisk.Loss(
+                copy.seconds == 0 ? .nothing : .recent, seconds: copy.seconds, text: "\(amount(copy)) (\(copy.label))",
+                recovery: copy.recovery)
+        }
+        let shared: [Copy] = copies.filter { if case .directory = $0.place { true } else { false } }
+        guard let copy = best(shared), case .directory(let path, let node) = copy.place else {
+            return DataRisk.Loss(.everything, text: "everything")
+        }
+        return DataRisk.Loss(
+            .uncertain, seconds: copy.seconds,
+            text: "\(amount(copy)) if `\(path)` outlives node `\(node)`, else everything", recovery: copy.recovery)
+    }
+
+    private func amount(_ copy: Copy) -> String {
+        guard let seconds = copy.seconds else { return "the latest commits" }
+        guard seconds > 0 else { return "nothing" }
+        return "the \(kind == .cluster ? "changes" : "writes") of the last \(VolumeRecovery.age(seconds * 1_000))"
+    }
+}
+
+extension DataRisk.Loss {
+    /// Orders losses by their size.
+    var rank: (Int, Int64) { (Amount.allCases.firstIndex(of: amount) ?? 0, seconds ?? 0) }
+}

@@ -1,0 +1,162 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import FeatureAPI
+internal import Model
+internal import Orchestrator
+internal import Store
+
+/// Describes each kind of data by its copies. Pure.
+struct RiskFacts: Sendable {
+    var now: Timestamp
+    /// The names of the nodes that are ready or suspect.
+    var nodes: [String] = []
+    var rule: ClusterBackupRule?
+    var status: ClusterBackupStatus?
+    /// Whether the caller may run `cluster backup`.
+    var isAdmin: Bool = true
+
+    private static let bucket: String = "--to s3://BUCKET/PREFIX --credentials SECRET"
+    private static let clusterRestore: String = "hivemind cluster restore --from TARGET --recovery-code-file FILE"
+
+    /// A directory cannot become safer by another backup to it.
+    private var clusterCommand: String {
+        guard let rule, rule.schedule != nil, directory == nil else {
+            return "hivemind cluster backup \(Self.bucket) --schedule @hourly"
+        }
+        return "hivemind cluster backup --now"
+    }
+
+    /// The cluster's target, if it is a path on the nodes.
+    private var directory: String? {
+        rule.map(\.target.url).flatMap { $0.hasPrefix("/") || $0.hasPrefix("\(ResticPlace.scheme)/") ? $0 : nil }
+    }
+
+    /// A backup is never as new as the data.
+    private func age(_ time: Timestamp) -> Int64 { max(1, (now - time) / 1_000) }
+
+    private static func scope(_ key: ObjectKey) -> String {
+        key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
+    }
+
+    private func copies(_ files: [VolumeBackupFile], recovery: String) -> [HeldData.Copy] {
+        files.map { file in
+            HeldData.Copy(
+                place: file.isRemote ? .remote : .directory(file.place, node: file.node), seconds: age(file.at),
+                label: "backup in `\(file.place)`", recovery: recovery)
+        }
+    }
+
+    private func clusterCopy(seconds: Int64, recovery: String?) -> [HeldData.Copy] {
+        guard let rule else { return [] }
+        return [
+            HeldData.Copy(
+                place: directory.map { .directory($0, node: nodes.first ?? "") } ?? .remote, seconds: seconds,
+                label: "backup in `\(rule.target.url)`", recovery: recovery)
+        ]
+    }
+
+    /// - Parameter backups: those of its present data, newest first.
+    func volume(
+        _ row: VolumeRow, on node: String, lost: LostVolume?, backups: [VolumeBackupFile],
+        schedules: [VolumeBackupRow], standby: StandbyStatus?, exclusion: String?
+    ) -> HeldData {
+        let key: ObjectKey = row.key
+        var data: HeldData = HeldData(kind: .volume, key: key, volumes: [key.name], exclusion: exclusion)
+        data.needsBackup = !row.users.isEmpty
+        if lost?.fault == nil {
+            data.copies = [.init(place: .node(node), seconds: 0, label: "the volume on `\(node)`")]
+        }
+        if let other = standby?.node, let seconds = standby?.ageSeconds {
+            data.copies.append(
+                HeldData.Copy(
+                    place: .node(other), seconds: max(1, seconds), label: "standby on `\(other)`",
+                    recovery: VolumeRecovery.command("failover", key, "")))
+        }
+        data.copies += copies(backups, recovery: VolumeRecovery.command("restore", key, "--from latest"))
+        data.backupCommand =
+            isAdmin && exclusion == nil
+            ? clusterCommand : VolumeRecovery.command("backup", key, "\(Self.bucket) --schedule @hourly")
+        if standby == nil, nodes.count > 1 { data.copyCommand = VolumeRecovery.command("standby", key, "--every 1m") }
+        if lost != nil {
+            let best: HeldData.Copy? = data.copies.filter { $0.recovery != nil }
+                .min { $0.seconds ?? 0 < $1.seconds ?? 0 }
+            data.rescue = best?.recovery ?? VolumeRecovery.command("restore", key, "FILE")
+        }
+        if let failed = schedules.first(where: { $0.reason != nil }), let reason = failed.reason {
+            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", hint: reason.hint)
+        } else if backups.first?.isConsistent == false {
+            data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")
+        } else if !backups.isEmpty, !schedules.contains(where: { $0.nextAt != nil }), lost == nil, exclusion == nil {
+            data.warning = Reason(.volumeFailed, "it has no backup schedule", hint: data.backupCommand)
+        }
+        return data
+    }
+
+    /// - Parameter files: the backups of its replicas' volumes, newest first.
+    func database(_ view: DatabaseView, files: [VolumeBackupFile]) -> HeldData {
+        let key: ObjectKey = ObjectKey(namespace: view.namespace, name: view.name)
+        let restore: String = "hivemind database restore \(view.name)\(Self.scope(key))"
+        var data: HeldData = HeldData(kind: .database, key: key, volumes: view.members.map(\.volume), needsBackup: true)
+        let primaryFirst: [DatabaseView.Member] =
+            view.members.filter { $0.role == .primary } + view.members.filter { $0.role != .primary }
+        for member in primaryFirst where view.lost != true && member.hasData != false {
+            guard let node = member.node else { continue }
+            let isComplete: Bool = member.role != .replica || view.members.count == 1
+            data.copies.append(
+                HeldData.Copy(
+                    place: .node(node), seconds: isComplete ? 0 : nil,
+                    label: "replica `\(member.name)` on `\(node)`"))
+        }
+        for target in view.targets ?? [] {
+            guard let until = target.restorableUntil else { continue }
+            data.copies.append(
+                HeldData.Copy(
+                    place: .remote, seconds: age(until), label: "backup in `\(target.url)`", recovery: restore))
+        }
+        data.copies += copies(files, recovery: Self.clusterRestore)
+        data.backupCommand =
+            isAdmin ? clusterCommand : "hivemind database backup \(view.name) \(Self.bucket)\(Self.scope(key))"
+        if view.replicas < 2, nodes.count > 1 {
+            let target: String = view.app == view.service ? view.app : "\(view.app)/\(view.service)"
+            data.copyCommand = "hivemind app scale \(target) \(min(3, nodes.count))\(Self.scope(key))"
+        }
+        if view.lost == true { data.rescue = restore }
+        let info: String = "hivemind database info \(view.name)\(Self.scope(key))"
+        if let fault = view.targets?.compactMap(\.fault).first {
+            data.warning = Reason(.volumeFailed, "its backups fail: \(fault)", hint: info)
+        } else if let error = view.verification?.error {
+            data.warning = Reason(.volumeFailed, "its last test restore failed: \(error)", hint: info)
+        }
+        return data
+    }
+
+    func image(_ image: ClusterBackupImage, on holders: [String], namespace: String) -> HeldData {
+        var data: HeldData = HeldData(kind: .image, key: ObjectKey(namespace: namespace, name: image.name))
+        data.copies = holders.map { HeldData.Copy(place: .node($0), seconds: 0, label: "copy on `\($0)`") }
+        if status?.images.contains(where: { $0.digest == image.digest }) == true {
+            data.copies += clusterCopy(seconds: 0, recovery: Self.clusterRestore)
+        }
+        data.backupCommand = isAdmin ? clusterCommand : "keep the image's archive or its source, or ask an admin"
+        return data
+    }
+
+    /// A path of a node that an app writes to. Nothing backs it up.
+    func directory(_ path: String, of app: ObjectKey, on node: String) -> HeldData {
+        HeldData(
+            kind: .directory, key: ObjectKey(namespace: app.namespace, name: path),
+            copies: [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")],
+            exclusion: "app `\(app.name)` writes to this path of its node, and backups include only volumes",
+            backupCommand: "hivemind volume import NAME \(path)\(Self.scope(app))")
+    }
+
+    func clusterState() -> HeldData {
+        var data: HeldData = HeldData(kind: .cluster, key: ObjectKey(namespace: "", name: "state"))
+        data.copies = nodes.map { HeldData.Copy(place: .node($0), seconds: 0, label: "copy on `\($0)`") }
+        if let newest = status?.backups.first {
+            data.copies += clusterCopy(seconds: age(newest.at), recovery: Self.clusterRestore)
+        }
+        data.backupCommand = clusterCommand
+        data.warning = status?.takeover ?? status?.failure ?? status?.test?.failure
+        return data
+    }
+}

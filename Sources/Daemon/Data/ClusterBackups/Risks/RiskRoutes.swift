@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+package import Backend
+internal import DaemonSupport
+internal import Databases
+internal import FeatureAPI
+package import HTTPAPI
+internal import Model
+internal import Replication
+internal import Store
+
+/// Gathers the copies of all data for `cluster risks`.
+package enum RiskRoutes {
+    package static func routes(_ backend: NodeBackend) -> [Route] {
+        // Local, because people ask most when nodes are down.
+        [
+            Route(RiskAPI.list, reads: .local) { request in
+                let report: RiskReport = try await report(
+                    backend, namespace: try request.namespaceFilter(), node: request.query["node"],
+                    isAdmin: request.caller.role == .admin && request.caller.namespace == nil)
+                return try .json(report, index: report.index)
+            }
+        ]
+    }
+
+    private static func report(
+        _ backend: NodeBackend, namespace: String?, node: String?, isAdmin: Bool
+    ) async throws -> RiskReport {
+        async let images: LocalImages = LocalImages(backend, deadline: .seconds(3))
+        let databases: [DatabaseView] = try await DatabaseControl(backend).views(namespace: namespace)
+        let standbys: [ObjectKey: StandbyStatus] = try await backend.standbys.all()
+        let local: [LocalImages.Image] = try await images.images
+        return try await backend.state.read { view in
+            let rows: [NodeRow] = try view.nodes()
+            var facts: RiskFacts = RiskFacts(now: Clock.now(), isAdmin: isAdmin)
+            facts.nodes = rows.filter { $0.liveness != .down }.map(\.name).sorted()
+            facts.rule = try view.get(ClusterBackupRule.records, NoKey())?.value
+            facts.status = try view.get(ClusterBackupStatus.records, NoKey())?.value
+            var held: [HeldData] = try volumes(view, namespace, facts, standbys) + directories(view, namespace, facts)
+            for database in databases {
+                let files: [VolumeBackupFile] = try database.members.flatMap {
+                    try view.ownBackups(of: ObjectKey(namespace: database.namespace, name: $0.volume))
+                }
+                held.append(facts.database(database, files: files))
+            }
+            for entry in local where !entry.image.name.hasPrefix(DatabaseService.toolsRepository) {
+                // A team sees the images that its apps use. The names of the others may be another team's.
+                guard let user = entry.users.first(where: { namespace == nil || $0.namespace == namespace }) else {
+                    continue
+                }
+                held.append(facts.image(entry.image, on: entry.nodes.map(\.name).sorted(), namespace: user.namespace))
+            }
+            let dying: [String] = try (node ?? "").split(separator: ",").map { word in
+                guard let row = rows.first(where: { $0.name == word || $0.id.raw == word }) else {
+                    throw Problem(
+                        .notFound, "no node \(Validation.shown(String(word)))",
+                        hint: "run `hivemind node ls` to list the nodes")
+                }
+                return row.name
+            }
+            let down: Set<String> = Set(held.flatMap(\.copies).compactMap(\.node)).subtracting(facts.nodes)
+            let items: [DataRisk] = held.compactMap { $0.risk(of: Set(dying), down: down) }.sorted {
+                let (first, second) = ($0.ifAllDie.rank.0, $1.ifAllDie.rank.0)
+                return (second, $0.kind.rawValue, $0.namespace, $0.name) < (
+                    first, $1.kind.rawValue, $1.namespace, $1.name
+                )
+            }
+            return RiskReport(
+                items: items,
+                state: namespace == nil && node == nil ? facts.clusterState().risk(of: [], down: []) : nil,
+                index: try view.meta().appliedIndex)
+        }
+    }
+
+    private static func volumes(
+        _ view: StateView, _ namespace: String?, _ facts: RiskFacts, _ standbys: [ObjectKey: StandbyStatus]
+    ) throws -> [HeldData] {
+        // Models can be downloaded again, and an old copy has been replaced.
+        let ignored: Set<ObjectKey> = Set(try view.weightsVolumes().map(\.key) + view.oldCopies().map(\.volume))
+        let exclusions: [ObjectKey: String] = try view.volumesLeftOut()
+        return try view.volumes(namespace: namespace).compactMap { row in
+            let lost: LostVolume? = try view.loss(of: row)
+            guard !row.deleting, !ignored.contains(row.key), try view.operatorService(of: row) == nil,
+                let node = try lost?.nodeName ?? row.node.flatMap(view.node)?.name
+            else { return nil }
+            return facts.volume(
+                row, on: node, lost: lost, backups: try view.ownBackups(of: row.key),
+                schedules: try view.volumeBackups(of: row.key), standby: standbys[row.key],
+                exclusion: exclusions[row.key])
+        }
+    }
+
+    private static func directories(_ view: StateView, _ namespace: String?, _ facts: RiskFacts) throws -> [HeldData] {
+        // These hold sockets and devices, not data.
+        let system: [String] = ["/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/tmp/", "/etc/"]
+        return try view.services(namespace: namespace).filter { !$0.removed }.flatMap { service -> [HeldData] in
+            let paths: [String] = service.spec.mounts.compactMap { mount in
+                guard case .bind(let path) = mount.source, !mount.readOnly, path != "/",
+                    !system.contains(where: "\(path)/".hasPrefix)
+                else { return nil }
+                return path
+            }
+            guard !paths.isEmpty else { return [] }
+            let tasks: [TaskRow] = try view.tasks(app: service.app).filter {
+                $0.service == service.name && !$0.status.state.isTerminal
+            }
+            return try Set(tasks.compactMap { try view.node($0.node)?.name }).sorted().flatMap { node in
+                paths.map { facts.directory($0, of: service.app, on: node) }
+            }
+        }
+    }
+}
