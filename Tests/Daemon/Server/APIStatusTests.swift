@@ -108,6 +108,8 @@ import Testing
                 ("GET", "/v1/system/prune?volumes=all", "", 400), ("POST", "/v1/system/prune", #"{"items":[]}"#, 200),
                 ("POST", "/v1/system/prune", "{}", 400),
                 ("GET", "/v1/snapshots", "", 200), ("POST", "/v1/snapshots", "", 201), ("POST", "/v1/backup", "", 200),
+                ("GET", "/v1/cluster/backup", "", 404), ("PUT", "/v1/cluster/backup", "{}", 400),
+                ("DELETE", "/v1/cluster/backup", "", 404), ("POST", "/v1/cluster/backup/test", "", 404),
                 ("POST", "/v1/cluster/restores", "{}", 400), ("GET", "/v1/cluster/restores/cluster", "", 404),
                 ("POST", "/v1/query", #"{"sql":"select 1"}"#, 200),
                 // A single node issues no certificates and has no other voter.
@@ -175,6 +177,9 @@ import Testing
                 ("POST", "/v1/volumes/data/clone", #"{"name":"copy"}"#, 201),
                 ("POST", "/v1/volumes/data/clone", #"{"name":"A copy"}"#, 400),
                 ("PUT", "/v1/volumes/new", "", 201), ("PUT", "/v1/volumes/new", "", 200),
+                ("PUT", "/v1/cluster/backup/exclusions/new", "", 204),
+                ("DELETE", "/v1/cluster/backup/exclusions/new", "", 204),
+                ("PUT", "/v1/cluster/backup/exclusions/none", "", 404),
                 ("GET", "/v1/standbys", "", 200), ("GET", "/v1/volumes/new/standby", "", 404),
                 ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":0}"#, 422),
                 ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":60}"#, 200),

@@ -99,8 +99,10 @@ import Testing
             "window_milliseconds": 1000, "retry_pause_milliseconds": 1, "deadline_milliseconds": 1000, "user": "1",
             "command": ["a"], "entrypoint": ["b"], "working_directory": "/", "environment": {"A": "b"}}],
          "backups": [{"mount": "/d", "rule": {"schedule": "@daily", "zone": "UTC", "directory": "/b", "creates": true,
-            "bucket": {"credentials": "a", "endpoint": "b", "region": "c"}, "before": "a", "after": "b"}}],
+            "bucket": {"credentials": "a", "endpoint": "b", "region": "c", "cluster": true},
+            "freeze": true, "test_schedule": "@daily", "before": "a", "after": "b"}}],
          "standbys": [{"mount": "/d", "every_seconds": 60, "failover": "auto", "node": "a"}],
+         "no_cluster_backup": ["/d"],
          "autoscale": {"min": 0, "max": 2, "cpu_percent": 1, "memory_percent": 1, "requests_per_second": 1,
             "command": ["a"], "per_replica": 1, "command_service": "a", "idle_milliseconds": 60000}}
         """

@@ -131,7 +131,7 @@ struct ClusterBackup: AsyncParsableCommand {
             try output.show(json: answer.body, names: [view.rule.target.url]) { _ in text }
         }
         if code == nil, options.to != nil {
-            output.note("note: a restore needs the recovery code that `hivemind cluster init` has printed")
+            output.note("note: a restore needs the cluster's recovery code; store it outside the cluster")
         }
         if startsRun { try await report.follow(answer, waits: !noWait) }
         output.next("cluster backup ls")

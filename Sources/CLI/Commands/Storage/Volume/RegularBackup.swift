@@ -119,7 +119,7 @@ struct RegularBackup: ParsableArguments {
             if let old = view.value.replaced, old.schedule != view.value.rule?.schedule || old.directory != place {
                 output.note("note: this replaces the schedule `\(old.schedule)` for `\(old.directory)`")
             }
-            for other in view.value.schedules ?? [] where other.rule.directory != place {
+            for other in view.value.schedules ?? [] where other.rule.directory != place && !other.rule.isOfCluster {
                 output.note(
                     "note: the schedule for `\(other.rule.directory)` is still active; remove it with `--schedule "
                         + "off --to \(other.rule.directory)`")

@@ -37,12 +37,16 @@ package struct ClusterBackupService: Sendable {
         [
             Route(ClusterBackupAPI.get, reads: .linearizable) { _ in try .json(try await view()) },
             Route(ClusterBackupAPI.put, endsByItself: true) { request in
-                try Authorization.require(.secret, of: request.caller, to: "back up the cluster")
                 let wanted: ClusterBackupRequest = try request.json(for: ClusterBackupAPI.put)
+                if wanted.credentials != nil {
+                    try Authorization.require(.secret, of: request.caller, to: "name the secret of a backup target")
+                }
                 try await put(wanted)
                 var view: ClusterBackupView = try await view()
                 // Only `cluster init` prints the code otherwise. It would outlast a single sign-on session.
-                if wanted.target != nil, backend.membership.duties == nil, request.caller.session == nil {
+                if wanted.target != nil, backend.membership.duties == nil, request.caller.session == nil,
+                    !request.caller.without.contains(.secret)
+                {
                     view.recoveryCode = backend.seal.files.clusterKey()?.recoveryCode
                 }
                 return try .json(view)

@@ -29,7 +29,7 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
         /// Completes "cannot".
         var description: String {
             switch self {
-            case .rules(let namespace): "start the backups of the volumes in namespace `\(namespace)`"
+            case .rules(let namespace): "start the backups in namespace `\(namespace)`"
             case .expiry(let namespace): "delete the expired backups of the volumes in namespace `\(namespace)`"
             case .stateExpiry: "delete the expired backups of the state"
             }

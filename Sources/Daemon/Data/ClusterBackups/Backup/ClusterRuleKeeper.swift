@@ -47,10 +47,10 @@ struct ClusterRuleKeeper: Controller {
         let next: Timestamp = try setup.next(after: now) ?? now
         var failures: [String: Reason] = [:]
         for database in databases {
-            do { try await keep(database, schedule: schedule, setup) } catch let problem as Problem
-                where problem.code == .notFound
-            {
-                // It was deleted meanwhile.
+            do { try await keep(database, schedule: schedule, setup) } catch {
+                try Task.checkCancellation()
+                // One that was deleted meanwhile needs no rule.
+                if (error as? Problem)?.code != .notFound { failures[database.key.namespace] = VolumeCopy.fault(error) }
             }
         }
         for (namespace, volumes) in Dictionary(grouping: volumes, by: \.key.namespace).sorted(by: { $0.key < $1.key }) {

@@ -38,8 +38,13 @@ enum ImageArchives {
 
     /// The parts of an image of this node. An import of the archive gives it the same digest, which the releases name.
     static func parts(of image: ClusterBackupImage, _ runtime: any Runtime) async throws -> [Part] {
-        // By its digest, because the tag may move meanwhile.
-        let reference: String = "\(try ImageReference(image.name).name)@\(image.digest)"
+        // By its digest if the runtime has that name, because the tag may move meanwhile.
+        var reference: String = "\(try ImageReference(image.name).name)@\(image.digest)"
+        if try await runtime.held(image: reference)?.importedAt == nil,
+            try await runtime.held(image: image.name)?.digest == image.digest
+        {
+            reference = image.name
+        }
         let parts: [ImageArchivePart] = try await runtime.archive(of: [reference])
         let root: [UInt8]? = try await runtime.read(blob: image.digest, at: 0, count: indexBytesMax)
         return rooted(parts, at: image.digest, root ?? []).map { part in

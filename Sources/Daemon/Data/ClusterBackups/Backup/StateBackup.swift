@@ -91,7 +91,8 @@ struct StateBackup: Sendable {
             let reason: Reason = Reason(
                 .waiting, "the node does not respond, so images that only it has may be missing",
                 hint: "hivemind why node \(node.name)")
-            return ClusterBackupPiece(.image, "on node \(node.name)", .skipped, reason: reason)
+            return ClusterBackupPiece(
+                .image, "on node \(node.name)", node.liveness == .ready ? .failed : .skipped, reason: reason)
         }
         return (stored, missing)
     }
