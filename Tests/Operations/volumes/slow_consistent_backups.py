@@ -44,7 +44,7 @@ def statements(text):
 
 # Each transaction changes two tables, so a mixture of instants has a wrong sum.
 TRANSACTION = (
-    "BEGIN; INSERT INTO t VALUES (%d, repeat(md5(concat(%d)), 50)); "
+    "BEGIN; INSERT INTO t VALUES (%d, lpad(concat(%d), 1500, concat(0))); "
     "UPDATE pad SET hits = hits + 1 WHERE id = mod(%d * 37, 4096) + 1; COMMIT; SELECT %d;"
 )
 TABLES = "CREATE TABLE t (n int PRIMARY KEY, b text); CREATE TABLE pad (id int PRIMARY KEY, hits int, b text);"
@@ -67,12 +67,12 @@ def innodb(install, server, client, home):
     )
 
 
-def redis(server, cli, check, home):
+def redis(server, cli, check, home, flags=""):
     # The append-only file is rewritten all the time, which replaces its files.
     limits = "--auto-aof-rewrite-min-size 64kb --auto-aof-rewrite-percentage 10"
     return Engine(
         start=f"ln -sf $(which {check}) /tmp/{server}; "
-        f"exec /tmp/{server} --dir /data --appendonly yes --appendfsync always --save '' {limits}",
+        f"exec /tmp/{server} --dir /data --appendonly yes --appendfsync always --save '' {limits} {flags}",
         setup=f"seq 4096 | sed 's/.*/SETRANGE pad& 1500 x/' | {cli} | grep -q 1501",
         write=f"{statements('RPUSH t %d')} | {cli}",
         check=f"cd /data/appendonlydir && {check} appendonly.aof.manifest",
@@ -147,7 +147,8 @@ class Writer:
 
     def progress(self, rows):
         goal = self.last + rows
-        eventually(lambda: self.last >= goal, "acknowledged writes")
+        eventually(lambda: self.last >= goal or self.process.poll() is not None, "acknowledged writes")
+        assert self.last >= goal, "the writer has ended"
         return self.last
 
     def close(self):
@@ -225,7 +226,9 @@ class Engines(NodeTest):
         self.check_slow_stream("redis", redis("redis-server", "redis-cli", "redis-check-aof", Path("/usr")))
 
     def test_valkey_to_a_restic_repository(self):
-        engine = redis("valkey-server", "valkey-cli", "valkey-check-aof", CACHE / "connector-tools")
+        # valkey-check-aof 9.1 does not recognise the header of Valkey's own snapshots.
+        programs = ["valkey-server", "valkey-cli", "valkey-check-aof"]
+        engine = redis(*programs, CACHE / "connector-tools", "--aof-use-rdb-preamble no")
         target = [f"restic:{self.home.directory}/restic", "--credentials", "word"]
         self.home.cli("secret", "set", "word", stdin="sesame")
         with self.under_load("valkey", engine):
