@@ -36,10 +36,14 @@ def main(command: str, *words: str) -> None:
         from .backups import archive_all
 
         archive_all()
-    elif command == "wal":
-        from . import wal
+    elif command == "push":
+        from .push import await_archive
 
-        wal.main(*words)
+        sys.exit(await_archive(os.path.basename(words[0]), None))
+    elif command == "wal":
+        from .basebackups import fetch
+
+        fetch(*words)
     elif command == "psql":
         from .settings import RUN, prepare_environment
 

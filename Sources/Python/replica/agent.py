@@ -20,8 +20,10 @@ def run(supervisor: int, command: Sequence[str]) -> int:
     link.start()
     try:
         configuration = Configuration(parameters(command), link.state["synchronous"])
+        backups = Backups(link)
+        backups.await_restore()
         data.prepare(link, configuration.given)
-        Backups(link).start()
+        backups.start()
         failover.run(link, configuration)
     except SystemExit as end:
         return 1 if end.code else 0

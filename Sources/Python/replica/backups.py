@@ -1,57 +1,62 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Archiving, scheduled backups, and the backups and restores that users request."""
+"""Runs the backup targets of a replica, and the backups, restores and verifications that the operator orders."""
 
-import contextlib
 import logging
 import shutil
 import threading
 import time
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 
-from . import data
-from .basebackups import BaseBackups
+from . import archiver, data, recovery
 from .bucket import Bucket
 from .link import Json, Link
-from .pgbackrest import PgBackRest
+from .pgbackrest import PgBackRest, data_id
+from .push import FIRST, await_archive
+from .recovery import Recovery
 from .settings import DATA, ROLE, RUN, VOLUME, Fault, flush, now, write_atomically
+from .target import CLUSTER, OWN, Target, other_data, timestamp
 
-# While this file exists, `bin/pgbackrest-archive` sends WAL to the stanza that it names.
-STANZA = RUN / "stanza"
-# `bin/pgbackrest-archive` creates it. WAL is dropped once too much of it waits, so a new backup must follow a failure.
+# Says that WAL may have bypassed the archive, so that a new backup must follow.
 FAILED = RUN / "archive.failed"
+RESTORING, VERIFYING = VOLUME / "restoring", VOLUME / "verifying"
 log = logging.getLogger(__name__)
-Repository = PgBackRest | BaseBackups
-
-
-def moment(microseconds: int) -> datetime:
-    return datetime.fromtimestamp(0, UTC) + timedelta(microseconds=microseconds)
 
 
 class Backups:
     def __init__(self, link: Link) -> None:
         self.link = link
-        self.lock = threading.Lock()
-        self.configured: object = None
-        self.repository: Repository | None = None
-        self.applied: object = None
-        # The backups of this epoch; None until this primary has listed them.
-        self.own: list[Json] | None = None
-        self.fault: str | None = None
-        self.retry_at = 0.0
+        self.targets = {name: Target(link, name) for name in (OWN, CLUSTER)}
+        # The running transactions at the last look, the time of that look, and the segment with the last commit.
+        self.snapshot, self.looked_at, self.newest_segment = "", 0.0, "~"
+        # The verification for which the WAL was switched.
+        self.switched_for: int | None = None
+        self.restorable_until: dict[str | None, float] = {}
+
+    @property
+    def is_current(self) -> bool:
+        return bool(self.link.state["epoch"] == self.link.report["epoch"])
 
     @property
     def is_primary(self) -> bool:
-        return bool(self.link.report["state"] == "primary" and self.link.state["epoch"] == self.link.report["epoch"])
+        return self.link.report["state"] == "primary" and self.is_current
 
-    def is_own(self, backup: Json) -> bool:
-        return bool(backup["stanza"].startswith(self.link.state["id"] + "-"))
+    def open(self, purpose: str, place: Json, database: str) -> PgBackRest:
+        repository = PgBackRest(purpose, Bucket.at(place, self.link, database), self.targets[OWN].stanza)
+        repository.bucket.check()
+        return repository
 
-    def open(self, purpose: str, place: Json, database: str) -> Repository:
-        # Only the major version decides, so that no update of the image changes the format of an archive.
-        kind = PgBackRest if int(data.major_version()) < 16 else BaseBackups
-        stanza = f"{self.link.state['id']}-{self.link.report['epoch']}"
-        return kind(purpose, Bucket.at(place, self.link, database), stanza)
+    def await_restore(self) -> None:
+        """After a restore of the cluster, no server starts until this database is restored too."""
+        if self.link.state.get("lost") != "imported":
+            return
+        # `data.enter_epoch` swaps directories only for the same database. A copy of a volume has another's marker.
+        write_atomically(VOLUME / "epoch", f"{self.link.state['id']} {self.link.report['epoch']}")
+        self.link.report.update(state="waiting for a restore", has_data=False)
+        while self.is_current:
+            self.obey()
+            time.sleep(0.1)
+        raise SystemExit
 
     def start(self) -> None:
         def repeat(step: Callable[[], None]) -> None:
@@ -63,212 +68,220 @@ class Backups:
                     log.warning("%s", error)
                     time.sleep(2)
 
+        for draft in (RESTORING, VERIFYING):
+            recovery.remove(draft)
         self.configure()
-        # A long backup must not delay new credentials.
-        for step in (self.watch, self.work):
+        archiver.serve({name: target.queue for name, target in self.targets.items()})
+        for target in self.targets.values():
+            threading.Thread(target=target.queue.run, args=[lambda: self.is_primary], daemon=True).start()
+        # A long backup must delay neither new credentials nor the other target.
+        for step in (self.watch, self.work_on_own, self.work_on_cluster, self.verify):
             threading.Thread(target=repeat, args=[step], daemon=True).start()
 
     def configure(self) -> None:
-        with self.lock:
-            rule = self.link.state.get("backup")
-            if (wanted := (rule, self.link.reply["secrets"]["buckets"])) == self.configured:
-                return
-            self.configured, self.own, self.retry_at, self.fault = wanted, None, 0, None
-            if not rule:
-                self.repository = None
-                return STANZA.unlink(missing_ok=True)
-            try:
-                self.repository = self.open("archive", rule["repository"], self.link.reply["name"])
-            except Fault as fault:
-                self.fault = str(fault)
-            write_atomically(STANZA, f"{self.link.state['id']}-{self.link.report['epoch']}\n")
+        for target in self.targets.values():
+            target.configure()
+        if not any(target.url for target in self.targets.values()):
+            archiver.ARCHIVING.unlink(missing_ok=True)
+        elif not archiver.ARCHIVING.exists():
+            archiver.ARCHIVING.touch()
 
     def watch(self) -> None:
         self.configure()
-        if not self.is_primary:
-            self.own = self.applied = None
+        report, targets = self.link.report, [target for target in self.targets.values() if target.url]
+        report["has_data"] = (DATA / "global/pg_control").exists()
+        if not self.is_primary or not targets:
+            for target in targets:
+                target.own = None
+            report.update(targets=None, backup_fault=None)
             return
-        if self.applied != (secrets := self.link.reply["secrets"]):
-            with data.session() as cursor:
-                data.apply_password(cursor, self.link)
-            self.applied = secrets
-        is_failing = bool(self.own) and FAILED.exists()
-        self.link.report["backup_fault"] = self.fault or ("WAL cannot be archived" if is_failing else None)
+        if FAILED.exists():
+            FAILED.unlink()
+            for target in targets:
+                target.queue.has_hole = True
+        faults = [f"{target.url}: {target.problem}" for target in targets if target.problem]
+        report["backup_fault"] = faults[0][:500] if faults else None
+        report["targets"] = [self.describe(target) for target in targets]
+        self.look_for_commits()
 
-    def work(self) -> None:
+    def look_for_commits(self) -> None:
+        test = self.link.state.get("verification", {})
+        is_tested = test.get("running") and test["id"] != self.switched_for
+        if abs(time.time() - self.looked_at) < 3 and not is_tested:
+            return
+        at = time.time()
+        with data.session() as cursor:
+            # The snapshot changes with each commit.
+            cursor.execute("SELECT pg_current_snapshot()::text, pg_current_wal_lsn() - '0/1'")
+            snapshot, last_byte = cursor.fetchone()
+            cursor.execute("SELECT pg_walfile_name(%s)", [f"{int(last_byte) >> 32:X}/{int(last_byte) & 0xFFFFFFFF:X}"])
+            segment = cursor.fetchone()[0]
+            if is_tested:
+                cursor.execute("SELECT pg_switch_wal()")
+                self.switched_for = test["id"]
+        if snapshot != self.snapshot:
+            self.snapshot, self.newest_segment = snapshot, segment
+        self.looked_at = at
+
+    def describe(self, target: Target) -> Json:
+        """A `TargetReport`. The time stands still while the archive has a hole."""
+        segment, ended = target.queue.last
+        if target.own and not (target.queue.has_hole or target.gap or target.is_bridging):
+            self.restorable_until[target.url] = max(ended, self.looked_at if segment >= self.newest_segment else 0)
+        until = None if target.gap else self.restorable_until.get(target.url)
+        return {"url": target.url, "restorable_until": until and timestamp(until) or None, "fault": target.problem and target.problem[:500]}
+
+    def work_on_own(self) -> None:
+        if self.is_current and not self.obey() and self.is_primary:
+            self.targets[OWN].work()
+
+    def work_on_cluster(self) -> None:
+        if self.is_primary:
+            self.targets[CLUSTER].work()
+
+    def obey(self) -> bool:
+        """Runs the job, and returns whether there was one for this replica."""
         state = self.link.state
-        if state["epoch"] != self.link.report["epoch"]:
-            return
         order = state.get("order")
-        if order and (order["replica"] == self.link.reply["replica"] if "replica" in order else self.is_primary):
-            job, error, system_id = state["job"], None, None
-            try:
-                if job["kind"] == "restore":
-                    self.restore(job["id"], order)
-                    system_id = data.system_id(VOLUME / f"restored-{job['id']}")
-                else:
-                    self.back_up_on_request(job["id"], order)
-            except Exception as fault:
-                error = str(fault)
-            self.link.insist("finish", job=job["id"], error=error, system_id=system_id)
-        elif self.is_primary and self.repository and now() > self.retry_at:
-            try:
-                self.back_up_if_due(self.repository)
-            except Exception as fault:
-                self.fault, self.retry_at = str(fault), now() + 30
+        if not order or not (order["replica"] == self.link.reply["replica"] if "replica" in order else self.is_primary):
+            return False
+        job = state["job"]["id"]
+        try:
+            if state["job"]["kind"] == "restore":
+                result = self.restore(job, order)
+                outcome = {"system_id": data.system_id(VOLUME / f"restored-{job}"), "results": [result]}
+            else:
+                outcome = {"error": self.back_up_on_request(job, order)}
+        except Exception as fault:
+            outcome = {"error": str(fault)[:1000]}
+        self.link.report["restore_progress"] = None
+        self.link.insist("finish", job=job, **outcome)
+        return True
 
-    def back_up_on_request(self, job: int, order: Json) -> None:
-        candidate = self.open("job", order["rule"]["repository"], self.link.reply["name"])
-        candidate.bucket.check()
-        candidate.create()
+    def back_up_on_request(self, job: int, order: Json) -> str | None:
+        self.open("job", order["rule"]["repository"], self.link.reply["name"]).create()
         if not self.link.insist("verified", job=job):
             raise Fault("the primary has changed")
         self.configure()
-        self.back_up(candidate, "full")
+        return self.targets[OWN].attempt(is_requested=True)
 
-    def back_up_if_due(self, repository: Repository) -> None:
-        own = self.own
-        if own is None:
-            repository.bucket.check()
-            repository.create()
-            own = self.publish(repository)
-        fulls = [backup["timestamp"]["stop"] for backup in own if backup["type"] == "full"]
-        is_new_primary = own and int(own[-1]["archive"]["stop"][:8], 16) < (self.link.report.get("timeline") or 0)
-        if is_new_primary:
-            self.archive_inherited(repository, own[-1]["archive"]["stop"])
-        if not fulls or time.time() - fulls[-1] >= self.link.state["backup"]["every_seconds"]:
-            self.back_up(repository, "full")
-        elif is_new_primary or FAILED.exists():
-            self.back_up(repository, "incr")
-
-    def archive_inherited(self, repository: Repository, after: str) -> None:
-        """The previous primary may have been lost before it archived its last segments."""
-        repository.bucket.check()
-        current = f"{self.link.report['timeline']:08X}"
-        for status in sorted((DATA / "pg_wal/archive_status").glob("?" * 24 + ".done")):
-            if after < status.stem < current:
-                # A segment that is archived already, or recycled by now, is no fault.
-                with contextlib.suppress(Fault, FileNotFoundError):
-                    repository.push(DATA / "pg_wal" / status.stem)
-
-    def back_up(self, repository: Repository, kind: str) -> None:
-        repository.bucket.check()
-        keep, before = self.link.state["backup"]["keep"], repository.backups()
-        repository.back_up(kind, keep)
-        log.info("finished a backup")
-        # The backups from before a restore expire together with the first backup after it.
-        if (
-            kind == "full"
-            and sum(old["stanza"] == repository.stanza and old["type"] == "full" for old in before) >= keep
-        ):
-            for stanza in {old["stanza"] for old in before if self.is_own(old)} - {repository.stanza}:
-                repository.delete(stanza)
-        FAILED.unlink(missing_ok=True)
-        self.publish(repository)
-
-    def publish(self, repository: Repository) -> list[Json]:
-        found = list(filter(self.is_own, repository.backups()))
-        files = [
-            {
-                "name": backup["label"],
-                "type": backup["type"],
-                "finished_at": moment(backup["timestamp"]["stop"] * 10**6).isoformat(),
-                "size_bytes": backup["info"]["repository"]["delta"],
-            }
-            for backup in found[:1] + found[1:][-29:]
-        ]
-        self.link.insist("catalog", backups=files)
-        own = [backup for backup in found if backup["stanza"] == repository.stanza]
-        self.own, self.fault = own, None
-        return own
-
-    def restore(self, job: int, order: Json) -> None:
+    def restore(self, job: int, order: Json) -> Json:
         """Recovers a backup beside the live data. `data.enter_epoch` swaps the two once the operator has agreed."""
-        draft, target = VOLUME / "restoring", order.get("microseconds")
-        if (VOLUME / f"restored-{job}").exists():
-            return
+        restored = VOLUME / f"restored-{job}"
+        if order.get("from_volume"):
+            if not restored.exists():
+                self.recover_copy()
+                DATA.rename(restored)
+                flush(VOLUME)
+            return {}
+        target = order.get("microseconds")
         if target and target > time.time() * 10**6:
-            raise Fault(f"{moment(target)} is in the future")
-        source: str = order.get("source") or self.link.reply["name"]
-        repository = self.open("job", order["repository"], source)
-        repository.bucket.check()
-        # Another cluster, or a deleted database, may have used the same name. Only --source prefers its backups.
-        found = repository.backups()
-        backup = choose([one for one in found if self.is_own(one) != ("source" in order)] or found, target, source)
-        log.info("restoring backup %s of stanza %s", backup["label"], backup["stanza"])
-        for old in [draft, *VOLUME.glob("restored-*")]:
-            shutil.rmtree(old, ignore_errors=True)
-        if shutil.disk_usage(VOLUME).free < backup["info"]["size"] * 1.1 + (128 << 20):
-            raise Fault(f"the disk has no room for a second copy of {backup['info']['size'] >> 20} MiB")
-        if self.is_primary and backup["stanza"] == repository.stanza:
-            archive_all()
+            raise Fault(f"{recovery.moment(target)} is in the future")
+        place, source = order["repository"], order.get("source") or self.link.reply["name"]
+        repository = self.open("job", place, source)
+        found = repository.backups(order.get("data_id") or self.link.state["id"])
+        if "source" in order or not any(data_id(one) == self.link.state["id"] for one in found):
+            # Any stanza may be the wanted one.
+            found = repository.backups(order.get("data_id", ""))
+        fitting = recovery.candidates(found, self.link.state, order, self.link.reply["name"])
+        incomplete = repository.incomplete(fitting)
+        # An older backup reaches the same time with more WAL, but not across a restore.
+        usable = [one for one in fitting if one not in incomplete and one["stanza"] == fitting[-1]["stanza"]]
+        if not usable:
+            raise Fault(f"files of the backup {fitting[-1]['label']} are missing in the bucket")
+        backup, notes = usable[-1], other_data(found, data_id(usable[-1]), source)
+        if backup is not fitting[-1]:
+            notes.append(f"files of the newer backup {fitting[-1]['label']} are missing in the bucket")
+        for old in VOLUME.glob("restored-*"):
+            shutil.rmtree(old)
+        for name, one in self.targets.items():
+            if self.is_primary and backup["stanza"] == one.stanza and one.url == place["url"]:
+                archive_all(name)
+
+        def tick(progress: str) -> bool:
+            self.link.report["restore_progress"] = progress
+            return "order" in self.link.state and self.link.state["job"]["id"] == job
+
         try:
-            self.recover(repository, backup, target)
-            draft.rename(VOLUME / f"restored-{job}")
+            result = Recovery(repository, backup, RESTORING, is_test=False).run(target, self.adapt, tick)
+            RESTORING.rename(restored)
             flush(VOLUME)
         finally:
-            shutil.rmtree(draft, ignore_errors=True)
+            recovery.remove(RESTORING)
+        return result | {"url": place["url"], "notes": notes}
 
-    def recover(self, repository: Repository, backup: Json, target: int | None) -> None:
-        draft = VOLUME / "restoring"
-        fetch = repository.unpack(backup, draft)
-        (draft / "recovery.signal").touch()
-        settings = {"restore_command": fetch, "archive_mode": "off", "shared_buffers": "128MB"}
-        if target:
-            settings |= {"recovery_target_time": str(moment(target)), "recovery_target_action": "promote"}
-        # Patroni's file may still have the empty recovery targets of a standby.
-        lines = (draft / "postgresql.conf").read_text().splitlines(keepends=True)
-        write_atomically(
-            draft / "postgresql.conf", "".join(line for line in lines if not line.startswith("recovery_target"))
-        )
-        segment_bytes = data.control_number(draft, "Bytes per WAL segment")
-        # PostgreSQL takes the first missing file for the end. Files come and go meanwhile, so look before and after.
-        gap = repository.first_gap(backup, segment_bytes)
-        try:
-            with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
-                if not target and (gap := gap or repository.first_gap(backup, segment_bytes)):
-                    cursor.execute("SELECT pg_last_xact_replay_timestamp()")
-                    raise gap_fault(gap, cursor.fetchone()[0])
-                data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
-                data.apply_password(cursor, self.link)
-        except Fault as fault:
-            if "recovery ended before" not in str(fault):
-                raise
-            if gap:
-                raise gap_fault(gap, None) from fault
-            raise Fault(
-                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
-            ) from fault
+    def recover_copy(self) -> None:
+        """The volume holds the primary's files as after a power cut."""
+        if not (DATA / "global/pg_control").exists() or data.REWRITING.exists():
+            raise Fault("the volume of replica 1 has no copy of the primary's volume")
+        if self.link.state["system_id"] not in ("0", data.system_id(DATA)):
+            raise Fault("the volume of replica 1 holds the data of another database")
+        for name in ("postmaster.pid", "standby.signal"):
+            (DATA / name).unlink(missing_ok=True)
+        self.link.report["restore_progress"] = "replaying WAL"
+        DATA.chmod(0o700)
+        with data.private_server(DATA, recovery.SETTINGS) as sockets:
+            self.adapt(sockets)
+
+    def adapt(self, sockets: str) -> None:
+        """Gives restored data the passwords of this database."""
+        with data.session(sockets) as cursor:
+            data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
+            data.apply_password(cursor, self.link)
+
+    def verify(self) -> None:
+        test = self.link.state.get("verification", {})
+        if not (self.is_current and test.get("running") and test["replica"] == self.link.reply["replica"]):
+            return
+        results, errors = [], []
+        for target in self.targets.values():
+            if not (rule := target.entry.get("rule")):
+                continue
+            try:
+                results.append(self.test_restore(rule["repository"], test))
+            except Exception as fault:
+                errors.append(f"{rule['repository']['url']}: {fault}")
+            finally:
+                recovery.remove(VERIFYING)
+        self.link.report["verify_progress"] = None
+        self.link.insist("verification_ended", job=test["id"], results=results, error="; ".join(errors)[:1000] or None)
+
+    def test_restore(self, place: Json, test: Json) -> Json:
+        def tick(progress: str) -> bool:
+            self.link.report["verify_progress"] = progress
+            current = self.link.state.get("verification", {})
+            return bool(current.get("running") and current["id"] == test["id"])
+
+        def is_archived() -> bool:
+            reports = self.link.peer(self.link.state.get("holder")).get("report", {}).get("targets", [])
+            times = [one["restorable_until"] for one in reports if one["url"] == place["url"] and "restorable_until" in one]
+            return any(datetime.fromisoformat(one) >= datetime.fromisoformat(test["started_at"]) for one in times)
+
+        repository, identity = self.open("test", place, self.link.reply["name"]), self.link.state["id"]
+        # The primary archives its latest commits when it sees the verification.
+        end = now() + 10
+        while tick("waiting for the archive") and not is_archived() and now() < end:
+            time.sleep(0.2)
+        # An earlier epoch has other data, so it proves nothing.
+        found = [one for one in repository.backups(repository.stanza) if one["stanza"] == repository.stanza]
+        if not found:
+            raise Fault(f"the bucket has no backup of the current data, which has the ID {identity}")
+        if found[-1] in repository.incomplete(found):
+            raise Fault(f"files of the backup {found[-1]['label']} are missing in the bucket")
+        checks: list[str] = []
+        run = Recovery(repository, found[-1], VERIFYING, is_test=True).run
+        result = run(None, lambda sockets: checks.append(recovery.check_data(sockets)), tick)
+        return result | {"url": place["url"], "check": checks[0]}
 
 
-def gap_fault(name: str, last_commit: datetime | None) -> Fault:
-    earlier = f"a time before {last_commit.astimezone(UTC).isoformat()}" if last_commit else "an earlier time"
-    return Fault(
-        f"the archive lacks the WAL file {name} but has later ones, so the restore would lose changes; "
-        f"put that file back, or restore {earlier} with --to-time; to accept the loss of all changes after the gap, "
-        "move the later WAL files out of the bucket"
-    )
-
-
-def choose(backups: list[Json], target: int | None, source: str) -> Json:
-    """The newest backup that ended before the target."""
-    if not backups:
-        raise Fault(f"the bucket has no backup of database `{source}` for PostgreSQL {data.major_version()}")
-    # The end of a backup is rounded down to seconds, so one in the target's own second is the second choice.
-    for margin in (1, 0):
-        if fitting := [one for one in backups if not target or (one["timestamp"]["stop"] + margin) * 10**6 <= target]:
-            return fitting[-1]
-    raise Fault(f"the earliest time that can be restored is {moment((backups[0]['timestamp']['stop'] + 1) * 10**6)}")
-
-
-def archive_all() -> None:
+def archive_all(target: str = FIRST) -> None:
     """Archives the WAL up to now, with a commit at its end: recovery stops only at a commit after its target."""
     with data.session() as cursor:
         cursor.execute("SELECT txid_current()")
         cursor.execute("SELECT pg_walfile_name(pg_switch_wal())")
-        status = DATA / f"pg_wal/archive_status/{cursor.fetchone()[0]}.ready"
-    end = now() + 120
-    while status.exists():
+        file = cursor.fetchone()[0]
+    end = now() + 15
+    while fault := await_archive(file, target):
         if now() > end:
-            raise Fault("the latest WAL cannot be archived; check the bucket")
-        time.sleep(0.1)
+            raise Fault(f"the latest WAL is not in the bucket: {fault}")
+        time.sleep(1)

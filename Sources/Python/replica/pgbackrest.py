@@ -1,22 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A pgBackRest repository in a bucket."""
+"""A pgBackRest repository in a bucket, together with the backups that `basebackups.py` reads there."""
 
-import contextlib
-import functools
 import json
-import select
-import socket
-import socketserver
-import ssl
+import os
+import re
+import subprocess
 import threading
+from collections import defaultdict
 from pathlib import Path
-from typing import Any
 
-from . import wal
-from .bucket import Bucket, connect
+from . import basebackups, relay, wal
+from .bucket import Bucket, Missing
 from .data import execute
 from .link import Json
-from .settings import DATA, ROLE, RUN, TOOLS, Fault, wal_megabytes_max, write_atomically
+from .settings import DATA, ROLE, RUN, TOOLS, Fault, write_atomically
+
+# Each takes about 30 MB of the container's memory.
+PROCESSES = min(4, len(os.sched_getaffinity(0)))
+CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)
+
+
+def data_id(backup: Json) -> str:
+    return str(backup["stanza"].rpartition("-")[0])
+
+
+def epoch(backup: Json) -> int:
+    number = backup["stanza"].rpartition("-")[2]
+    return int(number) if number.isdigit() else 0
+
+
+def plain_cause(message: str) -> str:
+    """The relay's words, or else pgBackRest's without its codes."""
+    if found := re.search(r"failed with \d+ \((.*)\)", message):
+        return found[1]
+    if "CryptoError" in message:
+        return "a file in the bucket is damaged, or was encrypted with another key"
+    return re.sub(r"\[(\d+|\w+Error)\]:? ", "", message.partition("\n")[0])
 
 
 class PgBackRest:
@@ -28,110 +47,130 @@ class PgBackRest:
             "repo1-type": "s3",
             "repo1-path": f"/{bucket.prefix}",
             "repo1-s3-bucket": bucket.name,
-            "repo1-s3-endpoint": bucket.endpoint,
-            "repo1-s3-region": bucket.region,
-            "repo1-s3-uri-style": "host" if bucket.is_virtual else "path",
-            "repo1-s3-key": bucket.keys["id"],
-            "repo1-s3-key-secret": bucket.keys["key"],
-            "repo1-s3-token": bucket.keys.get("token"),
-            "repo1-storage-port": bucket.port,
-            "repo1-storage-ca-file": bucket.authority and RUN / f"{purpose}.pem",
+            "repo1-s3-endpoint": f"http://127.0.0.1:{relay.port()}",
+            "repo1-s3-region": "relay",
+            "repo1-s3-uri-style": "path",
+            "repo1-s3-key": relay.register(purpose, bucket),
+            "repo1-s3-key-secret": "unused",
+            "repo1-cipher-type": bucket.password and "aes-256-cbc",
+            "repo1-cipher-pass": bucket.password,
             "repo1-bundle": "y",
-            "archive-push-queue-max": f"{wal_megabytes_max()}MiB",
             "compress-type": "zst",
             "start-fast": "y",
-            "io-timeout": 15,
+            # Longer than the relay waits for the bucket, so that the relay names the cause.
+            "io-timeout": 20,
+            "cmd": TOOLS / "bin/pgbackrest",
             "lock-path": RUN / f"{purpose}.locks",
             "spool-path": RUN,
             "log-level-file": "off",
             "log-level-console": "off",
             "log-level-stderr": "warn",
         }
-        if bucket.authority:
-            write_atomically(RUN / f"{purpose}.pem", bucket.authority)
-        if bucket.authority is None or ":" in bucket.host or bucket.host.replace(".", "").isdigit():
-            port = relay((bucket.host, bucket.port), bucket.authority)
-            options |= {"repo1-storage-host": "127.0.0.1", "repo1-storage-port": port, "repo1-storage-verify-tls": "n"}
         lines = ["[global]", *(f"{name}={value}" for name, value in options.items() if value)]
         lines += [f"[{self.stanza}]", f"pg1-path={DATA}", f"pg1-socket-path={RUN}", f"pg1-user={ROLE}", ""]
         write_atomically(self.file, "\n".join(lines))
 
-    def run(self, *words: str, stanza: str | None = None) -> str:
-        return execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", f"--stanza={stanza or self.stanza}", *words)
+    def execute(self, *words: str, seconds_max: int | None = 900) -> str:
+        try:
+            return execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", *words, timeout=seconds_max)
+        except Fault as fault:
+            raise Fault(plain_cause(str(fault))) from fault
+        except subprocess.TimeoutExpired as error:
+            raise Fault(f"pgBackRest did not finish within {seconds_max} seconds") from error
+
+    def has_stanza(self) -> bool:
+        try:
+            return bool(self.bucket.get(f"archive/{self.stanza}/archive.info"))
+        except Missing:
+            return False
 
     def create(self) -> None:
-        self.run("stanza-create")
+        # pgBackRest fails instead of waiting for its own lock.
+        with CREATING[self.file.stem]:
+            self.execute(f"--stanza={self.stanza}", "stanza-create")
 
     def push(self, file: Path) -> None:
-        self.run("archive-push", str(file))
+        self.execute(f"--stanza={self.stanza}", "archive-push", str(file))
 
     def back_up(self, kind: str, keep: int) -> None:
-        self.run("backup", f"--type={kind}", f"--repo1-retention-full={keep}")
+        # A resumed backup would trust the files of an attempt that a full bucket has cut short.
+        flags = [f"--type={kind}", f"--repo1-retention-full={keep}", f"--process-max={min(2, PROCESSES)}", "--no-resume"]
+        self.execute(f"--stanza={self.stanza}", "backup", *flags, seconds_max=None)
 
     def delete(self, stanza: str) -> None:
-        self.run("stop", stanza=stanza)
-        self.run("stanza-delete", "--force", f"--pg1-path={DATA}", stanza=stanza)
+        self.execute(f"--stanza={stanza}", "stop", "--force")
+        self.execute(f"--stanza={stanza}", "stanza-delete", "--force", f"--pg1-path={DATA}", seconds_max=None)
 
-    def first_gap(self, backup: Json, segment_bytes: int) -> str | None:
-        directory = f"archive/{backup['stanza']}"
-        # A segment is stored as NAME-CHECKSUM.zst, and a history file as it is.
-        paths = {Path(path).name.partition("-")[0]: path for path in self.bucket.names(directory)}
-        return wal.first_gap(
-            set(paths),
-            lambda name: self.bucket.get(f"{directory}/{paths[name]}"),
-            backup["archive"]["start"],
-            segment_bytes,
-        )
-
-    def unpack(self, backup: Json, target: Path) -> str:
-        """Writes the files of a backup, and returns the restore_command for its WAL."""
-        stanza = backup["stanza"]
-        self.run("restore", f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", stanza=stanza)
-        fetch = f"{TOOLS}/bin/pgbackrest --config={self.file} --stanza={stanza} --pg1-path={target} archive-get %f %p"
-        # PostgreSQL takes exit codes below 126 for the end of the archive. Only 1 means that.
-        return f"{fetch} || exit $(($? == 1 ? 1 : 200))"
-
-    def backups(self) -> list[Json]:
-        """The backups of all stanzas, oldest first."""
-        stanzas = json.loads(execute(TOOLS / "bin/pgbackrest", f"--config={self.file}", "--output=json", "info"))
-        for status in (repository["status"] for stanza in stanzas for repository in stanza["repo"]):
-            if status["code"] == 99:
-                raise Fault(status["message"].partition("\n")[0])
-        found = [backup | {"stanza": stanza["name"]} for stanza in stanzas for backup in stanza["backup"]]
+    def backups(self, needed: str = "") -> list[Json]:
+        """The backups of all stanzas, oldest first. Fails if it cannot read a stanza whose name starts with `needed`."""
+        found = [] if self.bucket.password else basebackups.backups(self.bucket)
+        for stanza in json.loads(self.execute("--output=json", "info")):
+            for status in (repository["status"] for repository in stanza["repo"]):
+                if status["code"] == 99 and stanza["name"].startswith((needed, "[invalid]")):
+                    raise Fault(plain_cause(status["message"]))
+            servers = {server["id"]: server for server in stanza["db"]}
+            for backup in stanza["backup"]:
+                server = servers[backup["database"]["id"]]
+                facts = {"stanza": stanza["name"], "version": server["version"], "system_id": str(server["system-id"])}
+                found.append(backup | facts)
         return sorted(found, key=lambda backup: backup["timestamp"]["stop"])
 
+    def incomplete(self, backups: list[Json]) -> list[Json]:
+        """Those that lack files, or need a backup that does. The catalog lists them all the same."""
+        sizes: dict[tuple[str, str], int] = {}
+        described, lacking = set(), set()
+        for stanza in {backup["stanza"] for backup in backups if not basebackups.is_tar(backup)}:
+            for name, size in self.bucket.sizes(f"backup/{stanza}").items():
+                label, _, file = name.partition("/")
+                if file.startswith("backup.manifest"):
+                    described.add((stanza, label))
+                else:
+                    sizes[stanza, label] = sizes.get((stanza, label), 0) + size
+        for backup in backups:
+            key = (backup["stanza"], backup["label"])
+            if basebackups.is_tar(backup):
+                is_complete = basebackups.is_complete(self.bucket, backup)
+            else:
+                is_complete = key in described and sizes.get(key, 0) >= backup["info"]["repository"]["delta"]
+            if not is_complete:
+                lacking.add(key)
+        return [
+            backup
+            for backup in backups
+            if any((backup["stanza"], label) in lacking for label in [backup["label"], *(backup.get("reference") or [])])
+        ]
 
-@functools.cache
-def relay(address: tuple[str, int], authority: str | None) -> int:
-    """A TLS port on loopback that forwards to a server. pgBackRest lacks plain HTTP and certificates for IP addresses."""
-    key = RUN / f"relay-{threading.get_ident()}.pem"
-    request = "req -x509 -config /dev/null -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=relay -keyout -"
-    key.write_text(execute(TOOLS / "bin/openssl", *request.split()))
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(key)
-    key.unlink()
+    def archive(self, stanza: str) -> dict[str, str]:
+        """The objects of a stanza's WAL, by file name. A database of 0.3.0 may have changed its format on the way."""
+        # A segment is stored as NAME-CHECKSUM.zst, and a history file as it is.
+        paths = (f"archive/{stanza}/{name}" for name in self.bucket.names(f"archive/{stanza}"))
+        found = {Path(path).name.partition("-")[0]: path for path in paths}
+        return found if self.bucket.password else basebackups.archive(self.bucket, stanza) | found
 
-    def forward(accepted: socket.socket, *_: Any) -> Any:
-        accepted.settimeout(60)
-        with (
-            contextlib.suppress(OSError),
-            context.wrap_socket(accepted, server_side=True) as near,
-            connect(address, authority) as far,
-        ):
-            for end in (near, far):
-                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            # A read takes a whole TLS record, so none is left in a buffer that `select` cannot see.
-            while ready := select.select([near, far], [], [], 600)[0]:
-                source, target = (far, near) if far in ready else (near, far)
-                source.setblocking(False)
-                target.settimeout(60)
-                with contextlib.suppress(ssl.SSLWantReadError):
-                    if not (piece := source.recv(1 << 16)):
-                        break
-                    target.sendall(piece)
-            near.unwrap()
+    def history(self, backup: Json, archive: dict[str, str], segment_bytes: int) -> wal.History:
+        def read(name: str) -> str:
+            if archive[name].startswith("archive/"):
+                return self.execute("repo-get", archive[name])
+            return basebackups.download(self.bucket, archive[name]).decode(errors="replace")
 
-    server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), forward)
-    server.daemon_threads = True
-    threading.Thread(target=server.serve_forever, args=[3600], daemon=True).start()
-    return server.server_address[1]
+        return wal.History(set(archive), read, backup["archive"]["start"], segment_bytes)
+
+    def unpack(self, backup: Json, target: Path, tablespaces: Path | None) -> None:
+        """Without `tablespaces`, those get their original paths, which must be empty."""
+        if basebackups.is_tar(backup):
+            return basebackups.unpack(self.bucket, backup, target)
+        flags = [f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", f"--process-max={PROCESSES}"]
+        flags += [f"--tablespace-map-all={tablespaces}"] if tablespaces else []
+        self.execute(f"--stanza={backup['stanza']}", "restore", *flags, seconds_max=None)
+
+    def restore_command(self, stanza: str, archive: dict[str, str], target: Path) -> str:
+        if not re.fullmatch(r"[\w-]+", stanza, re.ASCII):
+            raise Fault(f"the bucket has a backup with the invalid stanza {stanza!r}")
+        formats, steps = {path.partition("/")[0] for path in archive.values()}, []
+        if "archive" in formats:
+            flags = f"--config={self.file} --stanza={stanza} --pg1-path={target}"
+            steps.append((f"{TOOLS}/bin/pgbackrest {flags} archive-get %f %p", 1))
+        if "wal" in formats:
+            steps.append((basebackups.fetch_command(self.bucket, self.file.with_suffix(".json"), stanza), basebackups.ABSENT))
+        # PostgreSQL takes exit codes below 126 for the end of the archive. Only a missing file means that.
+        return "".join(f"{step} && exit 0; [ $? = {absent} ] || exit 200; " for step, absent in steps) + "exit 1"

@@ -1,78 +1,74 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The WAL archive: its gaps, and PostgreSQL's archive_command and restore_command for `BaseBackups`."""
+"""Reads a WAL archive: the files that a recovery needs, its gaps, and its records."""
 
-import gzip
-import json
 import re
-import sys
-import zlib
+import struct
 from collections.abc import Callable
-from pathlib import Path
 
-from .bucket import Bucket, Missing
-from .settings import Fault, wal_megabytes_max
-
-# The exit code for a file that is not in the archive. Python uses 1 for any exception.
-ABSENT = 10
+# The sizes of a page, of its header, of the first page's header in a segment, and of a record's header.
+PAGE, PAGE_HEADER, FIRST_PAGE_HEADER, RECORD_HEADER = 8192, 24, 40, 24
+# A record's resource manager and type: COMMIT, COMMIT PREPARED, and the end of a backup.
+COMMITS, BACKUP_END = {(1, 0x00), (1, 0x30)}, (0, 0x50)
 
 
-def download(bucket: Bucket, name: str) -> bytes:
-    try:
-        return zlib.decompress(bucket.get(name), wbits=31)
-    except zlib.error as error:
-        raise Fault(f"the object {name} is damaged: {error}") from error
+def timeline_ends(history: str) -> list[tuple[int, int]]:
+    """The timelines in a history file, each with the position at which it ends."""
+    lines = re.findall(r"^\s*(\d+)\s+([0-9A-F]+)/([0-9A-F]+)", history, re.MULTILINE)
+    return [(int(timeline), int(high, 16) << 32 | int(low, 16)) for timeline, high, low in lines]
 
 
-def push(bucket: Bucket, stanza: str, file: Path) -> None:
-    """PostgreSQL may archive a file twice, but different content means that another server wrote it."""
-    name, content = f"wal/{stanza}/{file.name}.gz", file.read_bytes()
-    try:
-        if download(bucket, name) != content:
-            raise Fault(f"the archive already has {file.name} with different content")
-    except Missing:
-        bucket.put(name, gzip.compress(content, 1))
+class History:
+    """The way of a recovery through an archive with the files `names`, from the segment `start`."""
 
+    def __init__(self, names: set[str], read: Callable[[str], str], start: str, segment_bytes: int) -> None:
+        self.names, self.segment_bytes, self.per_group = names, segment_bytes, (1 << 32) // segment_bytes
+        # Like PostgreSQL, follow the last timeline before the first missing history file.
+        self.timeline = int(start[:8], 16)
+        while f"{self.timeline + 1:08X}.history" in names:
+            self.timeline += 1
+        self.ends = timeline_ends(read(f"{self.timeline:08X}.history")) if self.timeline > int(start[:8], 16) else []
+        self.segments = [name for name in names if re.fullmatch("[0-9A-F]{24}", name)]
+        self.first = self.number(start)
+        self.last = max((self.number(name) for name in self.segments if name == self.file(self.number(name))), default=0)
 
-def first_gap(names: set[str], read: Callable[[str], bytes], start: str, segment_bytes: int) -> str | None:
-    """The first file that a recovery from the segment `start` needs and the archive lacks, if it has later WAL."""
-    per_group = (1 << 32) // segment_bytes
+    def number(self, name: str) -> int:
+        return int(name[8:16], 16) * self.per_group + int(name[16:], 16)
 
-    def number(name: str) -> int:
-        return int(name[8:16], 16) * per_group + int(name[16:], 16)
-
-    # Like PostgreSQL, follow the last timeline before the first missing history file.
-    latest = first = int(start[:8], 16)
-    while f"{latest + 1:08X}.history" in names:
-        latest += 1
-    history = read(f"{latest:08X}.history").decode(errors="replace") if latest > first else ""
-    ends = [
-        (int(timeline), (int(high, 16) << 32 | int(low, 16)) // segment_bytes)
-        for timeline, high, low in re.findall(r"^\s*(\d+)\s+([0-9A-F]+)/([0-9A-F]+)", history, re.MULTILINE)
-    ]
-
-    def needed(segment: int) -> str:
+    def file(self, segment: int) -> str:
         # The segment in which a timeline ends is read from the next one.
-        timeline = next((timeline for timeline, end in ends if segment < end), latest)
-        return f"{timeline:08X}{segment // per_group:08X}{segment % per_group:08X}"
+        timeline = next((one for one, end in self.ends if segment < end // self.segment_bytes), self.timeline)
+        return f"{timeline:08X}{segment // self.per_group:08X}{segment % self.per_group:08X}"
 
-    segments = [name for name in names if re.fullmatch("[0-9A-F]{24}", name)]
-    last = max((number(name) for name in segments if name == needed(number(name))), default=0)
-    gap = next((needed(segment) for segment in range(number(start), last) if needed(segment) not in names), None)
-    if gap is None and any(int(name[:8], 16) > latest for name in segments):
-        return f"{latest + 1:08X}.history"
-    return gap
+    def first_gap(self, stop: str | None = None) -> str | None:
+        """The first file that the archive lacks, if it has later WAL or the backup needs the segments up to `stop`."""
+        end = max(self.last, self.number(stop) + 1 if stop else 0)
+        gap = next((name for name in map(self.file, range(self.first, end)) if name not in self.names), None)
+        if gap is None and any(int(name[:8], 16) > self.timeline for name in self.segments):
+            return f"{self.timeline + 1:08X}.history"
+        return gap
 
 
-def main(action: str, configuration: str, stanza: str, path: str, name: str = "") -> None:
-    bucket, file = Bucket(**json.loads(Path(configuration).read_text())), Path(path)
-    try:
-        if action == "get":
-            file.write_bytes(download(bucket, f"wal/{stanza}/{name}.gz"))
-        elif len(list(file.parent.glob("archive_status/*.ready"))) * file.stat().st_size > wal_megabytes_max() << 20:
-            print(f"dropped WAL file {file.name} to keep the disk from filling up", file=sys.stderr)
-        else:
-            push(bucket, stanza, file)
-    except Missing:
-        sys.exit(ABSENT)
-    except Fault as fault:
-        sys.exit(f"error: {fault}")
+def last_commit_before(position: int, segment_bytes: int, load: Callable[[int], bytes]) -> int:
+    """The position of the last commit, or of the backup's end, before the record at `position`.
+
+    Each record names its predecessor. The layout is that of XLogRecord, which is the same in all supported versions.
+    """
+
+    def header(at: int) -> tuple[int, int, int]:
+        content = b""
+        while len(content) < RECORD_HEADER:
+            if at % PAGE == 0:
+                at += PAGE_HEADER if at % segment_bytes else FIRST_PAGE_HEADER
+            count, offset = min(RECORD_HEADER - len(content), PAGE - at % PAGE), at % segment_bytes
+            content += load(at // segment_bytes)[offset : offset + count]
+            at += count
+        previous, info, manager = struct.unpack_from("=8xQBB", content)
+        return previous, manager, info
+
+    previous = header(position)[0]
+    while 0 < previous < position:
+        position = previous
+        previous, manager, info = header(position)
+        if (manager, info & 0x70) in COMMITS or (manager, info & 0xF0) == BACKUP_END:
+            return position
+    raise ValueError(f"the WAL record at {position:X} is invalid")

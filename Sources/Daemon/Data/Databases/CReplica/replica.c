@@ -18,6 +18,9 @@ static const struct {
     {"archive.sh", (const unsigned char[]){
 #embed "../../../../Python/replica/archive.sh"
     , 0}},
+    {"archiver.py", (const unsigned char[]){
+#embed "../../../../Python/replica/archiver.py"
+    , 0}},
     {"assemble.sh", (const unsigned char[]){
 #embed "../../../../Python/replica/assemble.sh"
     , 0}},
@@ -48,6 +51,15 @@ static const struct {
     {"pgbackrest.py", (const unsigned char[]){
 #embed "../../../../Python/replica/pgbackrest.py"
     , 0}},
+    {"push.py", (const unsigned char[]){
+#embed "../../../../Python/replica/push.py"
+    , 0}},
+    {"recovery.py", (const unsigned char[]){
+#embed "../../../../Python/replica/recovery.py"
+    , 0}},
+    {"relay.py", (const unsigned char[]){
+#embed "../../../../Python/replica/relay.py"
+    , 0}},
     {"settings.py", (const unsigned char[]){
 #embed "../../../../Python/replica/settings.py"
     , 0}},
@@ -56,6 +68,9 @@ static const struct {
     , 0}},
     {"supervisor.py", (const unsigned char[]){
 #embed "../../../../Python/replica/supervisor.py"
+    , 0}},
+    {"target.py", (const unsigned char[]){
+#embed "../../../../Python/replica/target.py"
     , 0}},
     {"tuning.py", (const unsigned char[]){
 #embed "../../../../Python/replica/tuning.py"
