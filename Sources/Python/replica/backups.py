@@ -128,8 +128,14 @@ class Backups:
         segment, ended = target.queue.last
         if target.own and not (target.queue.has_hole or target.gap or target.is_bridging):
             self.restorable_until[target.url] = max(ended, self.looked_at if segment >= self.newest_segment else 0)
-        until = None if target.gap else self.restorable_until.get(target.url)
-        return {"url": target.url, "restorable_until": until and timestamp(until) or None, "fault": target.problem and target.problem[:500]}
+        until = target.own and max(
+            target.own[-1]["timestamp"]["stop"], 0 if target.gap else self.restorable_until.get(target.url, 0)
+        )
+        return {
+            "url": target.url,
+            "restorable_until": timestamp(until) if until else None,
+            "fault": target.problem and target.problem[:500],
+        }
 
     def work_on_own(self) -> None:
         if self.is_current and not self.obey() and self.is_primary:
@@ -146,6 +152,7 @@ class Backups:
         if not order or not (order["replica"] == self.link.reply["replica"] if "replica" in order else self.is_primary):
             return False
         job = state["job"]["id"]
+        outcome: Json
         try:
             if state["job"]["kind"] == "restore":
                 result = self.restore(job, order)
@@ -254,7 +261,9 @@ class Backups:
 
         def is_archived() -> bool:
             reports = self.link.peer(self.link.state.get("holder")).get("report", {}).get("targets", [])
-            times = [one["restorable_until"] for one in reports if one["url"] == place["url"] and "restorable_until" in one]
+            times = [
+                one["restorable_until"] for one in reports if one["url"] == place["url"] and "restorable_until" in one
+            ]
             return any(datetime.fromisoformat(one) >= datetime.fromisoformat(test["started_at"]) for one in times)
 
         repository, identity = self.open("test", place, self.link.reply["name"]), self.link.state["id"]

@@ -124,7 +124,12 @@ class Bucket:
             query["continuation-token"] = elements("NextContinuationToken", page)[0]
 
     def request(
-        self, method: str, key: str, query: Json | None = None, body: bytes = b"", pauses: tuple[float, ...] = (0, 0.5, 2, 5)
+        self,
+        method: str,
+        key: str,
+        query: Json | None = None,
+        body: bytes = b"",
+        pauses: tuple[float, ...] = (0, 0.5, 2, 5),
     ) -> bytes:
         for pause in pauses:
             time.sleep(pause)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A pgBackRest repository in a bucket, together with the backups that `basebackups.py` reads there."""
 
+import contextlib
 import json
 import os
 import re
@@ -15,9 +16,14 @@ from .data import execute
 from .link import Json
 from .settings import DATA, ROLE, RUN, TOOLS, Fault, write_atomically
 
-# Each takes about 30 MB of the container's memory.
-PROCESSES = min(4, len(os.sched_getaffinity(0)))
 CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)
+
+
+def processes(most: int) -> str:
+    """Each takes about 30 MB of a memory limit that the live server shares."""
+    with contextlib.suppress(OSError, ValueError):
+        most = min(most, int(Path("/sys/fs/cgroup/memory.max").read_text()) >> 28)
+    return f"--process-max={max(1, min(most, len(os.sched_getaffinity(0))))}"
 
 
 def data_id(backup: Json) -> str:
@@ -94,7 +100,7 @@ class PgBackRest:
 
     def back_up(self, kind: str, keep: int) -> None:
         # A resumed backup would trust the files of an attempt that a full bucket has cut short.
-        flags = [f"--type={kind}", f"--repo1-retention-full={keep}", f"--process-max={min(2, PROCESSES)}", "--no-resume"]
+        flags = [f"--type={kind}", f"--repo1-retention-full={keep}", processes(2), "--no-resume"]
         self.execute(f"--stanza={self.stanza}", "backup", *flags, seconds_max=None)
 
     def delete(self, stanza: str) -> None:
@@ -137,7 +143,9 @@ class PgBackRest:
         return [
             backup
             for backup in backups
-            if any((backup["stanza"], label) in lacking for label in [backup["label"], *(backup.get("reference") or [])])
+            if any(
+                (backup["stanza"], label) in lacking for label in [backup["label"], *(backup.get("reference") or [])]
+            )
         ]
 
     def archive(self, stanza: str) -> dict[str, str]:
@@ -156,10 +164,10 @@ class PgBackRest:
         return wal.History(set(archive), read, backup["archive"]["start"], segment_bytes)
 
     def unpack(self, backup: Json, target: Path, tablespaces: Path | None) -> None:
-        """Without `tablespaces`, those get their original paths, which must be empty."""
+        """Only a test has a directory for `tablespaces`. Otherwise they get their original paths, which must be empty."""
         if basebackups.is_tar(backup):
             return basebackups.unpack(self.bucket, backup, target)
-        flags = [f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", f"--process-max={PROCESSES}"]
+        flags = [f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", processes(1 if tablespaces else 4)]
         flags += [f"--tablespace-map-all={tablespaces}"] if tablespaces else []
         self.execute(f"--stanza={backup['stanza']}", "restore", *flags, seconds_max=None)
 
@@ -171,6 +179,8 @@ class PgBackRest:
             flags = f"--config={self.file} --stanza={stanza} --pg1-path={target}"
             steps.append((f"{TOOLS}/bin/pgbackrest {flags} archive-get %f %p", 1))
         if "wal" in formats:
-            steps.append((basebackups.fetch_command(self.bucket, self.file.with_suffix(".json"), stanza), basebackups.ABSENT))
+            steps.append(
+                (basebackups.fetch_command(self.bucket, self.file.with_suffix(".json"), stanza), basebackups.ABSENT)
+            )
         # PostgreSQL takes exit codes below 126 for the end of the archive. Only a missing file means that.
         return "".join(f"{step} && exit 0; [ $? = {absent} ] || exit 200; " for step, absent in steps) + "exit 1"

@@ -29,7 +29,6 @@ SETTINGS = {
     "autovacuum": "off",
     "max_wal_size": "256MB",
     "max_worker_processes": "0",
-    "shared_buffers": "128MB",
 }
 DEFAULT_TABLESPACE, INVALID_DATABASE = 1663, -2
 log = logging.getLogger(__name__)
@@ -137,17 +136,21 @@ class Recovery:
         archive, history = look()
         gap, fetch = history.first_gap(), repository.restore_command(backup["stanza"], archive, draft)
         settings = SETTINGS | target | {"restore_command": fetch, "recovery_target_action": "promote"}
+        # The container's memory limit also covers the live server.
+        settings["shared_buffers"] = "16MB" if self.is_test else "128MB"
         self.step = "replaying WAL"
         try:
             with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
                 cursor.execute("SELECT pg_last_xact_replay_timestamp(), pg_walfile_name(pg_current_wal_insert_lsn())")
-                last_commit: datetime | None
-                last_commit, file = cursor.fetchone()
+                row: tuple[datetime | None, str] = cursor.fetchone()
+                last_commit, file = row
                 end = wal.timeline_ends((draft / f"pg_wal/{file[:8]}.history").read_text(errors="replace"))[-1][1]
                 if not target and (gap := gap or look()[1].first_gap()):
                     raise gap_fault(gap, last_commit)
                 if not target and end // segment_bytes < history.last:
-                    raise Fault(f"the WAL file {history.file(end // segment_bytes)} is damaged: the recovery ends in it")
+                    raise Fault(
+                        f"the WAL file {history.file(end // segment_bytes)} is damaged: the recovery ends in it"
+                    )
                 if "recovery_target_time" not in target or not self.has_dropped_database(cursor):
                     self.step = "checking the data"
                     finish(sockets)
@@ -160,7 +163,9 @@ class Recovery:
                 raise
             if gap:
                 raise gap_fault(gap, None) from fault
-            raise Fault("the archive has no commit after that time; choose an earlier time, or omit --to-time") from fault
+            raise Fault(
+                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
+            ) from fault
         # A recovery to a time replays everything up to the next commit, and DROP DATABASE does its damage before that.
         position = wal.last_commit_before(end, segment_bytes, self.segments(fetch, history))
         log.info("recovering again, to stop before a DROP DATABASE")
@@ -172,12 +177,16 @@ class Recovery:
         self.repository.unpack(self.backup, draft, draft.with_suffix(".tablespaces") if self.is_test else None)
         self.require_version((draft / "PG_VERSION").read_text().strip())
         # The replay of CREATE TABLESPACE would write into the directory of the live server.
-        if any(not (draft / "pg_tblspc" / link.name).exists() for link in DATA.glob("pg_tblspc/*") if link.is_symlink()):
+        if any(
+            not (draft / "pg_tblspc" / link.name).exists() for link in DATA.glob("pg_tblspc/*") if link.is_symlink()
+        ):
             raise Fault("the database has a tablespace that is newer than the backup; make a new backup first")
         (draft / "recovery.signal").touch()
         # Patroni's file may still have the empty recovery targets of a standby.
         lines = (draft / "postgresql.conf").read_bytes().splitlines(keepends=True)
-        write_atomically(draft / "postgresql.conf", b"".join(line for line in lines if not line.startswith(b"recovery_target")))
+        write_atomically(
+            draft / "postgresql.conf", b"".join(line for line in lines if not line.startswith(b"recovery_target"))
+        )
 
     def has_dropped_database(self, cursor: Any) -> bool:
         cursor.execute("SELECT oid, datconnlimit, dattablespace FROM pg_database")
@@ -245,11 +254,15 @@ def check_data(sockets: str) -> str:
         has_amcheck = bool(shutil.which("pg_amcheck"))
     except psycopg2.Error:
         has_amcheck = False
-    command = ["pg_amcheck", "--all", "--install-missing"] if has_amcheck else ["pg_dumpall", "--file=/dev/null", "--no-sync"]
+    command = (
+        ["pg_amcheck", "--all", "--install-missing"] if has_amcheck else ["pg_dumpall", "--file=/dev/null", "--no-sync"]
+    )
     if not shutil.which(command[0]):
         raise Fault("the image has neither pg_amcheck nor pg_dumpall, so the data cannot be checked")
     # Damage can produce any amount of output.
-    with subprocess.Popen([*command, *login], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment) as process:
+    with subprocess.Popen(
+        [*command, *login], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment
+    ) as process:
         said = process.stdout.read(2000) if process.stdout else b""
         while process.stdout and process.stdout.read(1 << 16):
             continue

@@ -88,7 +88,9 @@ class Relay(http.server.BaseHTTPRequestHandler):
         if not self.upstream or self.upstream[0] is not bucket:
             self.upstream = bucket, bucket.client()
         client, is_reused = self.upstream[1], self.upstream[1].sock is not None
-        headers = {name: value for name, value in self.headers.items() if name.lower() in SENT and method == self.command}
+        headers = {
+            name: value for name, value in self.headers.items() if name.lower() in SENT and method == self.command
+        }
         try:
             return bucket.send(client, method, key, query, body, headers)
         except NoResponse:

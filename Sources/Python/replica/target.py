@@ -215,7 +215,9 @@ class Target:
             size = data.control_number(DATA, "Bytes per WAL segment")
             gap = repository.history(own[-1], archive, size).first_gap(own[-1]["archive"]["stop"])
             if earlier := repository.history(own[0], archive, size).first_gap():
-                notes.append(f"the WAL file {earlier} is missing, so times from there to the next backup cannot be restored")
+                notes.append(
+                    f"the WAL file {earlier} is missing, so times from there to the next backup cannot be restored"
+                )
         files = [
             {
                 "name": backup["label"],

@@ -29,7 +29,9 @@ class History:
         self.ends = timeline_ends(read(f"{self.timeline:08X}.history")) if self.timeline > int(start[:8], 16) else []
         self.segments = [name for name in names if re.fullmatch("[0-9A-F]{24}", name)]
         self.first = self.number(start)
-        self.last = max((self.number(name) for name in self.segments if name == self.file(self.number(name))), default=0)
+        self.last = max(
+            (self.number(name) for name in self.segments if name == self.file(self.number(name))), default=0
+        )
 
     def number(self, name: str) -> int:
         return int(name[8:16], 16) * self.per_group + int(name[16:], 16)

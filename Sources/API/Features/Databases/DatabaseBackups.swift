@@ -109,7 +109,8 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         guard let chosen = try repository?.validated() ?? old?.repository else {
             throw Problem(
                 .badRequest, "the database has no backup destination",
-                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET")
+                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET; for the cluster's target, run "
+                    + "`hivemind cluster backup --now`")
         }
         var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
         (rule.repository, rule.everySeconds, rule.keep) = (chosen, everySeconds ?? rule.everySeconds, keep ?? rule.keep)
@@ -224,8 +225,12 @@ package struct DatabaseVerification: Hashable, Codable, Sendable {
     package var running: Bool = true
     package var progress: String?
     package var error: String?
+    package var previousError: String?
     /// One for each target that has passed.
     package var results: [DatabaseRecovery] = []
+
+    /// The error of the last verification that has ended.
+    package var failure: String? { running ? previousError : error }
 
     package init(id: Int, replica: Int, startedAt: Timestamp) {
         (self.id, self.replica, self.startedAt) = (id, replica, startedAt)

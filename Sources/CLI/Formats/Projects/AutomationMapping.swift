@@ -70,7 +70,9 @@ struct AutomationMapping {
         let root: String = "volumes.\(volume.name).\(RouteMapping.key)"
         var users: [(rank: Int, index: Int, mount: String)] = []
         for (index, spec) in services.enumerated() {
-            for mount in spec.mounts where mount.source == .volume(volumes[volume.name] ?? volume.nameHere) {
+            // The replicas of a database have volumes that are named after the file's.
+            for mount in DatabaseService.plain(spec).mounts
+            where mount.source == .volume(volumes[volume.name] ?? volume.nameHere) {
                 let rank: Int = (project.services[index].profiles.isEmpty ? 0 : 2) + (mount.readOnly ? 1 : 0)
                 users.append((rank, index, mount.target))
             }
@@ -78,7 +80,7 @@ struct AutomationMapping {
         do {
             let entry: ExtensionEntry = try ExtensionEntry(extra, keys: Self.volumeKeys)
             guard let (_, index, mount) = users.min(by: <) else {
-                throw CLIError.usage("host paths, NFS exports and the data of managed databases cannot have these keys")
+                throw CLIError.usage("host paths and NFS exports cannot have these keys")
             }
             for value in Self.entries(extra["backup"]) {
                 declare(index, "\(root).backup", value) { try $0.backup(value, mount: mount, of: index, &$1) }
@@ -180,6 +182,10 @@ struct AutomationMapping {
         let path: String = try mount ?? mountPath(entry, of: index)
         let item: DeclaredBackup = try Validation.backup(DeclaredBackup(mount: path, rule: rule), of: services[index])
         all.backups = (all.backups ?? []) + [item]
+        if DatabaseService.isDatabase(services[index]) {
+            guard all.backups?.count == 1 else { throw CLIError.usage("a database can declare only one backup") }
+            return "archives the database's WAL to `\(rule.directory)`, with a full backup at `\(rule.schedule)`"
+        }
         return
             "backs up volume `\(services[index].volume(at: path) ?? "")` to `\(rule.directory)` at `\(rule.schedule)`"
     }
@@ -227,7 +233,8 @@ struct AutomationMapping {
             try entry.read(key) { (member: Value) -> String in
                 let text: String = try ExtensionEntry.scalar(member)
                 let name: String = volumes[text] ?? text
-                guard let path = paths.first(where: { $0 == PathText.clean(text) || spec.volume(at: $0) == name })
+                let plain: ServiceSpec = DatabaseService.plain(spec)
+                guard let path = paths.first(where: { $0 == PathText.clean(text) || plain.volume(at: $0) == name })
                 else { throw Self.noVolume(text) }
                 return path
             }

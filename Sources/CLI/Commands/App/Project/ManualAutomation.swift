@@ -23,6 +23,7 @@ struct ManualAutomation {
         }
         var seen: Set<String> = []
         for (index, spec) in services.enumerated() {
+            if DatabaseService.isDatabase(spec) { try await addBackup(ofDatabase: index, in: app.name, client) }
             for name in spec.volumes(of: ReplicaVolumes.numbers(of: spec.replicas)) where seen.insert(name).inserted {
                 try await addRules(ofVolume: name, to: index, client)
             }
@@ -49,6 +50,18 @@ struct ManualAutomation {
             return change(index) { $0.schedules = ($0.schedules ?? []) + [item] }
         }
         if !related.isEmpty { losses.append("schedule `\(view.name)`, whose job differs from the app's services") }
+    }
+
+    private mutating func addBackup(ofDatabase index: Int, in app: String, _ client: Client) async throws {
+        let (spec, name): (ServiceSpec, String) = (
+            services[index], DatabaseService.name(app: app, service: services[index].name)
+        )
+        let view: DatabaseView? = try await Self.found { try await client.call(DatabaseAPI.get, name).value }
+        guard let rule = view?.backup, rule.declared != true, spec.automation?.backups == nil else { return }
+        let volume: MountSpec.Source? = DatabaseService.volume(of: spec).map { .volume($0) }
+        guard let declaration = rule.declaration, let path = spec.mounts.first(where: { $0.source == volume })?.target
+        else { return losses.append("the backups of database `\(name)`") }
+        change(index) { $0.backups = [DeclaredBackup(mount: path, rule: declaration)] }
     }
 
     private mutating func addRules(ofVolume name: String, to index: Int, _ client: Client) async throws {

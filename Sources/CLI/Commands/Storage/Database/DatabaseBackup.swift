@@ -26,6 +26,9 @@ struct DatabaseBackup: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Destination of the backups.", valueName: "s3://bucket/prefix")) var to: String?
     @Option(help: ArgumentHelp("Time between full backups (default: 24h).", valueName: "duration")) var every: String?
     @Option(help: ArgumentHelp("Number of full backups to keep (default: 7).", valueName: "count")) var keep: Int?
+    @Option(
+        help: ArgumentHelp("When to run `database verify`, or `off` (default: daily at 05:00 UTC).", valueName: "cron"))
+    var testSchedule: String?
     @Flag(help: "Turn off backups and archiving. The files stay in the bucket.") var off: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
     @OptionGroup(title: "Waiting") var wait: WaitOptions
@@ -36,11 +39,12 @@ struct DatabaseBackup: AsyncParsableCommand {
     func run() async throws {
         let name: String = try name.database()
         let watch: DatabaseWatch = try DatabaseWatch(global, scope, wait)
-        let request: DatabaseBackupRequest = DatabaseBackupRequest(
+        var request: DatabaseBackupRequest = DatabaseBackupRequest(
             repository: try await bucket.repository(to, flag: "--to", of: name, watch.client),
             everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1_000 }, keep: keep)
+        request.testSchedule = testSchedule
         if off {
-            guard to == nil, every == nil, keep == nil else {
+            guard to == nil, every == nil, keep == nil, testSchedule == nil else {
                 throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
             }
             let reply: APIReply = try await watch.client.send(DatabaseAPI.endBackups, name)
@@ -49,11 +53,14 @@ struct DatabaseBackup: AsyncParsableCommand {
             }
         }
         let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.backUp, name, body: request)
-        try await watch.follow(first, "backup") {
+        let last: DatabaseView = try await watch.follow(first, "backup") {
             try DatabaseWatch.hasFinished(
                 first.value, in: $0, hint: "check the bucket, its endpoint and its credentials")
         } text: { view, _ in
             "database `\(view.name)` is backed up to \(view.backup?.repository.url ?? "")\n"
+        }
+        for note in last.targets?.first(where: { !$0.cluster })?.notes ?? [] {
+            watch.output.terminal.note("warning: \(note)")
         }
         watch.output.next("database restore \(name) --to-time TIME")
     }
@@ -62,8 +69,10 @@ struct DatabaseBackup: AsyncParsableCommand {
 struct RepositoryOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Secret that contains the bucket's access keys.", valueName: "secret")) var credentials:
         String?
-    @Option(help: ArgumentHelp("URL of an S3-compatible service (default: Amazon S3).", valueName: "URL")) var endpoint:
-        String?
+    @Option(
+        help: ArgumentHelp(
+            "URL of an S3-compatible service (default: the one that the cluster knows for the bucket, or Amazon S3).",
+            valueName: "URL")) var endpoint: String?
     @Option(help: "Region of the bucket (default: us-east-1).") var region: String?
     @Option(
         help: ArgumentHelp("CA certificate of the endpoint, if it is not a public one.", valueName: "file"),

@@ -11,7 +11,7 @@ package struct DatabaseCommand: ParsableCommand {
         commandName: "database", abstract: "Run PostgreSQL with failover and backups.",
         subcommands: [
             DatabaseCreate.self, DatabaseList.self, DatabaseInfo.self, DatabaseShell.self, DatabaseSwitchover.self,
-            DatabaseBackup.self, DatabaseRestore.self, DatabaseDelete.self,
+            DatabaseBackup.self, DatabaseRestore.self, DatabaseVerify.self, DatabaseDelete.self,
         ])
 
     package init() {}
@@ -42,13 +42,15 @@ struct DatabaseWatch {
     }
 
     /// Polls until `isDone`, then prints `text`. With `--no-wait`, it only reports the start.
+    @discardableResult
     func follow(
         _ first: Answer<DatabaseView>, _ action: String, until isDone: (DatabaseView) async throws -> Bool,
         text: (DatabaseView, Style) -> String
-    ) async throws {
+    ) async throws -> DatabaseView {
         let name: String = first.value.name
         guard isWaiting else {
-            return try output.show(json: first.body, names: [name]) { _ in "\(action) of database `\(name)` started\n" }
+            try output.show(json: first.body, names: [name]) { _ in "\(action) of database `\(name)` started\n" }
+            return first.value
         }
         var answer: Answer<DatabaseView> = first
         var pause: Duration = .milliseconds(100)
@@ -65,7 +67,7 @@ struct DatabaseWatch {
             if output.terminal.elapsed() > quietUntil {
                 let lines: [String] =
                     ["waiting for the \(action) of database `\(name)`"]
-                    + answer.value.problems.map { "  \($0.message)" }
+                    + answer.value.problems.map { "  \($0.message)" } + steps(of: action, answer.value)
                 for line in lines where shown.insert(line).inserted { output.note(line) }
             }
             try await output.terminal.sleep(pause)
@@ -73,6 +75,13 @@ struct DatabaseWatch {
             answer = try await client.call(DatabaseAPI.get, name)
         }
         try output.show(json: answer.body, names: [name]) { text(answer.value, $0) }
+        return answer.value
+    }
+
+    /// Without the percentage, so that each step is printed once.
+    private func steps(of action: String, _ view: DatabaseView) -> [String] {
+        let progress: String? = action == "verification" ? view.verification?.progress : view.job?.progress
+        return progress.map { ["  \($0.prefix { $0 != ":" })"] } ?? []
     }
 
     /// Whether the job that `first` started has succeeded.

@@ -27,7 +27,7 @@ struct DatabaseList: AsyncParsableCommand {
             return [
                 Cell(view.name), Cell(view.namespace), Cell(view.engine), Cell(view.status.rawValue, view.paint),
                 Cell("\(ready)/\(view.replicas)"), Cell(view.primary), Cell(view.primaryNode),
-                Cell(Format.age(view.backups.last?.finishedAt, now: output.terminal.now())), Cell(view.image),
+                Cell(Format.age(view.newestBackup, now: output.terminal.now())), Cell(view.image),
             ]
         }
         let table: Table = Table(
@@ -66,12 +66,28 @@ struct DatabaseInfo: AsyncParsableCommand {
         block.add("database", view.database)
         block.add("secrets", [view.secret, view.passwordSecret].compactMap { $0 }.joined(separator: ", "))
         let schedule: String? = view.backup.map {
-            "\($0.repository.url), every \(Format.duration(seconds: $0.everySeconds)), keeping \($0.keep)"
+            let times: String = $0.schedule.map { "at `\($0)`" } ?? "every \(Format.duration(seconds: $0.everySeconds))"
+            return
+                "\($0.repository.url), \(times), keeping \($0.keep)\($0.declared == true ? ", declared by the app" : "")"
         }
-        block.add("backups", schedule ?? "off")
+        let targets: [DatabaseTarget] = view.targets ?? []
+        block.add("data ID", view.dataId)
+        block.add("backups", schedule ?? (targets.isEmpty ? "off" : nil))
+        for target in targets {
+            if target.cluster { block.add("cluster backups", target.url) }
+            block.add("restorable until", target.restorableUntil?.description)
+            for note in target.notes { block.add("note", note) }
+        }
+        if let test = view.verification {
+            let result: String =
+                test.running ? test.progress ?? "in progress" : test.error.map { "failed: \($0)" } ?? "passed"
+            block.add("last verification", "\(test.startedAt), \(result)", test.error == nil ? .good : .bad)
+        }
         block.add("switchover to", view.switchoverTo)
         if let job = view.job {
-            block.add("last \(job.kind.rawValue)", job.running ? "in progress" : job.error.map { "failed: \($0)" })
+            block.add(
+                "last \(job.kind.rawValue)",
+                job.running ? job.progress ?? "in progress" : job.error.map { "failed: \($0)" } ?? job.result?.summary)
         }
         for problem in view.problems {
             block.add("warning", problem.message, .bad)
@@ -84,15 +100,23 @@ struct DatabaseInfo: AsyncParsableCommand {
             ]
         }
         block.add("Replicas", Table(["NAME", "NODE", "ROLE", "STATE", "LAG", "VOLUME"], members))
-        let backups: [[Cell]] = view.backups.map {
-            [Cell($0.finishedAt.description), Cell($0.type), Cell(Format.bytes($0.sizeBytes))]
+        for (title, files) in [
+            ("Backups", view.backups), ("Cluster backups", targets.first(where: \.cluster)?.backups ?? []),
+        ] {
+            let rows: [[Cell]] = files.map {
+                [Cell($0.finishedAt.description), Cell($0.type), Cell(Format.bytes($0.sizeBytes)), Cell($0.name)]
+            }
+            block.add(title, Table(["FINISHED", "TYPE", "SIZE", "NAME"], rows))
         }
-        block.add("Backups", Table(["FINISHED", "TYPE", "SIZE"], backups))
         return block.rendered(style)
     }
 }
 
 extension DatabaseView {
+    fileprivate var newestBackup: Timestamp? {
+        (backups + (targets ?? []).flatMap(\.backups)).map(\.finishedAt).max()
+    }
+
     fileprivate var paint: Paint {
         status == .healthy ? .good : status == .unavailable ? .bad : .state(status.rawValue)
     }

@@ -13,13 +13,16 @@ struct DatabaseRestore: AsyncParsableCommand {
             The database keeps serving while the backup is restored beside its data. It
             switches to the restored data only if the recovery succeeds. Writes then wait
             until a standby has a copy. To leave a database as it is, create a second one
-            and restore into that with --source.
+            and restore into that with --source. A database whose data is lost waits for
+            a restore, or for --empty.
 
             Examples:
               hivemind database restore db --to-time 2026-03-01T14:30:00Z
               hivemind database restore copy --source db --to-time 2026-03-01T14:30:00Z
               hivemind database restore db --from s3://backups/shop --credentials s3-keys
             """)
+
+    private static let cluster: String = "cluster"
 
     @OptionGroup var name: NameArgument
     @Option(
@@ -29,8 +32,11 @@ struct DatabaseRestore: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Restore the backups of another database.", valueName: "name")) var source: String?
     @Option(
         help: ArgumentHelp(
-            "Location of the backups (default: the backup destination).", valueName: "s3://bucket/prefix")) var from:
-        String?
+            "Location of the backups, or `cluster` for the cluster's target (default: the database's bucket, or else that target).",
+            valueName: "s3://bucket/prefix")) var from: String?
+    @Option(help: ArgumentHelp("Choose among several databases that have had the same name.", valueName: "id"))
+    var dataId: String?
+    @Flag(help: "Give up the data of a lost database, and start it empty. Its backups stay.") var empty: Bool = false
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
     @OptionGroup(title: "Bucket") var bucket: RepositoryOptions
     @OptionGroup(title: "Waiting") var wait: WaitOptions
@@ -47,12 +53,18 @@ struct DatabaseRestore: AsyncParsableCommand {
             throw CLIError.usage(error.detail, hint: error.hint)
         }
         let name: String = try await watch.client.call(DatabaseAPI.get, try name.database()).value.name
-        request.repository = try await bucket.repository(from, flag: "--from", of: name, watch.client)
+        if empty { return try await startEmpty(name, watch) }
+        (request.dataId, request.fromCluster) = (dataId, from == Self.cluster ? true : nil)
+        request.repository = try await bucket.repository(
+            from == Self.cluster ? nil : from, flag: "--from", of: name, watch.client)
         var sourcePrimary: TaskID?
-        if let other = request.source, from == nil {
+        if let other = request.source, from == nil || from == Self.cluster {
             let view: DatabaseView = try await watch.client.call(DatabaseAPI.get, other).value
-            (request.source, request.repository) = (view.name, view.backup?.repository)
-            sourcePrimary = view.members.first { $0.role == .primary }?.task
+            if view.backup == nil, view.targets?.isEmpty == false { request.fromCluster = true }
+            (request.source, request.repository) = (
+                view.name, request.fromCluster == nil ? view.backup?.repository : nil
+            )
+            sourcePrimary = view.name == name ? nil : view.members.first { $0.role == .primary }?.task
         }
         let moment: String = time.map { Timestamp(milliseconds: $0 / 1_000).description } ?? "the last archived change"
         try watch.output.terminal.confirm(
@@ -65,13 +77,51 @@ struct DatabaseRestore: AsyncParsableCommand {
                 .asExitCode()
         }
         let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.restore, name, body: request)
-        try await watch.follow(first, "restore") { view in
+        let last: DatabaseView = try await watch.follow(first, "restore") { view in
             try DatabaseWatch.hasFinished(
                 first.value, in: view, hint: "the data was not changed; `hivemind database info` lists the backups")
                 && (view.isComplete || view.status == .degraded && first.value.status != .healthy)
-        } text: { _, _ in
-            "database `\(name)` is restored to \(moment)\n"
+        } text: { view, _ in
+            "database `\(name)` is restored to \(moment)\n" + (view.job?.result.map { "\($0.summary)\n" } ?? "")
+        }
+        for note in last.job?.result?.notes ?? [] { watch.output.terminal.note("warning: \(note)") }
+        if last.backup == nil, last.targets?.isEmpty != false {
+            let place: DatabaseRepository? = request.repository
+            watch.output.terminal.note(
+                "warning: the backups of `\(name)` are off; turn them on: hivemind database backup \(name) --to "
+                    + "\(place?.url ?? "s3://BUCKET/PREFIX") --credentials \(place?.bucket.credentials ?? "SECRET")"
+                    + (place?.bucket.endpoint.map { " --endpoint \($0)" } ?? "")
+                    + (place?.bucket.region.map { " --region \($0)" } ?? "")
+                    + (bucket.caFile.map { " --ca-file \($0)" } ?? "") + watch.output.context)
         }
         watch.output.next("database shell \(name)")
+    }
+
+    private func startEmpty(_ name: String, _ watch: DatabaseWatch) async throws {
+        let others: [String?] = [toTime, source, from, dataId, bucket.credentials, bucket.endpoint]
+        guard others.allSatisfy({ $0 == nil }) else {
+            throw CLIError.usage("--empty restores no backup", hint: "remove the other options, or remove --empty")
+        }
+        // An older daemon would ignore the field, and restore the newest backup.
+        guard try await watch.client.call(DatabaseAPI.get, name).value.lost != nil else {
+            throw CLIError(.conflict, "the daemon is too old for --empty", hint: "upgrade the cluster")
+        }
+        try watch.output.terminal.confirm("give up the lost data of database `\(name)`, and start it empty", yes: yes)
+        var request: DatabaseRestoreRequest = DatabaseRestoreRequest(toTime: nil, repository: nil, source: nil)
+        request.empty = true
+        let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.restore, name, body: request)
+        try await watch.follow(first, "start") { view in
+            [.healthy, .degraded].contains(view.status)
+        } text: { _, _ in
+            "database `\(name)` is empty; the backups of its lost data stay in their targets\n"
+        }
+    }
+}
+
+extension DatabaseRecovery {
+    /// Names the backup and the time reached.
+    var summary: String {
+        guard let backup, let reachedAt else { return "from a copy of the primary's volume" }
+        return "from backup \(backup) in \(url ?? "its bucket") (data ID \(dataId ?? "unknown")); reached \(reachedAt)"
     }
 }

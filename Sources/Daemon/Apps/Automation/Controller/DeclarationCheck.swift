@@ -74,6 +74,11 @@ package struct DeclarationCheck: DeployHook {
                 .invalidSpec, "app `\(app)` declares \(wanted.count) objects, more than \(objectsMax)",
                 hint: "split the app")
         }
+        for service in spec.services where service.operatorName != nil {
+            for item in service.automation?.backups ?? [] {
+                try checkSecret(of: item.rule, in: app.namespace, deployedSecrets: secrets, view)
+            }
+        }
         for item in wanted {
             let object: ExistingObject? = existing[item.id]
             if let problem = item.conflict(with: object, owner: owners[item.id]) { throw problem }
@@ -107,13 +112,7 @@ package struct DeclarationCheck: DeployHook {
     private static func checkReferences(of item: Declaration, deployedSecrets: Set<String>, _ view: StateView) throws {
         switch item.settings {
         case .backup(let rule):
-            guard let name = rule.bucket?.credentials, !deployedSecrets.contains(name),
-                try view.secrets(namespace: item.app.namespace, name: name).isEmpty
-            else { return }
-            throw Problem(
-                .notFound, "no secret `\(name)`",
-                hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE"
-            ).about(Problem.Subject(kind: "secret", name: name, namespace: item.app.namespace))
+            try checkSecret(of: rule, in: item.app.namespace, deployedSecrets: deployedSecrets, view)
         case .standby(let rule):
             try rule.validate()
             guard let name = rule.node, try !view.nodes().contains(where: { $0.name == name }) else { return }
@@ -121,5 +120,17 @@ package struct DeclarationCheck: DeployHook {
                 .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")
         case .schedule, .autoscale: break
         }
+    }
+
+    private static func checkSecret(
+        of rule: VolumeBackupRule, in namespace: String, deployedSecrets: Set<String>, _ view: StateView
+    ) throws {
+        guard let name = rule.bucket?.credentials, !deployedSecrets.contains(name),
+            try view.secrets(namespace: namespace, name: name).isEmpty
+        else { return }
+        throw Problem(
+            .notFound, "no secret `\(name)`",
+            hint: "create it with the access keys or the password: hivemind secret set \(name) --file FILE"
+        ).about(Problem.Subject(kind: "secret", name: name, namespace: namespace))
     }
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import HTTPAPI
-internal import Model
+package import Model
 internal import Orchestrator
-internal import Store
+package import Store
 
 /// Completes the options of a backup target from the saved targets of the namespace.
 ///
@@ -86,6 +86,22 @@ struct TargetChoice: Sendable {
     }
 }
 
+extension Grants {
+    /// Fills in the endpoint and the region of a bucket from the saved targets of the namespace's volumes.
+    package func completed(
+        _ given: BucketAccess, at place: String, for volume: ObjectKey, by user: StoredGrant?, in view: StateView
+    ) throws -> BucketAccess {
+        try TargetChoice(place, given: given, for: volume, by: user, isSchedule: true, self, in: view).access ?? given
+    }
+
+    /// The grant of the user who deployed a declared backup.
+    package func grant(ofDeclared rule: VolumeBackupRule, of volume: ObjectKey, in view: StateView) throws
+        -> StoredGrant?
+    {
+        try view.get(StoredGrant.records, CoreWork(volume, .backup(rule)).ownKey)?.value
+    }
+}
+
 extension StoredGrant {
-    fileprivate var isRestricted: Bool { namespace != nil || without?.isEmpty == false }
+    package var isRestricted: Bool { namespace != nil || without?.isEmpty == false }
 }

@@ -155,6 +155,7 @@ struct DatabaseAdmission: ServiceOperator {
             let pattern: String? = DatabaseService.volume(of: spec)
             if let other = spec.operatorName { try DatabaseService.check(engine: other) }
             if DatabaseService.isDatabase(spec) { try DatabaseService.check(spec) }
+            _ = try DatabaseBackupRule(declaredBy: spec)?.repository.validated()
             for other in known {
                 if other.service.app == app.key, other.service.name == spec.name {
                     guard pattern != other.volume.name else { continue }

@@ -107,7 +107,7 @@ package struct DatabaseControl: Sendable {
         return backup.error.map(Progress.failed) ?? .done(nil)
     }
 
-    /// Starts `database verify`, or joins the one that is running.
+    /// Starts `database verify`.
     /// - Returns: the ticket for `verification(_:of:)`.
     package func startVerification(of key: ObjectKey) async throws -> Int {
         try await change(key) { state, view in
@@ -131,7 +131,7 @@ package struct DatabaseControl: Sendable {
     {
         try await change(key) { state, view in
             guard state.lost != nil else {
-                let isReady: Bool = view.status == .healthy || view.status == .degraded
+                let isReady: Bool = [.healthy, .degraded].contains(view.status)
                 return isReady ? .done(state.job?.result) : .running(view.problems.first?.message ?? "starting")
             }
             if let job = view.job, job.kind == .restore {

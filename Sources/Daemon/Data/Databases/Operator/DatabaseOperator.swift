@@ -95,6 +95,7 @@ package struct DatabaseOperator: Controller {
     package func alerts() async throws -> [Alert] {
         var alerts: [Alert] = []
         for database in try await backend.state.read({ try Database.all($0) }) {
+            if let alert = BackupSchedules.alert(of: database) { alerts.append(alert) }
             // A database that was deleted meanwhile has no alert.
             guard let view = try? await keepers.step(database.service.app, database.service.name).view,
                 view.status != .starting,
@@ -129,6 +130,7 @@ package struct DatabaseOperator: Controller {
             await attempt {
                 let outcome = try await keepers.step(database.service.app, database.service.name)
                 await attempt { try await relocate(outcome, &memory.moves) }
+                await attempt { try await BackupSchedules(backend: backend).reconcile(outcome) }
                 try await resources.reconcile(outcome.view)
             }
         }

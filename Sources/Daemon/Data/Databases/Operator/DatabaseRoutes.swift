@@ -31,7 +31,9 @@ package enum DatabaseRoutes {
                     .accepted)
             },
             Route(DatabaseAPI.backUp, dryRun: .supported) { request in
-                let body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
+                var body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
+                if body.testSchedule != nil { try await backend.core.require(.level7) }
+                body.repository = try await completed(body.repository, request, backend)
                 return try .json(
                     try await change(request, backend, choosesBucket: body.repository != nil) {
                         try $0.request(body, $1)
@@ -43,9 +45,14 @@ package enum DatabaseRoutes {
                 return APIReply(.noContent)
             },
             Route(DatabaseAPI.restore, dryRun: .supported) { request in
-                let body: DatabaseRestoreRequest = try request.json(for: DatabaseAPI.restore)
+                try .json(try await restore(request, backend), .accepted)
+            },
+            Route(DatabaseAPI.verify, dryRun: .supported) { request in
+                try await backend.core.require(.level7)
                 return try .json(
-                    try await change(request, backend) { try $0.request(body, $1, now: Clock.now()) }, .accepted)
+                    try await change(request, backend, usesData: false) {
+                        try $0.requestVerification($1, now: Clock.now())
+                    }, .accepted)
             },
             Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
                 request.audit(action: "delete-data")
@@ -66,6 +73,42 @@ package enum DatabaseRoutes {
         }
         try await Deployer(backend).create(database: key, spec)
         return await view(of: try await database(request, backend), backend)
+    }
+
+    private static func restore(_ request: APIRequest, _ backend: NodeBackend) async throws -> DatabaseView {
+        var body: DatabaseRestoreRequest = try request.json(for: DatabaseAPI.restore)
+        let choosesBackup: Bool = body.toTime != nil || body.source != nil || body.dataId != nil
+        let places: Int = [body.repository != nil, body.fromCluster == true].count { $0 }
+        guard body.empty == true ? !choosesBackup && places == 0 : places < 2 else {
+            throw Problem(
+                .badRequest, "the request names several sources",
+                hint: "use one of `repository`, `from_cluster` and `empty`; `empty` takes no other fields")
+        }
+        if body.empty == true || body.dataId != nil { try await backend.core.require(.level7) }
+        if body.empty == true { return try await change(request, backend) { try $0.startEmpty(id: newID(), $1) } }
+        body.repository = try await completed(body.repository, request, backend)
+        var source: DatabaseRepository?
+        if body.fromCluster == true, let name = body.source {
+            // No secret guards the cluster's target, so the caller needs access to the source's data.
+            let key: ObjectKey = ObjectKey(namespace: try key(request).namespace, name: name)
+            let other: Database = try await backend.state.read { try Database.named(key, $0) }
+            try await backend.permit(request.caller, toUseContentOf: other.volume(of: 1))
+            source = try other.stored?.state.repository(ofCluster: true, other.view)
+        }
+        return try await change(request, backend) { state, view in
+            guard let source else { return try state.request(body, view, now: Clock.now()) }
+            try state.restore(from: source, microseconds: try body.microseconds(), view, now: Clock.now())
+        }
+    }
+
+    private static func completed(_ given: DatabaseRepository?, _ request: APIRequest, _ backend: NodeBackend)
+        async throws -> DatabaseRepository?
+    {
+        guard let given = try given?.validated() else { return nil }
+        let (key, grant): (ObjectKey, StoredGrant?) = (try key(request), try await backend.currentGrant())
+        return try await backend.state.read { view in
+            try given.completed(for: try Database.named(key, view), by: grant, backend.grants, in: view)
+        }
     }
 
     /// Changes the state with compare-and-set, because the keeper writes it too.

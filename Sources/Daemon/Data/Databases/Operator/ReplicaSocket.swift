@@ -19,6 +19,8 @@ package enum ReplicaSocket {
     private static let changes = Endpoint<NoBody, NoBody>(
         .get, "/replica/changes", access: .read(.app), group: nil, summary: "Wait up to a second for a change",
         query: ["after"])
+    private static let target = Endpoint<TargetSigner.Question, TargetSigner.Answer>(
+        .post, "/replica/target", access: .read(.app), group: nil, summary: "Sign a request to the cluster's target")
 
     package static func server(_ backend: NodeBackend, dataDirectory: String) throws -> APIServer {
         let identities: TaskIdentities = try TaskIdentities(
@@ -35,6 +37,14 @@ package enum ReplicaSocket {
                     throw Keepers.noLeader
                 }
                 return try .json(reply)
+            },
+            Route(target, isAudited: false) { request in
+                guard request.body.readableBytes <= 16_384 else {
+                    throw Problem(.payloadTooLarge, "the request is too large")
+                }
+                return try .json(
+                    try await TargetSigner(backend: backend).answer(
+                        try request.json(for: target), of: TaskID(request.caller.token ?? "")))
             },
             Route(changes) { request in
                 try await wait(

@@ -57,7 +57,11 @@ extension DatabaseState {
 
     /// A declaration that only repeats a user's rule, as one of `app export` does, leaves the rule to the user.
     package func meets(_ declared: DatabaseBackupRule) -> Bool {
-        guard let backup else { return false }
+        guard var backup else { return false }
+        // A declaration has no certificates, so the rule keeps those that a user has given.
+        backup.repository.authority = nil
+        var declared: DatabaseBackupRule = declared
+        declared.repository.authority = nil
         var wanted: VolumeBackupRule? = declared.declaration
         if let given = wanted?.bucket, given.endpoint == nil {
             wanted?.bucket?.endpoint = backup.repository.bucket.endpoint
@@ -86,9 +90,8 @@ extension DatabaseState {
         return last + 1
     }
 
-    /// Joins a verification that is running.
+    /// Replaces a verification that is running, which may have read the bucket too early for this caller.
     package mutating func requestVerification(_ view: DatabaseView, now: Timestamp) throws(Problem) {
-        guard verification?.running != true else { return }
         try requireData(view)
         guard hasBackups else {
             throw Problem(
@@ -102,7 +105,33 @@ extension DatabaseState {
         guard let member = ready.first(where: { $0.hasData != nil }) else {
             throw ready.isEmpty ? Self.noReplica(view) : Self.oldTools(view)
         }
-        verification = DatabaseVerification(id: (verification?.id ?? 0) + 1, replica: member.replica, startedAt: now)
+        let last: DatabaseVerification? = verification
+        let id: Int = max((last?.id ?? 0) + 1, Int(now.milliseconds / 1_000))
+        verification = DatabaseVerification(id: id, replica: member.replica, startedAt: now)
+        verification?.previousError = last?.failure
+    }
+
+    /// Sets the times of the next full backups. A run that was missed is made up for once.
+    /// - Parameter zone: the rule of a time zone's name.
+    package mutating func scheduleBackups(zone: (String?) throws -> ZoneRule) throws {
+        func next(_ rule: DatabaseBackupRule?, _ backups: [DatabaseBackupFile]) throws -> Timestamp? {
+            guard let rule, let schedule = rule.schedule.flatMap({ try? Schedule($0) }),
+                let last = backups.last(where: { $0.type == "full" })
+            else { return nil }
+            return schedule.next(after: last.finishedAt, in: try zone(rule.zone))
+        }
+        backupDueAt = try next(backup, backups)
+        if let cluster = clusterBackup { clusterBackup?.dueAt = try next(cluster.rule, cluster.backups) }
+    }
+
+    /// The schedule of the verifications, and the end of the newest backup.
+    /// Nil if they are off, or there is no backup yet.
+    package var testSchedule: (cron: String, zone: String?, newest: Timestamp)? {
+        let rules: [DatabaseBackupRule] = [backup, clusterBackup?.rule].compactMap { $0 }
+        guard let rule = rules.first(where: { $0.testSchedule != DatabaseBackupRule.noTests }),
+            let newest = targets.compactMap(\.backups.last?.finishedAt).max()
+        else { return nil }
+        return (rule.testSchedule ?? VolumeBackupRule.defaultTestSchedule, rule.zone, newest)
     }
 
     /// Ends a verification whose replica is gone, or which has run for a day.

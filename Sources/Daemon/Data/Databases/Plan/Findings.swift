@@ -36,7 +36,7 @@ extension RolePlan {
             reasons.append(
                 Reason(
                     .volumeFailed, "backups fail: \(backupFault)",
-                    hint: "check the bucket, then run `hivemind database backup \(view.name)`"))
+                    hint: "check the bucket and its keys; the database keeps trying"))
         }
         reasons += findings(of: "connections", view).map {
             Reason(

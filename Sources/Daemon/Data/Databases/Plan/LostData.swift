@@ -69,6 +69,8 @@ extension DatabaseState {
         next.replica = member.replica
         // The ID becomes the epoch, which names the stanza. An old state does not know the epochs that came after it.
         try start(.restore, next, view, id: Int(now.milliseconds / 1_000))
+        // The restore needs the disk space.
+        if verification?.running == true { verification = nil }
     }
 
     /// Gives up the lost data. The new ID keeps its backups from expiring.
@@ -111,6 +113,12 @@ extension RolePlan {
         guard state.systemId != nil, !members.contains(where: { $0.report?.hasData == true }) else { return nil }
         let placed: [Member] = members.filter { $0.replica.node != nil && $0.replica.nodeState != .removed }
         return !members.isEmpty && placed.allSatisfy { $0.report?.hasData == false } ? .detected : state.lost
+    }
+
+    /// Whether each target has a backup of the current data or a fault. Until then, a verification would fail too early.
+    package var isReadyForVerification: Bool {
+        guard let reports = primary?.report?.targets, reports.count == state.targets.count else { return false }
+        return reports.allSatisfy { $0.restorableUntil != nil || $0.fault != nil }
     }
 
     /// Adds the loss, the progress of jobs and the state of each backup target to a view that `describe` has filled.

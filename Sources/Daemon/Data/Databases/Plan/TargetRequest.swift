@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import FeatureAPI
 package import Model
 
 /// A replica's request to the target of the cluster's backups. The replica has no keys, so the daemon signs it.
@@ -21,6 +22,8 @@ package struct TargetRequest: Hashable, Codable, Sendable {
         "DELETE": [[], ["uploadId"]],
     ]
 
+    package var isWrite: Bool { method != "GET" && method != "HEAD" }
+
     /// A team controls the replica's image, so this allows only what pgBackRest needs, and only in one directory.
     package func check(inside place: BucketPlace, mayWrite: Bool) throws(Problem) {
         let names: Set<String> = Set(query.map(\.name))
@@ -34,7 +37,7 @@ package struct TargetRequest: Hashable, Codable, Sendable {
         else {
             throw Problem(.forbidden, "a replica may not send this request to the cluster's target")
         }
-        guard mayWrite || method == "GET" || method == "HEAD" else {
+        guard mayWrite || !isWrite else {
             throw Problem(.forbidden, "only the primary of a database may change its backups")
         }
     }
@@ -47,5 +50,15 @@ package struct TargetRequest: Hashable, Codable, Sendable {
             && rest.split(separator: UInt8(ascii: "/")).allSatisfy { part in
                 !part.allSatisfy(". ".utf8.contains)
             }
+    }
+}
+
+extension DatabaseState {
+    /// Whether a replica may write to a place in the cluster's target; nil if it may not even read there.
+    package func access(of replica: Int, to url: String) -> Bool? {
+        if url == clusterBackup?.rule.repository.url { return holder == replica && lost == nil }
+        guard let source = order?.repository, source.bucket.isOfCluster, source.url == url, order?.replica == replica
+        else { return nil }
+        return false
     }
 }

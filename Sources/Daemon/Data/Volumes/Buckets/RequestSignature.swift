@@ -20,7 +20,7 @@ package struct RequestSignature: Sendable {
     }
 
     /// In the order it is signed in.
-    static func query(_ fields: [Field]) -> String {
+    package static func query(_ fields: [Field]) -> String {
         fields.map { (percentEncoded($0.name), percentEncoded($0.value)) }.sorted { $0 < $1 }.map { "\($0)=\($1)" }
             .joined(separator: "&")
     }
