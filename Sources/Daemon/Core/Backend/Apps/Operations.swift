@@ -129,10 +129,10 @@ extension NodeBackend {
         }
     }
 
-    /// The name of a ready node whose names, balancing rules or web proxy do not follow the present state yet.
-    package func nodeBehindState() async throws -> String? {
+    /// The name of a ready node whose names, balancing rules or web proxy do not have the last change of these apps.
+    package func nodeBehind(_ apps: [ObjectKey]) async throws -> String? {
         let (nodes, index): ([NodeRow], UInt64) = try await state.read {
-            (try $0.nodes().filter { $0.liveness == .ready }, try $0.meta().appliedIndex)
+            (try $0.nodes().filter { $0.liveness == .ready }, try apps.map($0.lastChange).max() ?? 0)
         }
         let answers = await calls.answers(to: ReleaseCall.servesState(index), of: nodes, deadline: .seconds(2))
         return answers.first { (try? $0.answer.get())?.isServing != true }?.node.name

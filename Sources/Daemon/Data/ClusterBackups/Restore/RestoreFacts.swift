@@ -36,7 +36,8 @@ struct RestoreFacts {
                 facts[part.id] = try await advance(part, database, isLost: facts[part.id] == .lost(nil))
             }
         }
-        guard facts.values.contains(.ready), let node = try await backend.nodeBehindState() else { return facts }
+        let ready: [ObjectKey] = open.filter { facts[$0.id] == .ready }.map(\.key)
+        guard !ready.isEmpty, let node = try await backend.nodeBehind(ready) else { return facts }
         let late: Reason = Reason(
             .waiting, "node `\(node)` does not serve it yet", hint: "run `hivemind why node \(node)`")
         return facts.mapValues { $0 == .ready ? .incomplete(late) : $0 }

@@ -3,7 +3,6 @@ internal import ContainerRuntime
 internal import Databases
 internal import FeatureAPI
 internal import Model
-internal import Orchestrator
 internal import Store
 
 /// Turns the report of an import into the parts of a restore. Pure.
@@ -17,7 +16,6 @@ struct RestoreInventory: Sendable {
         var ofReplicas: Set<ObjectKey> = []
         /// For the databases that are backed up as volumes: the data of their replicas.
         var copiedDatabases: [ObjectKey: [DataID]] = [:]
-        var models: Set<ObjectKey> = []
         var failingApps: Set<ObjectKey> = []
         /// Apps that look stopped only because an earlier restore had not started them yet.
         var heldApps: [ObjectKey: RestorePart.App] = [:]
@@ -123,12 +121,7 @@ struct RestoreInventory: Sendable {
                 facts.withoutBackup = .startEmpty
             }
             part.volume = facts
-            guard history.models.contains(volume.source) else { return part }
-            let reason: Reason = Reason(
-                .volumeElsewhere, "it held a model, which backups leave out; install the model again",
-                hint: "run `\(VolumeRecovery.command("restore", volume.key, "--empty"))`, then `hivemind model install`"
-            )
-            return part.with(.skipped, reason, at: now)
+            return part
         }
     }
 }
@@ -136,8 +129,7 @@ struct RestoreInventory: Sendable {
 extension RestoreInventory.History {
     init(_ old: StateView, target: ClusterTarget) throws {
         self.init()
-        excluded = Set(try old.keys(ClusterBackupRule.exclusions))
-        models = Set(try old.weightsVolumes().map(\.key))
+        excluded = Set(try old.volumesLeftOut().keys)
         let rules: [VolumeBackupRow] = try old.volumeBackups()
         for volume in try old.volumes() {
             let places: [BackupPlaceRow] = try old.backupPlaces(
@@ -147,17 +139,13 @@ extension RestoreInventory.History {
         withOwnBackups.formUnion(rules.filter { !$0.rule.isOfCluster }.map(\.volume))
         let copied: Set<ObjectKey> = Set(rules.filter(\.rule.isOfCluster).map(\.volume))
         for database in try DatabaseSummary.all(old) where database.clusterRule == nil {
-            guard !target.isBucket || database.volumes.contains(where: copied.contains) else { continue }
+            guard !target.takesDatabases || database.volumes.contains(where: copied.contains) else { continue }
             copiedDatabases[database.key] = try database.volumes.compactMap { try old.volume($0)?.data?.id }
         }
         for service in try old.services() where !service.removed {
             let all: [String] = service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas))
             for name in Set(all).subtracting(service.spec.volumes(of: [Int]())) {
                 ofReplicas.insert(ObjectKey(namespace: service.app.namespace, name: name))
-            }
-            for name in (service.spec.automation?.noClusterBackup ?? []).compactMap(service.spec.volume(at:)) {
-                let names: [String] = all.filter { ReplicaVolumes.stands(name, for: $0) }
-                excluded.formUnion(names.map { ObjectKey(namespace: service.app.namespace, name: $0) })
             }
             guard service.replicas > 0, try !old.stoppedServices(of: service.app).contains(service.name) else {
                 continue
