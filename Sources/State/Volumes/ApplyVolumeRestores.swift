@@ -106,7 +106,8 @@ extension Applier {
         if let volume = try view.volume(key) {
             if let home = volume.node {
                 // The restoring node has set its own files aside already.
-                if try view.node(home) != nil, home != change.node, volume.data?.fault != .missing {
+                let hasFiles: Bool = volume.data?.fault ?? .foreign == .foreign
+                if try view.node(home) != nil, home != change.node, hasFiles {
                     try keepOldCopy(of: volume)
                 }
                 let place: String = home == change.node ? "" : " on another node"

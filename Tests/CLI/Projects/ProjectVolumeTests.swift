@@ -69,6 +69,19 @@ import Testing
         #expect(later.first == .volume("shop-data") && later.dropFirst() == fresh.dropFirst())
     }
 
+    @Test func `a path keeps its volume after down, although another path has the same last name`() throws {
+        let text = """
+            name: shop
+            services:
+              db: {image: postgres, volumes: ["./db/data:/data"]}
+              cache: {image: redis, volumes: ["./cache/data:/data"]}
+            """
+        let kept = try Self.plan(text, existing: ["shop-data", "shop-cache-data"])
+        #expect(Self.sources(kept) == [.volume("shop-data"), .volume("shop-cache-data")] && kept.refused.isEmpty)
+        let unsure = try Self.plan(text, existing: ["shop-data"])
+        #expect(unsure.refused.first?.message.contains("volume rename shop-data shop-db-data") == true)
+    }
+
     @Test func `down leaves volumes that are called like a path of the project, or are elsewhere`() async throws {
         let directory = try TemporaryDirectory("down")
         defer { directory.remove() }

@@ -274,8 +274,12 @@ class Faults(NodeTest):
         spare.cli("volume", "standby", "sql", "--every", "1h")
         copied = describe(files(home))
         shutil.rmtree(home.data / "volumes")
-        self.assertIn("lost or replaced", spare.cli("volume", "failover", "sql", "--yes", code=7).stderr)
-        self.check_failover(home, spare, copied)
+        self.assertIn(
+            "its data is missing", eventually(lambda: spare.api("GET", "/v1/volumes/sql").get("lost"))["message"]
+        )
+        spare.cli("volume", "standby", "sql", "--now", code=None)
+        spare.cli("volume", "failover", "sql", "--yes")
+        self.assertEqual(describe(files(spare)), copied)
 
 
 class Watchdog(NodeTest):

@@ -80,6 +80,7 @@ final class Fleet {
     var check: FleetCheck
     var books = JobBooks()
     var standbys = StandbyBooks()
+    var disks: DataBooks = DataBooks()
     private(set) var leaderChanges = 0
     var stops = 0
     var isChurning = false
@@ -458,6 +459,7 @@ final class Fleet {
         let items = detector.judge(rows, at: Int64(now))
         if !items.isEmpty { propose(.setLiveness(SetLiveness(items: items))) }
         try keepStandbys()
+        try useIdentifiedVolumes()
         if checksWorkloads, let fault = try check.look(at: self) { throw fault }
     }
 }

@@ -255,7 +255,9 @@ extension Fleet {
         let now = time
         let restore: (key: ObjectKey, node: NodeID)? = try state.read { state in
             guard stops.isMultiple(of: 3), try state.meta().level >= .level6,
-                let key = try state.lostVolumes().map(\.volume.key).first(where: { $0.namespace != "standby" }),
+                let key = try state.lostVolumes().map(\.volume.key).first(where: {
+                    !["standby", DataBooks.namespace].contains($0.namespace)
+                }),
                 let node = try VolumeRecovery.target(for: key, preferred: nil, in: state, now: now)
             else { return nil }
             return (key, node.id)
@@ -324,6 +326,7 @@ extension Fleet {
         try settle(120_000, "deployed")
         filled()
         try addStandbys()
+        addIdentifiedVolumes()
         isChurning = true
         for _ in 0..<size.jobs { runJob() }
         put(.churn, after: 1)

@@ -35,6 +35,8 @@ enum Invariant: String, CaseIterable {
     case addressesOnce = "no address is used twice"
     case volumesOnce = "no exclusive volume is used twice"
     case oneWriter = "a volume fails over only after the lease of its old node has expired"
+    case rightData = "no task runs on data with another ID"
+    case backupsKept = "no backup of other data expires"
     case placedWell = "tasks are placed only where they may run"
     case reasonsGiven = "what is not placed has a reason"
     case answersFirst = "nothing gets traffic before it answers"

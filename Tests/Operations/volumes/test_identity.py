@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Volumes whose data is missing or replaced, and the backups of each body of data."""
+
+import shutil
+from pathlib import Path
+
+from nodes import Node, NodeTest, eventually
+from projects import RARELY, Project
+from standbys import files
+
+
+class Identity(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node("--min-healthy", "0s"))
+
+    def volume(self, name):
+        return self.one.api("GET", f"/v1/volumes/{name}")
+
+    def back_up(self, name, target):
+        """Runs a schedule that keeps one backup, and returns the names of the files in its target."""
+        path = f"/v1/volumes/{name}/backups"
+        before = self.one.http("GET", path)[1].get("last_at")
+        self.one.cli("volume", "backup", name, "--schedule", RARELY, "--keep", "1", "--to", target, "--now")
+        eventually(lambda: self.one.api("GET", path).get("last_at") not in (None, before), "the backup")
+        return sorted(file.name for file in Path(target).glob("*.tar"))
+
+    def test_missing_data_is_lost_until_it_returns_or_is_restored(self):
+        node, root = self.one, files(self.one, "orders")
+        (target := node.directory / "orders-backups").mkdir()
+        node.cli("volume", "create", "orders")
+        (root / "row").write_text("42")
+        data = self.volume("orders")["data_id"]
+        [backup] = self.back_up("orders", target)
+        self.assertTrue(backup.endswith(f"Z.{data}.tar"), backup)
+
+        away = root.rename(node.directory / "away")
+        self.assertIn("its data is missing", eventually(lambda: self.volume("orders").get("lost"))["message"])
+        node.cli("volume", "backup", "orders", "--to", target, code=7)
+        self.assertFalse(root.exists())
+        away.rename(root)
+        eventually(lambda: "lost" not in self.volume("orders"), "the data to be found")
+
+        shutil.rmtree(root)
+        eventually(lambda: self.volume("orders").get("lost"))
+        node.cli("volume", "restore", "orders", "--empty", "--yes")
+        self.assertNotEqual(self.volume("orders")["data_id"], data)
+        self.back_up("orders", target)
+        self.assertEqual(len(both := self.back_up("orders", target)), 2)
+        self.assertIn(backup, both)
+        self.assertIn(backup, node.cli("volume", "restore", "orders", "--from", "latest", "--yes").stderr)
+        node.cli("volume", "restore", "orders", "--from", target / backup, "--yes")
+        self.assertEqual(((root / "row").read_text(), self.volume("orders")["data_id"]), ("42", data))
+
+    def test_a_declared_schedule_waits_for_the_restore_of_a_deleted_volume(self):
+        shop = Project(self.one, "shop", volumes=["data:/data"])
+        target, root = shop.directory("backups"), files(self.one, "shop-data")
+        shop.file["volumes"]["data"]["x-hivemind"] = {"backup": {"schedule": RARELY, "to": target}}
+        shop.up()
+        (root / "row").write_text("42")
+        self.one.cli("volume", "backup", "shop-data", "--to", target)
+        shop.cli("down", "--volumes", "--yes")
+        eventually(lambda: self.one.http("GET", "/v1/volumes/shop-data")[0] == 404)
+
+        def next_time():
+            return self.one.api("GET", "/v1/volumes/shop-data/backups")["schedules"][0].get("next_at")
+
+        self.assertIn("wait for a restore", shop.up().stderr)
+        self.assertIsNone(next_time())
+        self.one.cli("volume", "restore", "shop-data", "--from", "latest", "--stop", "--yes")
+        self.assertEqual((root / "row").read_text(), "42")
+        eventually(next_time, "the schedule to continue")
