@@ -94,8 +94,8 @@ enum Schema {
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
     private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
-        (VolumeDataTable.statements, VolumeDataTable.tables),
         (DeclaredRouteTable.statements, DeclaredRouteTable.tables),
+        (VolumeDataTable.statements, VolumeDataTable.tables),
         (ImportTables.statements, ImportTables.tables),
     ]
 
