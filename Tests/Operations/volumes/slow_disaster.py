@@ -113,6 +113,9 @@ class Disaster(NodeTest):
 
     def reject_bad_input(self):
         node = self.new[1]
+        # The old cluster died a moment ago.
+        plan = node.json(*self.restore, "--dry-run", timeout=60)
+        self.assertIn("data_at", items(plan)["volume", "notes"])
         (node.directory / "wrong").write_text(recovery_code(self.new))
         self.assert_rejected("recovery code", "--recovery-code-file", "wrong")
         self.assert_rejected(self.server.address, "--endpoint", f"http://{self.server.address}:1")

@@ -37,6 +37,8 @@ class Disaster(NodeTest):
         self.assertIn("still running", new.cli(*restore, code=7).stderr)
         stop_machines([old])
         delete_data([old])
+        # This saves the wait for a sign of life, which slow_disaster.py covers.
+        restore.append("--force")
         self.assertEqual(new.json(*restore, "--dry-run")["state"], "planned")
         self.assertEqual(new.json("app", "ls")["items"], [])
 

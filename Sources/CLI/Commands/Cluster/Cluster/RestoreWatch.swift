@@ -80,7 +80,7 @@ extension ClusterRestoreView {
             text +=
                 "\n" + Table(["BACKUP", "TIME", "AGE"], backups.map { [Cell($0.id)] + times($0.at) }).rendered(style)
         }
-        return text + (ownsTarget ? "this cluster now backs up to `\(from.printable)`\n" : "")
+        return text + (ownsTarget ? "this cluster now owns the backups in `\(from.printable)`\n" : "")
     }
 
     /// Names each failure with its own way out.

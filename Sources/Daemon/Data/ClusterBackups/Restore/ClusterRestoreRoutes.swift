@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 package import HTTPAPI
@@ -13,7 +14,7 @@ internal import Synchronization
 
 /// Only the leader imports a state.
 private enum RestoreCall: NodeCall {
-    case startClusterRestore(ClusterRestoreRequest, namespace: String)
+    case startClusterRestore(ClusterRestoreRequest, namespace: String, caller: StoredGrant)
 
     struct Answer: Codable, Sendable {
         var view: ClusterRestoreView
@@ -30,7 +31,12 @@ package enum ClusterRestoreRoutes {
                 request.audit(action: body.dryRun == true ? "plan-restore" : "restore")
                 try Authorization.require(.secret, of: request.caller, to: "restore the secrets of a cluster")
                 let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
-                let view: ClusterRestoreView = try await ask(.startClusterRestore(body, namespace: namespace), backend)
+                try await backend.core.require(.level7)
+                guard let grant = try await backend.currentGrant() else {
+                    throw Problem(.busy, "this node has not reached feature level 7 yet", hint: "try again in a moment")
+                }
+                let view: ClusterRestoreView = try await ask(
+                    .startClusterRestore(body, namespace: namespace, caller: grant), backend)
                 return try .json(view, view.state == .running ? .accepted : .ok)
             },
             Route(ClusterRestoreAPI.get, reads: .linearizable) { request in
@@ -45,9 +51,15 @@ package enum ClusterRestoreRoutes {
         let queue: StartQueue = StartQueue()
         backend.calls.register(RestoreCall.self) { call, _ in
             switch call {
-            case .startClusterRestore(let request, let namespace):
+            case .startClusterRestore(let request, let namespace, let grant):
+                let caller: Caller = try await backend.state.read {
+                    try backend.grants.resolve(grant, in: $0, now: Clock.now()).caller
+                }
+                // The node that took the request writes its audit record.
+                let act: Act = Act(by: caller, what: "restore", kind: .cluster, namespace: "", name: "")
+                let context: RequestContext = RequestContext(caller: caller, act: act, isAudited: false)
                 let start: RestoreStart = RestoreStart(backend: backend, request: request, namespace: namespace)
-                return RestoreCall.Answer(view: try await queue.run(start))
+                return RestoreCall.Answer(view: try await queue.run(start, as: context))
             }
         }
     }
@@ -79,7 +91,7 @@ private final class StartQueue: Sendable {
 
     private let state: Mutex<(last: Task<ClusterRestoreView, any Error>?, length: Int)> = Mutex((nil, 0))
 
-    func run(_ start: RestoreStart) async throws -> ClusterRestoreView {
+    func run(_ start: RestoreStart, as context: RequestContext) async throws -> ClusterRestoreView {
         let task: Task<ClusterRestoreView, any Error> = try state.withLock { state in
             guard state.length < Self.lengthMax else {
                 throw Problem(.busy, "other restores are starting", hint: "try again in a moment")
@@ -87,7 +99,7 @@ private final class StartQueue: Sendable {
             let task: Task<ClusterRestoreView, any Error> = Task { [previous = state.last] in
                 defer { self.state.withLock { $0.length -= 1 } }
                 _ = await previous?.result
-                return try await Authority.duty("cluster restore").perform { try await start.run() }
+                return try await context.perform { try await start.run() }
             }
             state = (task, state.length + 1)
             return task

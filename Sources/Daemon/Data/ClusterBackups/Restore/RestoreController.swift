@@ -140,11 +140,14 @@ package struct RestoreController: Controller {
     private func adopt(_ record: inout RestoreRecord, _ stored: StoredRestore) async throws -> [ChangeRecords.Item] {
         do {
             let repository: ClusterRepository = try await RestoreSource(stored.record, backend).open()
-            let items: [ChangeRecords.Item] = try await backend.adopt(
-                repository, try await repository.manifest(for: record))
+            let manifest: ClusterManifest = try await repository.manifest(for: record)
+            let items: [ChangeRecords.Item] = try await backend.adopt(repository, manifest)
+            if manifest.rule.schedule == nil {
+                record.notes.append("the backups have no schedule; add one with `hivemind cluster backup --schedule`")
+            }
             (record.ownsTarget, record.adoptionFault, record.adoptionFailedAt) = (true, nil, nil)
             backend.log.notice(
-                "this cluster now backs up to the target of its restore", metadata: ["target": "\(record.target)"])
+                "this cluster now owns the target of its restore", metadata: ["target": "\(record.target)"])
             return items
         } catch {
             try Task.checkCancellation()

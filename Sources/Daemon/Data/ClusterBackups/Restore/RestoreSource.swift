@@ -16,8 +16,10 @@ struct RestoreSource: Codable, Sendable {
     var connection: TargetConnection
     var recoveryCode: Secret
 
+    /// A cache would keep a damaged object after the target has been repaired.
     func open() async throws -> ClusterRepository {
-        try await ClusterRepository(connection, key: try ClusterRepository.key(ofRecoveryCode: recoveryCode.text))
+        try await ClusterRepository(
+            connection, key: try ClusterRepository.key(ofRecoveryCode: recoveryCode.text), usesCache: false)
     }
 
     func sealed(_ backend: NodeBackend) async throws -> String {
@@ -108,7 +110,9 @@ extension TargetConnection {
     {
         var times: [DataID: Timestamp] = [:]
         do {
-            for snapshot in try await repository(ClusterTarget.volumesPath(namespace), password: password).snapshots() {
+            var restic: ResticRepository = try repository(ClusterTarget.volumesPath(namespace), password: password)
+            restic.usesCache = false
+            for snapshot in try await restic.snapshots() {
                 guard let file = VolumeBackupPlan.file(at: snapshot.name)?.file, let id = file.dataId,
                     file.at <= limit ?? file.at
                 else { continue }

@@ -18,7 +18,6 @@ struct RestoreStart: Sendable {
     let namespace: String
 
     func run() async throws -> ClusterRestoreView {
-        try await backend.core.require(.level7)
         let scope: StateImporter.Scope = try scope()
         var name: String = RestoreRecord.wholeName
         if case .app(let app, let into) = scope {

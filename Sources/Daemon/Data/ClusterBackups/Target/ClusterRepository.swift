@@ -15,9 +15,10 @@ struct ClusterRepository: Sendable {
 
     /// Opens the repository and lists it.
     /// - Throws: `forbidden` for a wrong code or wrong credentials, `notFound` if the target has no cluster backup.
-    init(_ connection: TargetConnection, key: ClusterKey) async throws {
+    init(_ connection: TargetConnection, key: ClusterKey, usesCache: Bool = true) async throws {
         self.connection = connection
         restic = try connection.repository(ClusterTarget.statePath, password: Secret(key.recoveryCode))
+        restic.usesCache = usesCache
         // This fails within seconds and names the cause, where restic would retry for minutes.
         _ = try await connection.read(.owner)
         do { try await refresh() } catch let problem as Problem where problem.code == .forbidden {

@@ -20,6 +20,8 @@ package struct TargetAccess: Codable, Sendable {
         var repository: ResticRepository = try connection.repository(path, password: password)
         // A cluster that died may have left a lock.
         repository.locksToRead = isWritable
+        // A cache would keep a damaged object after the target has been repaired.
+        repository.usesCache = isWritable
         return repository
     }
 }
