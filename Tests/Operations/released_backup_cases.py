@@ -8,8 +8,8 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-from replica import basebackups, data, pgbackrest, wal
-from replica_cases import Objects
+from postgres.backup_cases import SEGMENT, Objects, repository
+from replica import basebackups, data, pgbackrest
 
 sys.path.append(str(Path(__file__).parents[1] / "Released"))
 from recordings import unpacked  # noqa: E402
@@ -18,7 +18,9 @@ from recordings import unpacked  # noqa: E402
 class ReleasedBackups(unittest.TestCase):
     def folders(self, name):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        return [folder / name for folder in unpacked("database-backups", directory)]
+        found = [folder / name for folder in unpacked("database-backups", directory) if (folder / name).exists()]
+        self.assertTrue(found)
+        return found
 
     def assert_listed(self, folder, found):
         listed = [(one["name"], one["type"], one["size_bytes"]) for one in read(folder / "backups.json")]
@@ -28,29 +30,30 @@ class ReleasedBackups(unittest.TestCase):
     def test_pgbackrest_lists_the_backups(self):
         for folder in self.folders("pgbackrest"):
             # The machine's pgBackRest is the one that a replica gets. Here it reads a directory, not a bucket.
-            def execute(_program, _configuration, *words, path=folder / "objects"):
+            def execute(_program, _configuration, *words, path=folder / "objects", **_):
                 return data.execute("pgbackrest", "--no-config", f"--repo1-path={path}", *words)
 
+            store = repository(Objects({name: bytes(size) for name, size in read(folder / "sizes.json").items()}))
+            store.file = None
             with mock.patch.object(pgbackrest, "execute", execute):
-                self.assert_listed(folder, pgbackrest.PgBackRest.backups(mock.Mock()))
+                self.assert_listed(folder, found := store.backups())
+            self.assertEqual(store.incomplete(found), [])
 
     def test_a_restore_of_a_base_backup_asks_for_objects_that_exist(self):
         for folder in self.folders("basebackup"):
             objects, sizes = folder / "objects", read(folder / "sizes.json")
-            repository = basebackups.BaseBackups.__new__(basebackups.BaseBackups)
-            repository.bucket = Objects(
-                {name: (objects / name).read_bytes() if (objects / name).exists() else b"" for name in sizes}
+            store = repository(
+                Objects({name: (objects / name).read_bytes() if (objects / name).exists() else b"" for name in sizes})
             )
-            self.assert_listed(folder, found := repository.backups())
+            self.assert_listed(folder, found := basebackups.backups(store.bucket))
+            self.assertEqual(store.incomplete(found), [])
             for backup in found:
-                repository.file, repository.stanza = folder / "job.json", backup["stanza"]
                 # The parts are not recorded. Each reads as an empty tar archive.
-                with mock.patch.object(wal, "download", return_value=bytes(1024)) as download:
-                    repository.unpack(backup, folder / backup["label"])
+                with mock.patch.object(basebackups, "download", return_value=bytes(1024)) as download:
+                    store.unpack(backup, folder / backup["label"], None)
                 self.assertIn(download.call_args.args[1], sizes)
-                with mock.patch.object(data, "session") as session:
-                    session().__enter__().fetchone.return_value = [16 << 20]
-                    self.assertEqual(repository.verify_wal(backup["archive"]["start"]), backup["archive"])
+                history = store.history(backup, store.archive(backup["stanza"]), SEGMENT)
+                self.assertIsNone(history.first_gap(backup["archive"]["stop"]))
 
 
 def read(path):

@@ -27,7 +27,6 @@ from .target import timestamp
 SETTINGS = {
     "archive_mode": "off",
     "autovacuum": "off",
-    "max_wal_size": "256MB",
     "max_worker_processes": "0",
 }
 DEFAULT_TABLESPACE, INVALID_DATABASE = 1663, -2
@@ -138,6 +137,7 @@ class Recovery:
         settings = SETTINGS | target | {"restore_command": fetch, "recovery_target_action": "promote"}
         # The container's memory limit also covers the live server.
         settings["shared_buffers"] = "16MB" if self.is_test else "128MB"
+        settings["max_wal_size"] = f"{max(256 if self.is_test else 1024, segment_bytes >> 19)}MB"
         self.step = "replaying WAL"
         try:
             with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
@@ -164,7 +164,8 @@ class Recovery:
             if gap:
                 raise gap_fault(gap, None) from fault
             raise Fault(
-                "the archive has no commit after that time; choose an earlier time, or omit --to-time"
+                "the archive has no commit after that time; choose an earlier time, or omit --to-time "
+                f"and add --data-id {data_id(backup)} for its last commit"
             ) from fault
         # A recovery to a time replays everything up to the next commit, and DROP DATABASE does its damage before that.
         position = wal.last_commit_before(end, segment_bytes, self.segments(fetch, history))

@@ -168,11 +168,14 @@ class Target:
         repository.bucket.check()
         if self.incomplete and not before:
             self.fault = f"files of the backup {max(self.incomplete)} are missing; a new backup is in progress"
+        is_expiring = sum(one["type"] == "full" and not basebackups.is_tar(one) for one in before) >= keep
+        # pgBackRest counts the incomplete backups too. A backup in the old format needs the WAL before its first one.
+        keep += sum(label.endswith("F") for label in self.incomplete)
+        keep += not is_expiring and any(map(basebackups.is_tar, before))
         with ONE_BACKUP:
             self.is_bridging, self.queue.has_hole = self.queue.has_hole, False
             try:
-                # pgBackRest counts the incomplete backups too.
-                repository.back_up(kind, keep + sum(label.endswith("F") for label in self.incomplete))
+                repository.back_up(kind, keep)
             except Exception:
                 self.queue.has_hole |= self.is_bridging
                 raise
@@ -183,7 +186,7 @@ class Target:
         newest = [one for one in found if one["stanza"] == repository.stanza][-1:]
         if not newest or repository.incomplete(newest):
             raise Fault("files of the new backup are missing in the bucket")
-        if kind == "full" and sum(one["type"] == "full" and not basebackups.is_tar(one) for one in before) >= keep:
+        if kind == "full" and is_expiring:
             self.expire_earlier(repository, found)
         self.check(repository)
 

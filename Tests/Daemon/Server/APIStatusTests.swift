@@ -355,7 +355,8 @@ import Testing
                 ("GET", "/v1/risks?node=absent", "", 404),
                 ("POST", "\(path)/switchover", "{}", 409), ("POST", "\(path)/backup", "{}", 400),
                 ("POST", "\(path)/restore", "{}", 409), ("DELETE", "\(path)/backup", "", 204),
-                ("DELETE", "\(path)/data", "", 409),
+                ("DELETE", "\(path)/data", "", 409), ("POST", "\(path)/verify", "", 409),
+                ("POST", "\(path)/restore", #"{"empty":true}"#, 409),
             ])
         }
     }

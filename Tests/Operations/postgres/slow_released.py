@@ -1,7 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A database that runs, and is backed up, while its cluster is upgraded from the latest release."""
 
+import re
+
 from databases import PORT, DatabaseCluster, Writer, bucket_server
+from disasters import Objects
 from nodes import PROGRAMS, NodeTest, eventually, released
 from upgrades import LATEST_RELEASE, newest_level
 
@@ -46,6 +49,14 @@ class Upgrade(NodeTest):
             self.assertEqual(cluster.sql("TABLE steps", name="copy"), rows)
         first.cli("database", "backup", "db", timeout=300)
         self.assertIn(old_backup, cluster.info()["backups"][:-1])
+
+        # Without the later backups, the release's backup needs the WAL of both versions.
+        objects = Objects(server)
+        for name in objects.list():
+            if re.search(r"/backup/[^/]+/\d+-\d+F[^/]*/", name) and f"/{old_backup['name']}/" not in name:
+                objects.request(f"/{name}", "-X", "DELETE")
+        self.assertIn(old_backup["name"], first.cli(*restore, "--to-time", after_upgrade, timeout=300).stdout)
+        self.assertEqual(cluster.sql("TABLE steps", name="copy"), "1\n2\n3")
 
     def test_with_backups_of_pgbackrest(self):
         self.upgrade_and_restore(is_current=False)

@@ -148,7 +148,15 @@ class Databases(NodeTest):
             "PYTHONPATH": str(CHECKOUT / "Sources/Python"),
             "HIVEMIND_DATABASE_VOLUME": str(self.one.directory / "volume"),
         }
-        run("/usr/bin/python3", "-Bm", "unittest", "replica_cases", cwd=Path(__file__).parents[1], env=env)
+        run(
+            "/usr/bin/python3",
+            "-Bm",
+            "unittest",
+            "replica_cases",
+            "postgres.backup_cases",
+            cwd=Path(__file__).parents[1],
+            env=env,
+        )
 
     def test_the_catalogs_of_released_backups_are_read(self):
         env = {"PYTHONPATH": str(CHECKOUT / "Sources/Python"), "PATH": "/usr/bin:/bin"}

@@ -52,7 +52,14 @@ struct DatabaseRestore: AsyncParsableCommand {
         do throws(Problem) { time = try request.microseconds() } catch {
             throw CLIError.usage(error.detail, hint: error.hint)
         }
-        let name: String = try await watch.client.call(DatabaseAPI.get, try name.database()).value.name
+        let current: DatabaseView = try await watch.client.call(DatabaseAPI.get, try name.database()).value
+        let name: String = current.name
+        // An older daemon would ignore these fields, and restore the newest backup.
+        guard current.dataId != nil || !empty && dataId == nil && from != Self.cluster else {
+            throw CLIError(
+                .conflict, "the daemon is too old for --empty, --data-id and --from cluster",
+                hint: "upgrade the cluster")
+        }
         if empty { return try await startEmpty(name, watch) }
         (request.dataId, request.fromCluster) = (dataId, from == Self.cluster ? true : nil)
         request.repository = try await bucket.repository(
@@ -101,10 +108,6 @@ struct DatabaseRestore: AsyncParsableCommand {
         let others: [String?] = [toTime, source, from, dataId, bucket.credentials, bucket.endpoint]
         guard others.allSatisfy({ $0 == nil }) else {
             throw CLIError.usage("--empty restores no backup", hint: "remove the other options, or remove --empty")
-        }
-        // An older daemon would ignore the field, and restore the newest backup.
-        guard try await watch.client.call(DatabaseAPI.get, name).value.lost != nil else {
-            throw CLIError(.conflict, "the daemon is too old for --empty", hint: "upgrade the cluster")
         }
         try watch.output.terminal.confirm("give up the lost data of database `\(name)`, and start it empty", yes: yes)
         var request: DatabaseRestoreRequest = DatabaseRestoreRequest(toTime: nil, repository: nil, source: nil)

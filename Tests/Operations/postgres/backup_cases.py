@@ -1,0 +1,184 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The decisions of a replica's backups and restores. test_database.py runs them with Debian's Python."""
+
+import gzip
+import shutil
+import struct
+import unittest
+from unittest import mock
+
+from replica import archiver, basebackups, pgbackrest, recovery, target, wal
+from replica.bucket import Missing
+from replica.settings import DATA, VOLUME, Fault
+
+SEGMENT = 16 << 20
+
+
+class Objects(dict):
+    put, delete, password = dict.__setitem__, dict.pop, None
+
+    def get(self, name):
+        if name not in self:
+            raise Missing(name)
+        return self[name]
+
+    def sizes(self, directory):
+        return {
+            name.removeprefix(f"{directory}/"): len(content)
+            for name, content in self.items()
+            if name.startswith(f"{directory}/")
+        }
+
+    def names(self, directory):
+        return sorted(self.sizes(directory))
+
+
+def segment(number, timeline=1):
+    return f"{timeline:08X}{number >> 8:08X}{number & 255:08X}"
+
+
+def repository(objects):
+    found = pgbackrest.PgBackRest.__new__(pgbackrest.PgBackRest)
+    found.bucket, found.stanza = objects, "mine-5"
+    return found
+
+
+def backup(stanza, stop, **fields):
+    return {"stanza": stanza, "label": f"{stop}F", "timestamp": {"stop": stop}} | fields
+
+
+class Choice(unittest.TestCase):
+    # The database `mine` was created at second 50, after `old` was lost.
+    state = {"id": "mine", "system_id": str(50 << 32)}
+
+    def choose(self, found, state=state, **order):
+        return recovery.candidates(found, state, order, "db")[-1]["label"]
+
+    def test_another_database_of_the_same_name_is_taken_only_on_request_and_always_named(self):
+        found = [backup("older-0", 5), backup("old-0", 10), backup("mine-0", 60)]
+        self.assertEqual(self.choose(found), "60F")
+        self.assertEqual(self.choose(found, source="db"), "10F")
+        self.assertEqual(self.choose(found, data_id="older"), "5F")
+        self.assertEqual(self.choose(found[:2]), "10F")
+        self.assertRaisesRegex(Fault, "it has mine, old, older", self.choose, found, data_id="absent")
+        notes = target.other_data(found, "mine", "db")
+        self.assertEqual(
+            [note.rpartition(" with ")[2] for note in notes],
+            [f"--source db --data-id {one}" for one in ("old", "older")],
+        )
+
+    def test_a_time_before_the_loss_means_the_lost_database(self):
+        found = [backup("old-0", 10, system_id="7"), backup("mine-0", 60)]
+        self.assertEqual(self.choose(found, microseconds=40 * 10**6), "10F")
+        self.assertRaisesRegex(Fault, "earliest time.*--source db", self.choose, found, microseconds=55 * 10**6)
+        restored = {"id": "mine", "system_id": "7"}
+        self.assertEqual(self.choose(found, restored, microseconds=55 * 10**6), "10F")
+
+    def test_later_backups_of_an_abandoned_epoch_are_not_preferred(self):
+        found = [backup("mine-0", 60), backup("mine-9", 70), backup("mine-0", 80)]
+        self.assertEqual(self.choose(found), "70F")
+        self.assertEqual(self.choose(found, microseconds=65 * 10**6), "60F")
+
+    def test_only_earlier_backups_of_the_same_data_expire(self):
+        tar = backup("mine-5", 4, parts=1)
+        found = [backup(stanza, 1) for stanza in ("old-0", "mine-0", "mine-5", "mine-9", "mine-x-0")] + [tar]
+        store = mock.Mock(stanza="mine-5", bucket=Objects({"catalog/mine-5/4F": b"", "catalog/old-0/1F": b""}))
+        link = mock.Mock(state={"id": "mine"}, report={"epoch": 5})
+        target.Target(link, target.OWN).expire_earlier(store, found)
+        self.assertEqual(store.delete.mock_calls, [mock.call("mine-0")])
+        self.assertEqual(list(store.bucket), ["catalog/old-0/1F"])
+
+    def test_a_backup_is_incomplete_without_any_file_of_its_own_or_of_its_full_backup(self):
+        info = {"info": {"repository": {"delta": 4}}}
+        full, changes = backup("s", 1, **info), backup("s", 2, reference=["1F"], **info)
+        files = {"backup.manifest": b"long enough", "bundle/1": b"ab", "bundle/2": b"cd"}
+        whole = {f"backup/s/{label}/{name}": content for label in ("1F", "2F") for name, content in files.items()}
+        self.assertEqual(repository(Objects(whole)).incomplete([full, changes]), [])
+        for name in whole:
+            rest = Objects({other: content for other, content in whole.items() if other != name})
+            self.assertEqual(repository(rest).incomplete([full, changes]), [full, changes]["2F" in name :], name)
+
+
+class Archive(unittest.TestCase):
+    def setUp(self):
+        # This fails for an existing directory, so the tests cannot delete real data.
+        VOLUME.mkdir()
+        self.addCleanup(shutil.rmtree, VOLUME)
+        (DATA / "pg_wal/archive_status").mkdir(parents=True)
+
+    def offer(self, *names):
+        for name in names:
+            (DATA / "pg_wal" / name).write_bytes(bytes(1 << 20))
+            (DATA / f"pg_wal/archive_status/{name}.ready").touch()
+
+    def test_a_failing_target_keeps_its_wal_up_to_the_limit_and_the_other_gets_all(self):
+        sent = []
+        good = archiver.Queue(lambda file: sent.append(file.name) or True)
+        bad = archiver.Queue(mock.Mock(side_effect=Fault("is full")))
+        self.enterContext(mock.patch.multiple(archiver, wal_megabytes_max=lambda: 2, log=mock.Mock()))
+        for queue in (good, bad):
+            queue.reset(is_on=True)
+        for number in (1, 2, 3):
+            self.offer(segment(number))
+            for queue in (good, bad):
+                queue.send_waiting()
+            self.assertEqual((good.wait(segment(number)), good.has_hole), (None, False))
+            self.assertEqual((bad.wait(segment(1)), bad.has_hole), ("is full", False) if number < 3 else (None, True))
+        self.assertEqual(sent, [segment(1), segment(2), segment(3)])
+
+    def test_only_a_missing_file_ends_an_archive_of_the_old_format(self):
+        (VOLUME / "bucket").write_text("{}")
+        bucket = Objects({"wal/s/empty.gz": b"", "wal/s/short.gz": gzip.compress(b"rows")[:-1]})
+        for name in ("empty", "short", "missing"):
+            with mock.patch.object(basebackups, "Bucket", return_value=bucket), self.assertRaises(SystemExit) as end:
+                basebackups.fetch(VOLUME / "bucket", "s", name, DATA / "fetched")
+            self.assertEqual(end.exception.code == basebackups.ABSENT, name == "missing")
+
+    def test_a_gap_is_a_missing_file_before_later_wal_of_the_same_history(self):
+        history = {"00000002.history": "1\t1/1000100\tno recovery target specified\n"}
+        first, second = ([segment(number, timeline) for number in range(254, 261)] for timeline in (1, 2))
+        # Timeline 2 starts in segment 257. The old primary has archived more of timeline 1.
+        whole = {*first, *second[3:6], *history, f"{first[3]}.partial", f"{first[0]}.00000028.backup"}
+        for missing, gap in [
+            ([], None),
+            ([first[0]], None),
+            ([first[4]], None),
+            ([second[5]], None),
+            ([first[2], *second], None),
+            ([first[2]], first[2]),
+            ([second[3]], second[3]),
+            ([second[4]], second[4]),
+            (history, "00000002.history"),
+        ]:
+            self.assertEqual(
+                wal.History(whole - set(missing), history.get, first[1], SEGMENT).first_gap(), gap, missing
+            )
+        large = {"000000010000000000000003", "000000010000000100000000"}
+        self.assertIsNone(wal.History(large, history.get, min(large), 1 << 30).first_gap())
+        # A backup needs its own WAL, also at the end of the archive.
+        self.assertEqual(wal.History({first[0]}, history.get, first[0], SEGMENT).first_gap(first[1]), first[1])
+
+    def test_an_archive_that_changes_its_format_has_no_gap(self):
+        objects = Objects(
+            {f"wal/s/{segment(1)}.gz": b"", "wal/s/00000002.history.gz": gzip.compress(b"1\t0/2000100\t")}
+        )
+        for number in (2, 3, 5):
+            objects[f"archive/s/18-1/0000000200000000/{segment(number, 2)}-{'a' * 40}.zst"] = b""
+        store = repository(objects)
+        history = store.history({"archive": {"start": segment(1)}}, store.archive("s"), SEGMENT)
+        self.assertEqual(history.first_gap(), segment(4, 2))
+
+    def test_the_last_commit_is_found_across_pages_and_segments(self):
+        size, content = 1 << 14, bytearray(3 << 14)
+
+        def write(at, previous, manager, info):
+            for byte in struct.pack("=IIQBB6x", 24, 0, previous, info, manager):
+                at += 0 if at % wal.PAGE else wal.PAGE_HEADER if at % size else wal.FIRST_PAGE_HEADER
+                content[at] = byte
+                at += 1
+
+        # A commit, an abort and an update, whose headers span a page and a segment, and the commit after the target.
+        commit, abort, update, stop = 1000, wal.PAGE - 8, size - 16, 2 * size
+        for record in [(commit, 900, 1, 0x80), (abort, commit, 1, 0x20), (update, abort, 10, 0), (stop, update, 1, 0)]:
+            write(*record)
+        self.assertEqual(wal.last_commit_before(stop, size, lambda number: content[number * size :][:size]), commit)
