@@ -112,10 +112,13 @@ class Target:
     def work(self) -> None:
         """Makes the backup that is due, if any. Only the primary calls this."""
         entry = self.entry
+        # `configure` runs in another thread, and may not have seen a new target yet.
+        if not entry or entry["rule"]["repository"]["url"] != self.url:
+            return
         if (requested := entry.get("requested", 0)) > entry.get("ended", 0):
             error = self.attempt(is_requested=True)
             self.link.insist("cluster_backup_ended", url=entry["rule"]["repository"]["url"], job=requested, error=error)
-        elif entry and now() > self.retry_at:
+        elif now() > self.retry_at:
             self.attempt(is_requested=False)
 
     def attempt(self, is_requested: bool) -> str | None:
