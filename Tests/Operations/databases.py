@@ -59,7 +59,7 @@ def image_archive():
     return archive
 
 
-def current_image_archive(path):
+def current_image_archive(path, tag=IMAGE, more_files=None, variables=()):
     """PostgreSQL 18 from conda-forge on busybox, with the user of postgres:alpine and the data directory of postgres:18."""
     home = Path(os.environ.get("POSTGRES_HOME", CACHE / "postgres-18"))
     assert home.exists(), "run scripts/setup connectors"
@@ -68,9 +68,14 @@ def current_image_archive(path):
     libraries = {Path(os.path.normpath(name)) for name in re.findall(r"(/\S+) \(0x", run("ldd", *programs).stdout)}
     shared = [file for file in home.glob("share/**/*") if not re.search("share/(man|doc|terminfo)/", str(file))]
     files = {str(file)[1:]: file.read_bytes() for file in [*programs, *libraries, *shared] if file.is_file()}
-    environment = [f"PATH={home}/bin:{PATH}", "PGDATA=/var/lib/postgresql/18/docker"]
+    environment = [f"PATH={home}/bin:{PATH}", "PGDATA=/var/lib/postgresql/18/docker", *variables]
     return busybox_image(
-        path, IMAGE, files=files, Env=environment, User="postgres", Volumes={"/var/lib/postgresql": {}}
+        path,
+        tag,
+        files=files | (more_files or {}),
+        Env=environment,
+        User="postgres",
+        Volumes={"/var/lib/postgresql": {}},
     )
 
 

@@ -45,11 +45,21 @@ def main(command: str, *words: str) -> None:
 
         fetch(*words)
     elif command == "psql":
-        from .settings import RUN, prepare_environment
+        from . import clients
 
-        prepare_environment()
-        os.environ.update(PGHOST=str(RUN), PGUSER=os.environ["POSTGRES_USER"], PGDATABASE=os.environ["POSTGRES_DB"])
-        os.execvp("psql", ["psql", *words])
+        clients.shell(*words)
+    elif command == "export":
+        from . import clients
+
+        clients.export(*words)
+    elif command == "import":
+        from . import loader
+
+        loader.main(*words)
+    elif command == "upgrade":
+        from . import rebuild
+
+        rebuild.main(*words)
     else:
         sys.exit(f"unknown command {command}")
 

@@ -12,6 +12,7 @@ from .backups import Backups
 from .configuration import Configuration
 from .link import Link, Unreachable
 from .settings import FATAL, TOOLS, Fault, is_disk_full, parameters
+from .upkeep import Upkeep
 
 
 def run(supervisor: int, command: Sequence[str]) -> int:
@@ -24,6 +25,7 @@ def run(supervisor: int, command: Sequence[str]) -> int:
         backups.await_restore()
         data.prepare(link, configuration.given)
         backups.start()
+        Upkeep(link).start()
         failover.run(link, configuration)
     except SystemExit as end:
         return 1 if end.code else 0

@@ -7,8 +7,9 @@ import threading
 import time
 from collections.abc import Callable
 from datetime import datetime
+from pathlib import Path
 
-from . import archiver, data, recovery
+from . import archiver, collation, data, recovery
 from .bucket import Bucket
 from .link import Json, Link
 from .pgbackrest import PgBackRest, data_id
@@ -228,10 +229,11 @@ class Backups:
         self.link.report["restore_progress"] = "replaying WAL"
         DATA.chmod(0o700)
         with data.private_server(DATA, recovery.SETTINGS) as sockets:
-            self.adapt(sockets)
+            self.adapt(sockets, DATA)
 
-    def adapt(self, sockets: str) -> None:
-        """Gives restored data the passwords of this database."""
+    def adapt(self, sockets: str, directory: Path = RESTORING) -> None:
+        """Checks that this image can run restored data, and gives it the passwords of this database."""
+        collation.check_restored(sockets, directory)
         with data.session(sockets) as cursor:
             data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
             data.apply_password(cursor, self.link)

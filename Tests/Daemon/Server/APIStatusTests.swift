@@ -357,6 +357,7 @@ import Testing
                 ("POST", "\(path)/restore", "{}", 409), ("DELETE", "\(path)/backup", "", 204),
                 ("DELETE", "\(path)/data", "", 409), ("POST", "\(path)/verify", "", 409),
                 ("POST", "\(path)/restore", #"{"empty":true}"#, 409),
+                ("POST", "\(path)/upgrade", "{}", 400), ("POST", "\(path)/upgrade", #"{"undo":true}"#, 409),
             ])
         }
     }

@@ -28,6 +28,17 @@ import Testing
         }
     }
 
+    @Test func `every request about an upgrade needs the permission for secrets`() async throws {
+        try await withServer { server async throws in
+            try await server.expect([("PUT", "/v1/databases/db", "{}", 201)])
+            for body in [#"{"image":"postgres:18"}"#, #"{"undo":true}"#, #"{"delete_old":true}"#] {
+                let answer = try await server.request(
+                    "POST", "/v1/databases/db/upgrade", body: body, headers: [CallerLimits.header: "without=secret"])
+                #expect(answer.status == 403, "\(answer.text)")
+            }
+        }
+    }
+
     @Test func `an unreadable state is reported, and its database is not deleted`() async throws {
         try await withServer { server async throws in
             let (backend, key) = (server.node.backend, ObjectKey(name: "db"))

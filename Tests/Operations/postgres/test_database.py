@@ -153,6 +153,7 @@ class Databases(NodeTest):
             "-Bm",
             "unittest",
             "replica_cases",
+            "administration_cases",
             "postgres.backup_cases",
             cwd=Path(__file__).parents[1],
             env=env,

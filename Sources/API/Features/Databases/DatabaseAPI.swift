@@ -25,6 +25,9 @@ package enum DatabaseAPI {
     package static let verify = Endpoint<NoBody, DatabaseView>(
         .post, "/v1/databases/{name}/verify", access: .write(.app), group: .data,
         summary: "Restore the backups of a database into a scratch replica, and check it", statuses: [202])
+    package static let upgrade = Endpoint<DatabaseUpgradeRequest, DatabaseView>(
+        .post, "/v1/databases/{name}/upgrade", access: .write(.app), group: .data,
+        summary: "Move a database to another major version, or undo that", statuses: [202])
     package static let deleteData = Endpoint<NoBody, DatabaseData>(
         .delete, "/v1/databases/{name}/data", access: .write(.volume), group: .data,
         summary: "Delete the volumes and secrets of a deleted database", statuses: [202])

@@ -9,6 +9,8 @@ package enum DatabaseService {
     package static let defaultImage: String = "postgres:15"
     package static let defaultReplicas: Int = 3
     package static let port: UInt16 = 5432
+    /// The role for apps. `replica/roles.py` creates it.
+    package static let appRole: String = "hivemind_app"
     /// The daemon assembles this image. No registry has it.
     package static let toolsRepository: String = "hive.internal/postgres-tools"
     package static let toolsImage: String = "\(toolsRepository):1"

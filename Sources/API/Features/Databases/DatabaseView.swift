@@ -22,6 +22,10 @@ package struct DatabaseView: Hashable, Codable, Sendable {
         package var lagBytes: Int64?
         /// True if it may still run the Patroni and pgBackRest of release 0.3.0.
         package var hasOldTools: Bool?
+        /// The major version of PostgreSQL in its image.
+        package var version: Int?
+        /// The numbers of the directories `before-upgrade-N` in its volume.
+        package var oldData: [Int]?
         /// Whether its volume has a data directory; nil until the replica has reported that.
         package var hasData: Bool?
 
@@ -67,6 +71,13 @@ package struct DatabaseView: Hashable, Codable, Sendable {
     package var secret: String
     /// Nil if the service sets its own password.
     package var passwordSecret: String?
+    /// The name of the secret with the URL for apps, whose role is no superuser; nil until that secret exists.
+    package var appSecret: String?
+    /// The major version of PostgreSQL that the data has.
+    package var version: Int?
+    /// The latest one.
+    package var upgrade: DatabaseUpgrade?
+    package var oldData: DatabaseOldData?
     package var members: [Member] = []
     package var problems: [Reason] = []
     /// The member that is about to become the primary.

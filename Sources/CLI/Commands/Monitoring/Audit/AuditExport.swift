@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import CommandSupport
 internal import Console
 internal import FeatureAPI
 internal import Model

@@ -11,7 +11,8 @@ package struct DatabaseCommand: ParsableCommand {
         commandName: "database", abstract: "Run PostgreSQL with failover and backups.",
         subcommands: [
             DatabaseCreate.self, DatabaseList.self, DatabaseInfo.self, DatabaseShell.self, DatabaseSwitchover.self,
-            DatabaseBackup.self, DatabaseRestore.self, DatabaseVerify.self, DatabaseDelete.self,
+            DatabaseBackup.self, DatabaseRestore.self, DatabaseVerify.self, DatabaseUpgradeCommand.self,
+            DatabaseImport.self, DatabaseExport.self, DatabaseDelete.self,
         ])
 
     package init() {}
@@ -34,11 +35,11 @@ struct DatabaseWatch {
     private let isWaiting: Bool
     private let end: Duration
 
-    init(_ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions) throws {
+    init(_ global: GlobalOptions, _ scope: NamespaceOption, _ wait: WaitOptions, patience: Duration? = nil) throws {
         output = try global.result(namespace: scope.namespace)
         client = global.client(namespace: scope.namespace)
         isWaiting = !wait.isNotWaiting
-        end = output.terminal.elapsed() + (try wait.deadline())
+        end = output.terminal.elapsed() + (try (wait.timeout == nil ? patience : nil) ?? wait.deadline())
     }
 
     /// Polls until `isDone`, then prints `text`. With `--no-wait`, it only reports the start.

@@ -12,9 +12,10 @@ struct DatabaseCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create a replicated PostgreSQL database.",
         discussion: """
-            Apps reach the primary at NAME and the readers at NAME-ro. The secrets NAME.url
-            and NAME.password hold the credentials. The database is also an app, so `logs`,
-            `why`, `app scale` and `app update --image` work on it.
+            Apps reach the primary at NAME and the readers at NAME-ro. The secret
+            NAME.app-url holds their URL. NAME.url and NAME.password are the superuser's.
+            The database is also an app, so `logs`, `why`, `app scale` and
+            `app update --image` work on it.
 
             Examples:
               hivemind database create db --engine postgres --replicas 3
@@ -72,6 +73,8 @@ struct DatabaseCreate: AsyncParsableCommand {
         } text: {
             DatabaseInfo.text($0, $1)
         }
-        watch.output.next("database shell \(name)", "database backup \(name) --to s3://BUCKET --credentials SECRET")
+        watch.output.next(
+            "database shell \(name)", "deploy APP --image IMAGE --secret \(name).app-url",
+            "database backup \(name) --to s3://BUCKET --credentials SECRET")
     }
 }

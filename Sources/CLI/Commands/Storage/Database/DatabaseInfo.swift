@@ -59,11 +59,13 @@ struct DatabaseInfo: AsyncParsableCommand {
         block.add("name", view.name)
         block.add("status", view.status.rawValue, view.paint)
         block.add("image", view.image)
+        block.add("version", view.version.map { "PostgreSQL \($0)" })
         block.add("replication", view.replicas < 2 ? "none" : view.synchronous ? "synchronous" : "asynchronous")
         block.add("primary", "\(view.host):\(view.port)")
         block.add("readers", "\(view.readerHost):\(view.port)")
         block.add("user", view.user)
         block.add("database", view.database)
+        block.add("secret for apps", view.appSecret)
         block.add("secrets", [view.secret, view.passwordSecret].compactMap { $0 }.joined(separator: ", "))
         let schedule: String? = view.backup.map {
             let times: String = $0.schedule.map { "at `\($0)`" } ?? "every \(Format.duration(seconds: $0.everySeconds))"
@@ -83,6 +85,12 @@ struct DatabaseInfo: AsyncParsableCommand {
                 test.running ? test.progress ?? "in progress" : test.error.map { "failed: \($0)" } ?? "passed"
             block.add("last verification", "\(test.startedAt), \(result)", test.error == nil ? .good : .bad)
         }
+        if let upgrade = view.upgrade, upgrade.kind != .check, upgrade.phase != .finished {
+            block.add(
+                "upgrade",
+                upgrade.isRunning ? "\(upgrade.phase.rawValue), to \(upgrade.image)" : "failed: \(upgrade.error ?? "")")
+        }
+        block.add("old data", view.oldData.map { "of \($0.image), with the writes until \($0.until)" })
         block.add("switchover to", view.switchoverTo)
         if let job = view.job {
             block.add(

@@ -8,7 +8,10 @@ package enum StandardInput {
     private static let chunkBytes = 256 << 10
 
     /// What comes next; empty at the end. Waits on a thread of its own.
-    package static func next(of descriptor: Int32 = STDIN_FILENO) async -> [UInt8] {
+    /// - Parameter failed: gets the `errno` if the input ends because of an error.
+    package static func next(of descriptor: Int32 = STDIN_FILENO, failed: (@Sendable (Int32) -> Void)? = nil) async
+        -> [UInt8]
+    {
         await withCheckedContinuation { continuation in
             let status = PlainThread.start {
                 var count = 0
@@ -16,11 +19,14 @@ package enum StandardInput {
                     repeat {
                         count = read(descriptor, buffer.baseAddress, buffer.count)
                     } while count < 0 && errno == EINTR
+                    if count < 0 { failed?(errno) }
                     initialized = max(0, count)
                 }
                 continuation.resume(returning: bytes)
             }
-            if status != 0 { continuation.resume(returning: []) }
+            guard status != 0 else { return }
+            failed?(status)
+            continuation.resume(returning: [])
         }
     }
 

@@ -75,6 +75,36 @@ static const struct {
     {"tuning.py", (const unsigned char[]){
 #embed "../../../../Python/replica/tuning.py"
     , 0}},
+    {"clients.py", (const unsigned char[]){
+#embed "../../../../Python/replica/clients.py"
+    , 0}},
+    {"collation.py", (const unsigned char[]){
+#embed "../../../../Python/replica/collation.py"
+    , 0}},
+    {"initdb.py", (const unsigned char[]){
+#embed "../../../../Python/replica/initdb.py"
+    , 0}},
+    {"loader.py", (const unsigned char[]){
+#embed "../../../../Python/replica/loader.py"
+    , 0}},
+    {"rebuild.py", (const unsigned char[]){
+#embed "../../../../Python/replica/rebuild.py"
+    , 0}},
+    {"roles.py", (const unsigned char[]){
+#embed "../../../../Python/replica/roles.py"
+    , 0}},
+    {"script.py", (const unsigned char[]){
+#embed "../../../../Python/replica/script.py"
+    , 0}},
+    {"server.py", (const unsigned char[]){
+#embed "../../../../Python/replica/server.py"
+    , 0}},
+    {"upgrade.py", (const unsigned char[]){
+#embed "../../../../Python/replica/upgrade.py"
+    , 0}},
+    {"upkeep.py", (const unsigned char[]){
+#embed "../../../../Python/replica/upkeep.py"
+    , 0}},
     {"wal.py", (const unsigned char[]){
 #embed "../../../../Python/replica/wal.py"
     , 0}},

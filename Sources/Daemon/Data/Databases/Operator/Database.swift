@@ -68,6 +68,7 @@ struct Database: Sendable {
         }
         (replica.task, replica.address, replica.isStopping) = (task?.id, task?.address, task?.goal == .stop)
         replica.isOutdated = replica.nodeState == .active && task.map { $0.generation != service.generation } ?? false
+        (replica.image, replica.wantedImage) = (task?.spec.imageDigest, service.spec.imageDigest)
         replica.isSurplus = number > service.replicas
         replica.isMoving = try state.volumeMove(of: key).map { !$0.phase.isOver } ?? false
         return replica
@@ -108,6 +109,8 @@ extension DatabaseView {
         (backup, backups, job) = (state.backup, state.backups, state.job)
         (dataId, lost, verification) = (state.id, state.lost != nil, state.verification)
         targets = state.targets
+        (version, upgrade, oldData) = (state.version, state.upgrade?.progress, state.oldData?.last?.view)
+        appSecret = state.ownsAppSecret == true ? DatabaseSecrets.appSecret(of: name) : nil
         switchoverTo = state.switchoverTo.map { memberName($0) }
     }
 }

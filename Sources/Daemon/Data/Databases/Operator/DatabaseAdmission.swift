@@ -12,6 +12,9 @@ internal import Store
 
 /// Prepares deploys of databases, and rejects requests that would damage one.
 struct DatabaseAdmission: ServiceOperator {
+    /// The volumes of the database whose upgrade is being planned. Its data will fit the new image.
+    @TaskLocal static var upgraded: ObjectKey?
+
     let tools: ToolsImage
 
     func prepare(_ spec: AppSpec, _ backend: NodeBackend) async throws {
@@ -41,7 +44,9 @@ struct DatabaseAdmission: ServiceOperator {
             }
             try await permit(spec, backend)
         case .scale(let app, let service, let replicas):
-            if try await hasDatabase(app, service, backend) { try DatabaseService.check(replicas: replicas) }
+            guard let database = try await backend.state.read({ try Database.find(app, service, $0) }) else { return }
+            try DatabaseService.check(replicas: replicas)
+            try database.stored?.state.checkNoUpgrade(database.view.name)
         case .autoscale(let app, let service):
             guard try await hasDatabase(app, service, backend) else { return }
             throw Problem(
@@ -126,16 +131,30 @@ struct DatabaseAdmission: ServiceOperator {
         let caller: Caller? = try RequestContext.required()?.caller, namespace: String = app.key.namespace
         for spec in app.services {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
+            let upgraded: ObjectKey? = Self.upgraded
             try await backend.state.read { view in
                 let stored: StoredState? = try StoredState.find(ObjectKey(namespace: namespace, name: pattern), view)
                 if let stored, try !stored.isAbandoned(view) {
                     try DatabaseGrants.checkBuckets(of: spec, stored, backend.grants, in: view)
+                    if stored.volume != upgraded {
+                        let present: Database? = try stored.database(view).flatMap { $0.isDeleted ? nil : $0 }
+                        try stored.state.check(
+                            DatabaseImage(of: spec), replacing: present.map { DatabaseImage(of: $0.service.spec) },
+                            name: stored.databaseName)
+                    }
+                } else if spec.environment["POSTGRES_INITDB_WALDIR"]?.isEmpty == false {
+                    throw Problem(
+                        .invalidSpec,
+                        "a database cannot have POSTGRES_INITDB_WALDIR: each replica keeps its WAL with its data",
+                        hint: "remove the variable")
                 }
                 // The operator writes the URL from these settings, and a privileged app may use it.
                 let old: ServiceSpec? = try stored?.database(view)?.service.spec
                 guard let caller, old.map(Self.login) != Self.login(spec) else { return }
-                try view.permit(
-                    caller, .writeFile(.secret, name: DatabaseView(spec, of: app.key).secret), in: namespace)
+                let names: DatabaseView = DatabaseView(spec, of: app.key)
+                for secret in [names.secret, DatabaseSecrets.appSecret(of: names.name)] {
+                    try view.permit(caller, .writeFile(.secret, name: secret), in: namespace)
+                }
             }
         }
     }
@@ -208,7 +227,7 @@ struct DatabaseAdmission: ServiceOperator {
             throw Problem(
                 .conflict,
                 "service `\(spec.name)` was a database, whose data is in `\(stored.volume.name)` and not in `\(base)`",
-                hint: "keep it a database, or export its data with pg_dump and delete those volumes")
+                hint: "keep it a database, or copy its data with `hivemind database export` and delete those volumes")
         }
     }
 

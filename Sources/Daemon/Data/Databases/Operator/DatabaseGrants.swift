@@ -28,6 +28,9 @@ struct DatabaseGrants: StoredWorkSource {
                 let work: StoredWork = Self.backups(of: stored, stored.state.backupGrant)
                 add(work, "back up database `\(stored.databaseName)`", \.backupGrant)
             }
+            if stored.state.isUpgrading {
+                add(DatabaseUpgrades.work(of: stored), "upgrade database `\(stored.databaseName)`", \.upgradeGrant)
+            }
             if stored.state.discarded != nil {
                 add(Self.removal(of: stored), "delete the data of database `\(stored.databaseName)`", \.removalGrant)
             }

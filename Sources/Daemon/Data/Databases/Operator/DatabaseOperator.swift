@@ -126,7 +126,10 @@ package struct DatabaseOperator: Controller {
         }
         let resources = DatabaseResources(backend: backend)
         for database in found.databases {
-            await attempt { try await DatabaseSecrets(backend: backend).publishURL(of: database) }
+            let secrets = DatabaseSecrets(backend: backend)
+            await attempt { try await secrets.publishURL(of: database) }
+            await attempt { try await secrets.publishAppURL(of: database) }
+            await attempt { try await secrets.replaceUnreadablePassword(of: database) }
             await attempt {
                 let outcome = try await keepers.step(database.service.app, database.service.name)
                 await attempt { try await relocate(outcome, &memory.moves) }
@@ -140,6 +143,9 @@ package struct DatabaseOperator: Controller {
         // The keeper may have written the state.
         let states = try await backend.state.read { view in
             try found.states.compactMap { try StoredState.find($0.volume, view) }
+        }
+        for stored in states where stored.state.upgrade != nil {
+            await attempt { try await DatabaseUpgrades(backend: backend).proceed(stored.volume) }
         }
         for stored in states where stored.state.discarded != nil {
             await attempt { try await DataRemoval(backend: backend).proceed(stored) }
@@ -176,7 +182,7 @@ package struct DatabaseOperator: Controller {
         let database: Database = outcome.database
         // Paths of one node may not exist on another.
         let hasPaths: Bool = database.service.spec.mounts.contains { if case .bind = $0.source { true } else { false } }
-        guard !hasPaths, let relocation = Relocation(outcome.plan) else { return }
+        guard !hasPaths, !outcome.state.isUpgrading, let relocation = Relocation(outcome.plan) else { return }
         let spare: NodeRow? = try await backend.state.read { view in
             let free: [NodeRow] = try view.nodes().filter { node in
                 node.liveness == .ready && Scheduler.suits(database.service.spec, node)
@@ -225,9 +231,10 @@ package struct DatabaseOperator: Controller {
     /// The state stays while an app uses one of its secrets, to show that they are the operator's.
     private func remove(_ stored: StoredState) async throws {
         let namespace: String = stored.volume.namespace
-        let names: [String] = (stored.state.ownsPassword ? ["url", "password"] : ["url"]).map {
-            "\(stored.databaseName).\($0)"
-        }
+        let names: [String] =
+            (stored.state.ownsPassword ? ["url", "password"] : ["url"]).map {
+                "\(stored.databaseName).\($0)"
+            } + (stored.state.ownsAppSecret == true ? [DatabaseSecrets.appSecret(of: stored.databaseName)] : [])
         let (isNameUsed, secrets): (Bool, [SecretView]) = try await backend.state.read { view in
             (
                 try StoredState.all(view, namespace: namespace).contains {

@@ -54,6 +54,9 @@ package enum DatabaseRoutes {
                         try $0.requestVerification($1, now: Clock.now())
                     }, .accepted)
             },
+            Route(DatabaseAPI.upgrade, isImageWork: true, dryRun: .supported) { request in
+                try .json(try await upgrade(request, backend), .accepted)
+            },
             Route(DatabaseAPI.deleteData, dryRun: .supported) { request in
                 request.audit(action: "delete-data")
                 return try .json(
@@ -108,6 +111,29 @@ package enum DatabaseRoutes {
         let (key, grant): (ObjectKey, StoredGrant?) = (try key(request), try await backend.currentGrant())
         return try await backend.state.read { view in
             try given.completed(for: try Database.named(key, view), by: grant, backend.grants, in: view)
+        }
+    }
+
+    private static func upgrade(_ request: APIRequest, _ backend: NodeBackend) async throws -> DatabaseView {
+        let body: DatabaseUpgradeRequest = try request.json(for: DatabaseAPI.upgrade)
+        try await backend.readBarrier(.linearizable)
+        let database: Database = try await database(request, backend)
+        try await backend.state.read {
+            try $0.permit(
+                request.caller, dataOf: database.volume(of: 1), to: "upgrade database `\(database.view.name)`")
+        }
+        try await backend.core.require(.level7)
+        if database.stored?.state.isUpgrading != true {
+            try await DatabaseUpgrades(backend: backend).admit(body, for: database)
+        }
+        let grant: StoredGrant? = try await backend.currentGrant()
+        return try await change(request, backend) { state, view in
+            guard view.image == database.view.image || state.isUpgrading else {
+                throw Problem(.conflict, "the image of database `\(view.name)` has just changed", hint: "try again")
+            }
+            let earlier: Int? = state.upgrade?.progress.id
+            try state.request(body, view, running: DatabaseImage(of: database.service.spec), now: Clock.now())
+            if state.upgrade?.progress.id != earlier { state.upgradeGrant = grant }
         }
     }
 

@@ -23,6 +23,8 @@ struct DatabaseSecrets: Sendable {
         var replication: String
         /// Nil if the service sets its own.
         var password: String?
+        /// The password of the role for apps; nil until its secret exists.
+        var app: String?
         var buckets: [Keys] = []
     }
 
@@ -35,7 +37,13 @@ struct DatabaseSecrets: Sendable {
             throw Problem(.busy, "the leader does not have the cluster key yet", hint: "try again in a moment")
         }
         var delivery: Delivery = Delivery(replication: try key.open(sealed))
-        if let name = database.view.passwordSecret { delivery.password = try await text(database.key(name)) }
+        if let name = database.view.passwordSecret {
+            // Existing data keeps its password until a secret that was sealed with a lost key is set again.
+            do { delivery.password = try await text(database.key(name)) } catch {
+                if state.systemId == nil { throw error }
+            }
+        }
+        if state.ownsAppSecret == true { delivery.app = try? await appPassword(of: database) }
         for name in state.bucketSecrets {
             // The replica reports keys that are missing or malformed. They must not cost it the lease.
             guard let content = try? await content(database.key(name)),
@@ -62,6 +70,60 @@ struct DatabaseSecrets: Sendable {
         let login: String = percentEncoded(user) + (password.map { ":\(percentEncoded($0))" } ?? "")
         let url: String = "postgresql://\(login)@\(database.view.host):\(database.view.port)/\(percentEncoded(name))"
         _ = try await backend.putSecret(database.key(database.view.secret), SecretBytes(Array(url.utf8)))
+    }
+
+    static func appSecret(of database: String) -> String { "\(database).app-url" }
+
+    /// Keeps the secret with the URL for apps. It is also the only place of that password, so deleting it rotates the password.
+    func publishAppURL(of database: Database) async throws {
+        let key: ObjectKey = database.key(Self.appSecret(of: database.view.name))
+        let (level, exists): (FeatureLevel, Bool) = try await backend.state.read {
+            (try $0.meta().level, try $0.newestSecret(key) != nil)
+        }
+        guard level >= .level7, let stored = database.stored, try await backend.calls.clusterKey() != nil else {
+            return
+        }
+        if stored.state.ownsAppSecret != true {
+            guard !exists else { return }
+            var state: DatabaseState = stored.state
+            state.ownsAppSecret = true
+            try await backend.write(.changeRecords(ChangeRecords([try stored.replaced(by: state)])))
+        }
+        var password: String?
+        do { password = try await appPassword(of: database) } catch {
+            guard try await isUnreadable(key) else { throw error }
+        }
+        let user: String = try await variable("POSTGRES_USER", of: database) ?? database.view.user
+        let name: String = try await variable("POSTGRES_DB", of: database) ?? user
+        let login: String = "\(DatabaseService.appRole):\(password ?? Self.newPassword())"
+        let url: String = "postgresql://\(login)@\(database.view.host):\(database.view.port)/\(percentEncoded(name))"
+        _ = try await backend.putSecret(key, SecretBytes(Array(url.utf8)))
+    }
+
+    /// Still percent-encoded. Nil if the secret is missing or is no URL for the role.
+    private func appPassword(of database: Database) async throws -> String? {
+        let start: String = "postgresql://\(DatabaseService.appRole):"
+        guard let url = try await text(database.key(Self.appSecret(of: database.view.name))), url.hasPrefix(start)
+        else { return nil }
+        let password: Substring = url.dropFirst(start.count).prefix { $0 != "@" }
+        return password.isEmpty ? nil : String(password)
+    }
+
+    private func isUnreadable(_ secret: ObjectKey) async throws -> Bool {
+        guard let key = try await backend.calls.clusterKey(),
+            let row = try await backend.state.read({ try $0.newestSecret(secret) })
+        else { return false }
+        return (try? key.open(row.sealedData)) == nil
+    }
+
+    /// Replaces a replication password that was sealed with a lost key. The primary sets the new one through its socket.
+    func replaceUnreadablePassword(of database: Database) async throws {
+        guard let stored = database.stored, let key = try await backend.calls.clusterKey(),
+            stored.record.sealed.flatMap({ try? key.open($0) }) == nil
+        else { return }
+        let item: ChangeRecords.Item = try StoredState.records.put(
+            stored.volume, stored.state, sealed: try key.seal(Self.newPassword()), over: stored.record)
+        try await backend.write(.changeRecords(ChangeRecords([item])))
     }
 
     /// Reads `NAME` or `NAME_FILE`, as the official image does.

@@ -37,6 +37,8 @@ struct HeartbeatReply: Codable, Sendable {
     var name: String
     var namespace: String
     var replica: Int
+    /// The digest of the image of its task.
+    var image: String?
     var state: DatabaseState
     var peers: [ReplicaHeartbeat.Peer]
     var secrets: DatabaseSecrets.Delivery
@@ -56,6 +58,7 @@ actor Keepers {
             var view: DatabaseView = database.view
             view.take(state)
             plan.describe(in: &view)
+            plan.describeUpgrade(in: &view)
             plan.describeData(in: &view)
             return view
         }
@@ -90,7 +93,8 @@ actor Keepers {
                 reply: HeartbeatReply(
                     accepted: outcome.accepted, renewed: outcome.renewed, index: outcome.index,
                     name: outcome.database.view.name,
-                    namespace: task.app.namespace, replica: replica, state: outcome.state.withoutGrants,
+                    namespace: task.app.namespace, replica: replica, image: task.spec.imageDigest,
+                    state: outcome.state.withoutGrants,
                     peers: outcome.plan.peers,
                     secrets: try await DatabaseSecrets(backend: backend).delivery(to: outcome.database, outcome.state)))
         }

@@ -68,7 +68,7 @@ struct ToolsUpdate: Controller {
             let image: String = "\(DatabaseService.toolsRepository)@\(pinned)"
             return try await backend.effects.runtime.resolve(stored: image) == nil
         }
-        guard view.job?.running != true, view.switchoverTo == nil else { return false }
+        guard view.job?.running != true, view.switchoverTo == nil, view.upgrade?.isRunning != true else { return false }
         return try await backend.state.read { state in
             try ToolsImage.mayUpdate(state) && state.rollout(app: database.service.app)?.state != .running
         }

@@ -173,12 +173,13 @@ extension DatabaseState {
     /// - Parameter id: the lowest ID that the job may have.
     mutating func start(_ kind: DatabaseView.Job.Kind, _ next: Order, _ view: DatabaseView, id: Int = 1) throws(Problem)
     {
+        try checkNoUpgrade(view.name)
         if let job, job.running {
             throw Problem(
                 .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
                 hint: "wait until `hivemind database info \(view.name)` no longer shows it")
         }
-        (job, order) = (DatabaseView.Job(id: max(id, max(job?.id ?? 0, epoch) + 1), kind: kind), next)
+        (job, order) = (DatabaseView.Job(id: max(id, nextID), kind: kind), next)
     }
 
     static func noReplica(_ view: DatabaseView) -> Problem {

@@ -26,6 +26,7 @@ package struct DatabaseKeeper: Sendable {
     private var contacts: [TaskID: Contact] = [:]
     private var switchoverAt: Int64?
     private var unattendedAt: Int64?
+    private var abandonedAt: Int64?
     private var now: Int64 = 0
 
     /// - Parameter name: never used before.
@@ -54,9 +55,17 @@ package struct DatabaseKeeper: Sendable {
                 if beat.report.isServing, state.deposed == number { state.deposed = nil }
                 if state.holder == number, beat.report.state == "primary" {
                     state.timeline = beat.report.timeline ?? state.timeline
+                    state.servedImage = replicas.first { $0.number == number }?.image
+                    state.version = beat.report.version ?? state.version
                 }
-                if let action = beat.action { result.accepted = state.apply(action, from: number, beat.report) }
+                if let action = beat.action, action.kind != .acquire || plan(state, replicas).allowsLease {
+                    result.accepted = state.apply(action, from: number, beat.report)
+                }
+                if state.epoch != beat.report.epoch {
+                    state.noteRestore(with: replicas.first { $0.number == number }?.image)
+                }
                 result.renewed = state.holder == number && beat.report.responsive
+                if result.renewed { state.finishUpgrade() }
             }
         }
         if state.keeper != name {
@@ -84,8 +93,10 @@ package struct DatabaseKeeper: Sendable {
                 report = ReplicaHeartbeat.Report(epoch: old.epoch, state: "starting", responsive: true)
                 report?.tools = old.tools
             }
+            var held: Replica = replica
+            if state.holdsUpdate(of: replica) { held.isOutdated = false }
             return RolePlan.Member(
-                replica: replica, report: report, isSilent: isSilent, idleMilliseconds: now - (contact?.servedAt ?? now)
+                replica: held, report: report, isSilent: isSilent, idleMilliseconds: now - (contact?.servedAt ?? now)
             )
         }
         return RolePlan(state: state, members: members)
@@ -103,6 +114,11 @@ package struct DatabaseKeeper: Sendable {
         unattendedAt = isAttended ? nil : unattendedAt ?? now
         if let since = unattendedAt, now - since > Self.patienceMilliseconds {
             state.finishJob(error: "its replica stopped responding")
+        }
+        let isCopying: Bool = [.checking, .copying].contains(state.upgrade?.progress.phase)
+        abandonedAt = isCopying && plan.member(state.upgrade?.replica)?.isSilent != false ? abandonedAt ?? now : nil
+        if let since = abandonedAt, now - since > Self.patienceMilliseconds {
+            state.failUpgrade("the primary stopped responding")
         }
     }
 }
@@ -147,6 +163,7 @@ extension DatabaseState {
             if rule.repository.url != backup?.repository.url { (backups, backupNotes) = ([], nil) }
             (backup, backupGrant) = (rule, orderGrant)
         case .catalog, .clusterBackupEnded, .verificationEnded: return applyBackupResult(action, from: replica)
+        case .checked, .copied: return advanceUpgrade(action, from: replica)
         case .finish:
             guard let job, action.job == job.id, let order, order.replica ?? holder == replica else { return false }
             finishJob(error: action.error.map { String($0.prefix(1_000)) })

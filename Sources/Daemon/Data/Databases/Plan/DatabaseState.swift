@@ -45,6 +45,22 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var followers: [Int] = []
     /// Whether the operator created the password secret, and may therefore delete it.
     package var ownsPassword: Bool = false
+    /// Whether the secret with the URL for apps is the operator's. A user may have had a secret with that name before.
+    package var ownsAppSecret: Bool?
+    /// The digest of the image that the primary has run last. A replica with another image checks it against the data.
+    package var servedImage: String?
+    /// The major version of PostgreSQL that the data has.
+    package var version: Int?
+    /// The latest one.
+    package var upgrade: Upgrade?
+    package var upgradeGrant: StoredGrant?
+    /// The data from before upgrades, oldest first.
+    package var oldData: [OldData]?
+    /// Replicas delete the data from before the upgrades up to this epoch.
+    package var deletedOldData: Int?
+    /// The images that cannot run the data since the last upgrade or undo, and the one that it deployed.
+    package var unfitImages: [DatabaseImage]?
+    package var fittingImage: DatabaseImage?
     /// The newest timeline that a primary has reported.
     package var timeline: Int = 0
     /// Whether commits wait when no standby is connected.
@@ -79,6 +95,8 @@ package struct DatabaseState: Hashable, Codable, Sendable {
     package var withoutGrants: DatabaseState {
         var state: DatabaseState = self
         (state.backupGrant, state.orderGrant, state.removalGrant) = (nil, nil, nil)
+        (state.upgradeGrant, state.unfitImages, state.oldData) = (nil, nil, nil)
+        state.upgrade?.undoes?.unfitImages = nil
         return state
     }
 
@@ -95,6 +113,7 @@ extension DatabaseState {
         var target: DatabaseView.Member?
         if let word = request.to { target = try view.member(word) }
         try requireData(view)
+        try checkNoUpgrade(view.name)
         guard holder != nil else {
             guard request.force == true, let target else { throw Self.noPrimary(view) }
             guard target.timeline != nil else {

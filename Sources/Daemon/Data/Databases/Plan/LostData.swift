@@ -85,6 +85,7 @@ extension DatabaseState {
         forgetReplicas()
         lastPrimary = view.members.first { $0.isRunning }?.replica ?? 1
         (id, epoch, systemId, lost) = (newID, job?.id ?? epoch + 1, nil, nil)
+        (version, unfitImages, fittingImage) = (nil, nil, nil)
         (backups, backupNotes, backupDueAt, clusterBackup, verification) = ([], nil, nil, nil, nil)
     }
 
@@ -102,6 +103,7 @@ extension DatabaseState {
     private mutating func forgetReplicas() {
         (holder, lastPrimary, standby, followers, deposed, switchoverTo) = (nil, 1, nil, [], nil, nil)
         (timeline, needsStandby) = (0, synchronous)
+        forgetUpgrades()
         revision += 1
     }
 }

@@ -22,6 +22,12 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var targets: [TargetReport]?
         package var restoreProgress: String?
         package var verifyProgress: String?
+        /// The major version of PostgreSQL in the image.
+        package var version: Int?
+        /// See `DatabaseView.Member.oldData`.
+        package var oldData: [Int]?
+        /// Problems that do not affect replication, such as exhausted connections.
+        package var notices: [Reason]?
         /// Patroni's member record, which only other replicas read.
         package var patroni: String?
         /// The version of its tools; nil for those of release 0.3.0.
@@ -43,6 +49,8 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
             /// The bucket of a backup job works.
             case verified
             case finish, catalog
+            /// End the two phases of an upgrade in which its job works.
+            case checked, copied
             /// End a requested backup to the cluster's target, and a verification.
             case clusterBackupEnded = "cluster_backup_ended"
             case verificationEnded = "verification_ended"
@@ -54,6 +62,9 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var systemId: String?
         package var job: Int?
         package var error: String?
+        package var version: Int?
+        /// False if the image of an upgrade can run the data as it is.
+        package var needsCopy: Bool?
         package var backups: [DatabaseBackupFile]?
         /// The target of `backups`; nil for the database's own.
         package var url: String?
@@ -88,6 +99,9 @@ package struct Replica: Hashable, Sendable {
     package var nodeState: NodeState = .active
     package var task: TaskID?
     package var address: IPv4Address?
+    /// The digests of the images of its task and of the service.
+    package var image: String?
+    package var wantedImage: String?
     package var isStopping: Bool = false
     package var isOutdated: Bool = false
     package var isSurplus: Bool = false

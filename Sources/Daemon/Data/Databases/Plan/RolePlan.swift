@@ -125,6 +125,8 @@ package struct RolePlan: Sendable {
 
     private func isReleased(_ member: Member) -> Bool {
         if members.allSatisfy(\.replica.isSurplus) { return true }
+        // The previous image cannot run the data of an upgrade, so there is nothing to hand over.
+        if member.replica.isOutdated, state.isUnfit(member.replica.image) { return true }
         // A new release may be the repair, but it must not interrupt a failover.
         let isFailingOver: Bool = primary == nil && state.timeline > 0 && member.idleMilliseconds < 60_000
         if member.replica.isOutdated, member.isBroken, !isFailingOver { return true }

@@ -7,11 +7,13 @@ internal import Synchronization
 package final class DataFile: Sendable {
     private let file: Mutex<NewFile>
 
-    package init(_ path: String) throws(CLIError) {
-        let made = try NewFile(path) { verb, path, number in
-            CLIError(.general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))")
+    package init(
+        _ path: String,
+        fault: @escaping @Sendable (_ verb: String, _ path: String, _ number: Int32) -> CLIError = {
+            CLIError(.general, "cannot \($0) `\($1)`: \(String(cString: strerror($2)))")
         }
-        file = Mutex(made)
+    ) throws(CLIError) {
+        file = Mutex(try NewFile(path, fault: fault))
     }
 
     package func write(_ bytes: [UInt8]) throws { try file.withLock { try $0.write(bytes) } }

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
-internal import Console
+package import Console
 internal import Glibc
 
-/// Writes a report or an export to standard output, or to a file that appears only once it is complete.
-enum ExportFile {
-    typealias Write = ([UInt8]) throws -> Void
+/// Writes a report, an export or a dump to standard output, or to a file that appears only once it is complete.
+package enum ExportFile {
+    package typealias Write = @Sendable ([UInt8]) throws -> Void
 
     /// - Parameter file: nil or `-` for standard output.
-    static func write(
-        to file: String?, _ terminal: Terminal, _ produce: @escaping @Sendable (Write) async throws -> Void
+    package static func write(
+        to file: String?, _ terminal: Terminal, _ produce: @escaping @Sendable (@escaping Write) async throws -> Void
     ) async throws {
         guard let file, file != "-" else { return try await produce { try terminal.writeData($0) } }
         let path: String = terminal.absolutePath(file)
@@ -19,7 +19,7 @@ enum ExportFile {
             throw CLIError.usage("`\(path)` is not a regular file", hint: "specify a file, or - for standard output")
         }
         let isComplete: Bool? = try await terminal.untilInterrupted { () async throws -> Bool in
-            let target: NewFile = try NewFile(path) { _, _, number in
+            let target: DataFile = try DataFile(path) { _, _, number in
                 CLIError(
                     .general, "cannot write `\(path)`: \(String(cString: strerror(number)))", hint: "check the path")
             }
