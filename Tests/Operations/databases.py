@@ -59,9 +59,9 @@ def image_archive():
     return archive
 
 
-def current_image_archive(path, tag=IMAGE, more_files=None, variables=()):
-    """PostgreSQL 18 from conda-forge on busybox, with the user of postgres:alpine and the data directory of postgres:18."""
-    home = Path(os.environ.get("POSTGRES_HOME", CACHE / "postgres-18"))
+def current_image_archive(path, tag=IMAGE, more_files=None, variables=(), version=18):
+    """PostgreSQL from conda-forge on busybox, with the user of postgres:alpine and the data directory of postgres:18."""
+    home = Path(os.environ.get("POSTGRES_HOME", CACHE / f"postgres-{version}"))
     assert home.exists(), "run scripts/setup connectors"
     programs = [*home.glob("bin/pg_*"), *(home / "bin" / name for name in ("postgres", "initdb", "psql"))]
     programs += [home / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver")]
@@ -82,10 +82,10 @@ def current_image_archive(path, tag=IMAGE, more_files=None, variables=()):
 class DatabaseCluster(Cluster):
     """With `disks`, each node has a file system of its own, which can fill up or lose its unsynced writes."""
 
-    def __init__(self, count=3, disks=False, is_current=False, **options):
+    def __init__(self, count=3, disks=False, is_current=False, version=18, **options):
         self.disks, self.away = disks, set()
         super().__init__(count, real=True, **options)
-        archive = current_image_archive(self[0].directory / "image.tar") if is_current else image_archive()
+        archive = current_image_archive(self[0].directory / "image.tar", version=version) if is_current else image_archive()
         self[0].cli("image", "import", archive)
 
     def new_node(self, **options):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Safety rules of a database replica that real faults hit too rarely. test_database.py runs them with Debian's Python."""
+"""Safety rules of a database replica that real faults hit too rarely. test_database.py runs them with the tools' Python."""
 
 import shutil
 import unittest
@@ -7,7 +7,8 @@ from types import SimpleNamespace
 from unittest import mock
 
 from replica import data, failover
-from replica.settings import DATA, VOLUME, overrides
+from replica.configuration import Configuration
+from replica.settings import DATA, VOLUME
 
 
 class Replica(unittest.TestCase):
@@ -48,13 +49,42 @@ class Replica(unittest.TestCase):
     def test_only_managed_settings_are_removed_from_those_of_alter_system(self):
         kept = b"# fsync = off\nwork_mem = '8MB'\nsynchronous_commit = 'remote_apply'\napp.archive_mode = '\xe4'\n"
         file = DATA / "postgresql.auto.conf"
-        self.assertEqual(overrides(is_synchronous=True, remove=True), set())
+        self.assertEqual(Configuration({}, True).overrides(remove=True), set())
         file.write_bytes(b"synchronous_standby_names = ''\n" + kept + b" Archive_Command 'true'\nfsync = 'off'\n")
-        self.assertNotIn("fsync", overrides(is_synchronous=False))
+        self.assertNotIn("fsync", Configuration({}, False).overrides())
         self.assertEqual(
-            overrides(is_synchronous=True, remove=True), {"synchronous_standby_names", "archive_command", "fsync"}
+            Configuration({}, True).overrides(remove=True), {"synchronous_standby_names", "archive_command", "fsync"}
         )
         self.assertEqual(file.read_bytes(), kept)
+
+    def test_the_command_wins_over_alter_system_and_that_over_the_files(self):
+        (DATA / "more").mkdir()
+        (DATA / "more/1.conf").write_text("Max_Connections 300 # tuned\nwal_level = logical\napp.text = 'it''s #1'\n")
+        (DATA / "postgresql.conf").write_text(
+            "max_connections = 50\n#max_wal_senders = 5\ninclude_dir 'more'\nfsync = off\nmax_worker_processes = 9\n"
+        )
+        (DATA / "postgresql.auto.conf").write_text("max_worker_processes = '16'\nmax_prepared_transactions = '7'\n")
+        configuration = Configuration({"max_prepared_transactions": "3", "wal_log_hints": "off"}, True)
+        parameters = configuration.parameters({})
+        expected = {"max_connections": "300", "wal_level": "logical", "max_wal_senders": "24", "fsync": "on"}
+        expected |= {"max_worker_processes": "16", "max_prepared_transactions": "3", "wal_log_hints": "on"}
+        self.assertEqual({name: parameters[name] for name in expected}, expected)
+        self.assertEqual(configuration.base()["app.text"], "it's #1")
+        self.assertEqual(set(configuration.rejected(parameters)), {"fsync", "wal_log_hints", "max_prepared_transactions"})
+
+    def test_a_write_of_the_standby_returns_its_own_revision(self):
+        store = mock.Mock()
+        for is_accepted, result in [(True, 8), (False, False)]:
+            store.act.return_value = is_accepted
+            self.assertIs(failover.Store.set_sync_state_value(store, '{"sync_standby": "replica2"}', 7), result)
+            store.act.assert_called_with("sync", revision=7, standby=2)
+
+    def test_the_overridden_methods_exist_in_patroni(self):
+        names = "process_sync_replication process_manual_failover_from_leader bootstrap while_not_sync_standby"
+        names += " fetch_node_status check_failsafe_topology call_failsafe_member update_failsafe run_cycle"
+        overridden = {name for name in vars(failover.Loop) if hasattr(failover.Loop.__base__, name)}
+        self.assertEqual({name for name in overridden if name[0] != "_"}, set(names.split()))
+        self.assertEqual(failover.Store.__abstractmethods__, set())
 
     def test_only_a_finished_rewind_keeps_its_files(self):
         self.assertTrue(data.rewriting(data.REWRITING.exists, success=True)())

@@ -226,7 +226,11 @@ class Loop(patroni.ha.Ha):
             self.repair()
         except (patroni.psycopg.Error, patroni.exceptions.PatroniException):
             self.link.report["state"] = "not responding"
-        self.link.report["findings"] = self.findings()[:FINDINGS_MAX]
+        before, self.link.report["findings"] = self.link.report.get("findings", []), self.findings()[:FINDINGS_MAX]
+        for finding in self.link.report["findings"]:
+            # PostgreSQL logs refused connections itself, and their number changes all the time.
+            if finding not in before and finding["kind"] != "connections":
+                log.warning("%s", finding["text"])
         news = (self.link.report["state"], self.link.report.get("patroni"), self.link.report["findings"])
         if news != self.published and now() - self.link.heard_at < 2:
             self.published = news

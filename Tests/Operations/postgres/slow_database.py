@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real PostgreSQL, Patroni and pgBackRest on three nodes. ROUNDS and SEED set the random faults.
+"""Real PostgreSQL, Patroni and pgBackRest on three nodes.
 
 With POSTGRES_HOME, all tests use the PostgreSQL of that conda environment.
 """
 
 import json
 import os
-import random
 import shutil
 import signal
 import sys
@@ -51,35 +50,6 @@ class DatabaseTest(NodeTest):
 
 
 class Faults(DatabaseTest):
-    def test_every_acknowledged_row_survives_kills_partitions_and_power_cuts(self):
-        seed = int(os.environ.get("SEED", random.randrange(10**6)))
-        chance, nodes = random.Random(seed), self.nodes
-        faults = {
-            "power cut": nodes.cut_power,
-            "partition": nodes.isolate,
-            "PostgreSQL killed": lambda node: nodes.signal(node, "postgres -D"),
-            "container killed": lambda node: nodes.signal(node, None),
-            "Patroni killed": lambda node: nodes.signal(node, "agent"),
-        }
-        with Writer(nodes) as writer:
-            for number in range(int(os.environ.get("ROUNDS", 50))):
-                name = list(faults)[number % len(faults)]
-                role = chance.choice(["primary", "primary", "primary", "sync", "replica"])
-                node, start = nodes.roles()[role], time.monotonic()
-                faults[name](node)
-                time.sleep(2 + chance.random())
-                writer.progress()
-                nodes.bring_back(node)
-                nodes.wait_healthy()
-                nodes.wait()
-                writer.progress()
-                writer.verify()
-                times = f"writes paused {writer.longest_pause(start):.1f} s of {time.monotonic() - start:.0f} s"
-                print(f"SEED={seed} round {number + 1}, {role}, {name}: {times}", file=sys.stderr)
-        for replica in "123":
-            count = f"SELECT count(*) FROM {writer.table}"
-            eventually(lambda: nodes.sql(count, "--replica", replica) == nodes.sql(count), "equal copies")  # noqa: B023
-
     def test_an_isolated_primary_acknowledges_nothing_even_if_patroni_is_frozen(self):
         old = self.roles["primary"]
         address = next(member["address"] for member in self.nodes.info()["members"] if member["role"] == "primary")

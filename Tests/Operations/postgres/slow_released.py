@@ -31,6 +31,13 @@ class Upgrade(NodeTest):
                 cluster.wait_healthy()
                 writer.progress()
             eventually(lambda: first.api("GET", "/v1/cluster")["feature_level"] == newest_level(first), "the level")
+
+            def has_new_tools():
+                view = cluster.wait()
+                rollout = first.api("GET", "/v1/apps/db")["rollout"]
+                return rollout["state"] == "succeeded" and not any("has_old_tools" in one for one in view["members"])
+
+            eventually(has_new_tools, "the new tools on every replica", within=240)
             primary = cluster.roles()["primary"]
             first.cli("database", "switchover", "db", "--yes")
             self.assertIsNot(cluster.roles()["primary"], primary)

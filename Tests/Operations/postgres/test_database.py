@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands and checks of databases on a simulated node. slow_database.py runs PostgreSQL."""
 
+import functools
 import json
 import tempfile
 from pathlib import Path
@@ -41,6 +42,8 @@ class Databases(NodeTest):
             ["--replicas", "10"],
             ["--set", "fsync"],
             ["--set", "synchronous_commit=off"],
+            ["--set", "wal_level=minimal"],
+            ["--set", "max_connections=5"],
             ["--user", ""],
         ):
             self.assertIn("hint:", self.create("nothing", *flags, code=2).stderr)
@@ -144,24 +147,32 @@ class Databases(NodeTest):
         self.one.cli("database", "rm", "kept-pg", "--volumes", "--yes", code=6)
 
     def test_the_safety_rules_of_a_replica(self):
-        env = {
-            "PYTHONPATH": str(CHECKOUT / "Sources/Python"),
-            "HIVEMIND_DATABASE_VOLUME": str(self.one.directory / "volume"),
-        }
-        run(
-            "/usr/bin/python3",
-            "-Bm",
-            "unittest",
-            "replica_cases",
-            "administration_cases",
-            "postgres.backup_cases",
-            cwd=Path(__file__).parents[1],
-            env=env,
-        )
+        for module in ("replica_cases", "administration_cases", "postgres.backup_cases"):
+            self.run_cases(module, HIVEMIND_DATABASE_VOLUME=str(self.one.directory / "volume"))
 
     def test_the_catalogs_of_released_backups_are_read(self):
-        env = {"PYTHONPATH": str(CHECKOUT / "Sources/Python"), "PATH": "/usr/bin:/bin"}
-        run("/usr/bin/python3", "-Bm", "unittest", "released_backup_cases", cwd=Path(__file__).parents[1], env=env)
+        self.run_cases("released_backup_cases")
+
+    def run_cases(self, module, **env):
+        """Runs unit tests with the Python, Patroni and pgBackRest of a replica."""
+        root = self.tools()
+        start = f"{root}/lib/ld.so --library-path {root}/lib --argv0 {root}/bin/python3 {root}/lib"
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name in ("python3", "pgbackrest", "openssl"):
+            (programs / name).write_text(f'#!/bin/sh\nexec {start}/{name} "$@"\n')
+            (programs / name).chmod(0o755)
+        script = f"import sys, unittest; sys.path.append('.'); unittest.main(None, '{module}')"
+        run(programs / "python3", "-Bc", script, cwd=Path(__file__).parents[1], env={"PATH": f"{programs}:/usr/bin:/bin"} | env)
+
+    @classmethod
+    @functools.cache
+    def tools(cls):
+        """The directory `.hivemind` of the tools image."""
+        root = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        archive = run(CHECKOUT / "packaging/postgres-tools").stdout.strip()
+        run("sh", CHECKOUT / "Sources/Python/replica/assemble.sh", archive, root, "any", "test")
+        run("sh", "-c", "tar -xOf image.tar layer.tar | tar -x", cwd=root)
+        return root / ".hivemind"
 
     def test_a_failed_backup_reports_the_cause_from_the_warning(self):
         output = (
@@ -175,11 +186,9 @@ class Databases(NodeTest):
     def test_the_tools_run_without_any_other_file(self):
         package = CHECKOUT / "Sources/Python/replica"
         embedded = (CHECKOUT / "Sources/Daemon/Data/Databases/CReplica/replica.c").read_text()
-        for source in package.glob("*.py"):
+        for source in [*package.glob("*.py"), *package.glob("*.sh")]:
             self.assertIn(f'/Python/replica/{source.name}"', embedded)
-        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        run("/usr/bin/python3", "-IB", package / "assemble.py", root / "image.tar")
-        run("sh", "-c", "tar -xOf image.tar layer.tar | tar -x", cwd=root)
+        root = self.tools().parent
         loader = ["chroot", root, "/.hivemind/lib/ld.so", "--library-path", "/.hivemind/lib"]
         run(
             *loader,

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Testing
+
+@testable import DatabasePlan
+@testable import FeatureAPI
+
+@Suite struct DatabaseHealthTests {
+    /// A primary and its synchronous standby, which both report the findings.
+    static func plan(_ findings: [ReplicaHeartbeat.Finding], standbyTools: String? = "new") -> RolePlan {
+        var state = DatabaseState(id: "x", app: "db", service: "db", synchronous: true)
+        (state.holder, state.standby, state.timeline) = (1, 2, 1)
+        let members = DatabaseTests.replicas(on: ["a", "b"]).map { replica in
+            let isPrimary = replica.number == 1
+            var report = ReplicaHeartbeat.Report(epoch: 0, state: isPrimary ? "primary" : "streaming", responsive: true)
+            (report.tools, report.findings) = (isPrimary ? "new" : standbyTools, findings)
+            return RolePlan.Member(replica: replica, report: report, isSilent: false, idleMilliseconds: 0)
+        }
+        return RolePlan(state: state, members: members)
+    }
+
+    static func view(_ plan: RolePlan) -> DatabaseView {
+        var view = DatabaseView(
+            ServiceSpec(name: "db", image: "postgres", replicas: 2), of: ObjectKey(namespace: "default", name: "db"))
+        view.members = [1, 2].map { DatabaseView.Member(name: "db.\($0)", replica: $0, volume: "data-\($0)") }
+        plan.describe(in: &view)
+        return view
+    }
+
+    @Test(arguments: ["commits", "connections", "unknown"])
+    func `a broken promise degrades a database whose replicas all serve`(kind: String) {
+        let view = Self.view(Self.plan([.init(kind: kind, text: "the cause")]))
+        #expect(view.status == .degraded && view.isComplete)
+        #expect(view.problems.map { $0.message.hasSuffix("the cause") } == [true])
+    }
+
+    @Test func `a failing archive degrades only a database with backups`() {
+        let plan = Self.plan([.init(kind: "archive", text: "WAL cannot be archived")])
+        #expect(Self.view(plan).status == .healthy)
+        var state = plan.state
+        state.backup = try? JSON.decode(DatabaseBackupRule.self, from: .init(Self.rule.utf8))
+        let view = Self.view(RolePlan(state: state, members: plan.members))
+        #expect(view.status == .degraded && view.problems.first?.message == "backups fail: WAL cannot be archived")
+    }
+
+    @Test func `a pending setting is named once with its replicas, and an unknown kind is ignored`() {
+        let view = Self.view(Self.plan([.init(kind: "pending", text: "x is pending"), .init(kind: "later", text: "y")]))
+        #expect(view.status == .healthy && view.problems.allSatisfy(\.isAboutDatabaseSetting))
+        #expect(view.problems.map(\.message) == ["x is pending (`db.1`, `db.2`)"])
+    }
+
+    @Test func `a replica that names no tools has the old ones`() {
+        #expect(!Self.plan([]).hasOldReplicas)
+        let plan = Self.plan([], standbyTools: nil)
+        #expect(plan.hasOldReplicas && Self.view(plan).members.map(\.hasOldTools) == [nil, true])
+    }
+
+    @Test(arguments: [["-c", "wal_level=minimal"], ["--hot-standby=off"], ["-N5"], ["-p", "5433"], ["-c", "archive_mode=on"]])
+    func `a deploy rejects a harmful setting unless the database runs with it`(words: [String]) throws {
+        let command = ["postgres", "-c", "max_connections=20", "-c", "listen_addresses=*"]
+        try DatabaseSettings.check(command, present: nil)
+        #expect(throws: Problem.self) { try DatabaseSettings.check(command + words, present: command) }
+        try DatabaseSettings.check(command + words, present: words)
+    }
+}
