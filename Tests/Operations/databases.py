@@ -185,9 +185,9 @@ class DatabaseCluster(Cluster):
             node.wait_ready()
         self.away -= set(nodes)
 
-    def signal(self, node, word, number=signal.SIGKILL):
+    def signal(self, node, word, number=signal.SIGKILL, name="db"):
         """Signals the child of a replica's supervisor whose command has this word, or with None the supervisor."""
-        task = next(member["task"] for member in self.info()["members"] if member["node"] == node.name)
+        task = next(member["task"] for member in self.info(name)["members"] if member["node"] == node.name)
         process = node.api("GET", f"/v1/tasks/{task}")["pid"]
         if word:
             children = run("ps", "-ww", "-o", "pid=,args=", "--ppid", process).stdout.splitlines()

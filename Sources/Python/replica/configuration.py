@@ -98,7 +98,7 @@ class Configuration:
         self.command, self.is_synchronous = command, is_synchronous
         self.custom_file = command.get("config_file")
         self.given = self.accepted(command)
-        if self.custom_file and "data_directory" in read(Path(self.custom_file)):
+        if self.custom_file and Path(read(Path(self.custom_file)).get("data_directory", DATA)) != DATA:
             raise Fault(f"the parameter data_directory is managed by Hivemind; remove it from {self.custom_file}")
 
     def accepted(self, values: Values) -> Values:

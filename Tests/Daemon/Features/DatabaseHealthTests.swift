@@ -38,7 +38,8 @@ import Testing
         let plan = Self.plan([.init(kind: "archive", text: "WAL cannot be archived")])
         #expect(Self.view(plan).status == .healthy)
         var state = plan.state
-        state.backup = try? JSON.decode(DatabaseBackupRule.self, from: .init(Self.rule.utf8))
+        let repository = DatabaseRepository(url: "s3://backups", bucket: BucketAccess(credentials: "keys"), authority: nil)
+        state.backup = DatabaseBackupRule(repository: repository, everySeconds: 3_600, keep: 1)
         let view = Self.view(RolePlan(state: state, members: plan.members))
         #expect(view.status == .degraded && view.problems.first?.message == "backups fail: WAL cannot be archived")
     }

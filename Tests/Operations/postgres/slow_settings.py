@@ -71,7 +71,10 @@ class Settings(NodeTest):
         self.expect("files", wal_level="logical", track_commit_timestamp="on")
         self.up("files", command="postgres -c config_file=/own.conf", **options)
         self.expect("files", wal_level="replica", max_worker_processes="12")
-        self.nodes.signal(self.node, "postgres -D")
+        # Crash recovery needs the name too.
+        started = self.nodes.sql("SELECT pg_postmaster_start_time()", "--replica", "1", name="files")
+        self.nodes.signal(self.node, "postgres -D", name="files")
+        eventually(lambda: self.nodes.sql("SELECT pg_postmaster_start_time()", "--replica", "1", name="files") != started)
         self.nodes.wait(name="files")
 
     def test_settings_without_effect_are_named_and_leave_the_database_healthy(self):

@@ -151,14 +151,14 @@ class Databases(NodeTest):
             self.run_cases(module, HIVEMIND_DATABASE_VOLUME=str(self.one.directory / "volume"))
 
     def test_the_catalogs_of_released_backups_are_read(self):
-        self.run_cases("released_backup_cases")
+        self.run_cases("released_backup_cases", PGBACKREST_ALLOW_ROOT="y")
 
     def run_cases(self, module, **env):
         """Runs unit tests with the Python, Patroni and pgBackRest of a replica."""
         root = self.tools()
         start = f"{root}/lib/ld.so --library-path {root}/lib --argv0 {root}/bin/python3 {root}/lib"
         programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        for name in ("python3", "pgbackrest", "openssl"):
+        for name in ("python3", "pgbackrest"):
             (programs / name).write_text(f'#!/bin/sh\nexec {start}/{name} "$@"\n')
             (programs / name).chmod(0o755)
         script = f"import sys, unittest; sys.path.append('.'); unittest.main(None, '{module}')"
