@@ -70,7 +70,9 @@ class Replica(unittest.TestCase):
         expected |= {"max_worker_processes": "16", "max_prepared_transactions": "3", "wal_log_hints": "on"}
         self.assertEqual({name: parameters[name] for name in expected}, expected)
         self.assertEqual(configuration.base()["app.text"], "it's #1")
-        self.assertEqual(set(configuration.rejected(parameters)), {"fsync", "wal_log_hints", "max_prepared_transactions"})
+        self.assertEqual(
+            set(configuration.rejected(parameters)), {"fsync", "wal_log_hints", "max_prepared_transactions"}
+        )
 
     def test_a_write_of_the_standby_returns_its_own_revision(self):
         store = mock.Mock()

@@ -38,14 +38,16 @@ import Testing
         let plan = Self.plan([.init(kind: "archive", text: "WAL cannot be archived")])
         #expect(Self.view(plan).status == .healthy)
         var state = plan.state
-        let repository = DatabaseRepository(url: "s3://backups", bucket: BucketAccess(credentials: "keys"), authority: nil)
+        let repository = DatabaseRepository(
+            url: "s3://backups", bucket: BucketAccess(credentials: "keys"), authority: nil)
         state.backup = DatabaseBackupRule(repository: repository, everySeconds: 3_600, keep: 1)
         let view = Self.view(RolePlan(state: state, members: plan.members))
         #expect(view.status == .degraded && view.problems.first?.message == "backups fail: WAL cannot be archived")
     }
 
     @Test func `a pending setting is named once with its replicas, and an unknown kind is ignored`() {
-        let view = Self.view(Self.plan([.init(kind: "pending", text: "x is pending"), .init(kind: "later", text: "y")]))
+        let view = Self.view(
+            Self.plan([.init(kind: "pending", text: "x is pending"), .init(kind: "later", text: "y")]))
         #expect(view.status == .healthy && view.problems.allSatisfy(\.isAboutDatabaseSetting))
         #expect(view.problems.map(\.message) == ["x is pending (`db.1`, `db.2`)"])
     }
@@ -56,7 +58,9 @@ import Testing
         #expect(plan.hasOldReplicas && Self.view(plan).members.map(\.hasOldTools) == [nil, true])
     }
 
-    @Test(arguments: [["-c", "wal_level=minimal"], ["--hot-standby=off"], ["-N5"], ["-p", "5433"], ["-c", "archive_mode=on"]])
+    @Test(arguments: [
+        ["-c", "wal_level=minimal"], ["--hot-standby=off"], ["-N5"], ["-p", "5433"], ["-c", "archive_mode=on"],
+    ])
     func `a deploy rejects a harmful setting unless the database runs with it`(words: [String]) throws {
         let command = ["postgres", "-c", "max_connections=20", "-c", "listen_addresses=*"]
         try DatabaseSettings.check(command, present: nil)

@@ -29,7 +29,9 @@ class Settings(NodeTest):
         for replica in "12":
 
             def look(replica=replica):
-                self.assertEqual(self.nodes.sql(query, "--replica", replica, name=name).split("\n"), [*settings.values()])
+                self.assertEqual(
+                    self.nodes.sql(query, "--replica", replica, name=name).split("\n"), [*settings.values()]
+                )
                 return True
 
             eventually(look, f"the settings on replica {replica}")
@@ -74,7 +76,9 @@ class Settings(NodeTest):
         # Crash recovery needs the name too.
         started = self.nodes.sql("SELECT pg_postmaster_start_time()", "--replica", "1", name="files")
         self.nodes.signal(self.node, "postgres -D", name="files")
-        eventually(lambda: self.nodes.sql("SELECT pg_postmaster_start_time()", "--replica", "1", name="files") != started)
+        eventually(
+            lambda: self.nodes.sql("SELECT pg_postmaster_start_time()", "--replica", "1", name="files") != started
+        )
         self.nodes.wait(name="files")
 
     def test_settings_without_effect_are_named_and_leave_the_database_healthy(self):

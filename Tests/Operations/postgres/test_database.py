@@ -162,7 +162,13 @@ class Databases(NodeTest):
             (programs / name).write_text(f'#!/bin/sh\nexec {start}/{name} "$@"\n')
             (programs / name).chmod(0o755)
         script = f"import sys, unittest; sys.path.append('.'); unittest.main(None, '{module}')"
-        run(programs / "python3", "-Bc", script, cwd=Path(__file__).parents[1], env={"PATH": f"{programs}:/usr/bin:/bin"} | env)
+        run(
+            programs / "python3",
+            "-Bc",
+            script,
+            cwd=Path(__file__).parents[1],
+            env={"PATH": f"{programs}:/usr/bin:/bin"} | env,
+        )
 
     @classmethod
     @functools.cache
