@@ -161,7 +161,7 @@ class Databases(NodeTest):
         for name in ("python3", "pgbackrest"):
             (programs / name).write_text(f'#!/bin/sh\nexec {start}/{name} "$@"\n')
             (programs / name).chmod(0o755)
-        script = f"import sys, unittest; sys.path.append('.'); unittest.main(None, '{module}')"
+        script = f"import sys, unittest; sys.path.append('.'); unittest.main(None, argv=['', '{module}'])"
         run(
             programs / "python3",
             "-Bc",
