@@ -149,8 +149,10 @@ def fill(link: Link, given: dict[str, str], home: Path) -> None:
     finally:
         stop()
         SETTINGS.unlink()
-    file_path = home / "postgresql.conf"
-    write_atomically(file_path, file_path.read_bytes().replace(INCLUDE.encode(), b"\n"))
+    for path in (home / "postgresql.conf", home / "postgresql.auto.conf"):
+        # The files that scripts have put beside the data move with it.
+        text = path.read_bytes().replace(f"'{home}/".encode(), f"'{DATA}/".encode())
+        write_atomically(path, text.replace(INCLUDE.encode(), b"\n"))
 
 
 def shell() -> str:

@@ -62,7 +62,7 @@ class Upkeep:
             os.kill(os.getpid(), signal.SIGTERM)
         if not self.is_serving:
             self.link.report.pop("notices", None)
-            return
+            return self.disconnect()
         try:
             self.connection = self.connection or connect(application_name="hivemind")
             with self.connection.cursor() as cursor:

@@ -178,6 +178,8 @@ import Testing
         for _ in 0..<15 { scene.hear(1, "primary") }
         #expect(scene.released == 0 && scene.state.switchoverTo == nil)
         #expect(scene.step(with: Scene.old) == .deploy(Scene.new))
+        scene.state.upgrade?.redeployedAt = Scene.start
+        #expect(scene.step(with: Scene.old, after: 60_000) == nil)
     }
 
     @Test func `deploys of images that cannot run the data are rejected`() throws {
@@ -207,6 +209,10 @@ import Testing
         var deleted = scene
         try scene.ask(undo, running: Scene.new)
         #expect(scene.state.upgrade?.replica == 2 && scene.step(with: Scene.new) == .deploy(Scene.old))
+        scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
+        #expect(throws: Problem.self, "the undo still needs it") {
+            try scene.ask(DatabaseUpgradeRequest(deleteOld: true))
+        }
         try deleted.ask(DatabaseUpgradeRequest(deleteOld: true), running: Scene.new)
         #expect(deleted.state.deletedOldData == kept[0])
         #expect(throws: Problem.self) { try deleted.ask(undo, running: Scene.new) }

@@ -33,7 +33,7 @@ import Testing
             try await server.expect([("PUT", "/v1/databases/db", "{}", 201)])
             for body in [#"{"image":"postgres:18"}"#, #"{"undo":true}"#, #"{"delete_old":true}"#] {
                 let answer = try await server.request(
-                    "POST", "/v1/databases/db/upgrade", body: body, headers: [CallerLimits.header: "without=secret"])
+                    "POST", "/v1/databases/db/upgrade", headers: [CallerLimits.header: "without=secret"], body: body)
                 #expect(answer.status == 403, "\(answer.text)")
             }
         }

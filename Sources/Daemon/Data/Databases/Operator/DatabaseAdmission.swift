@@ -282,6 +282,7 @@ struct DatabaseAdmission: ServiceOperator {
             var state: DatabaseState = DatabaseState(
                 id: newID(), app: app.key.name, service: spec.name, synchronous: DatabaseService.isSynchronous(spec))
             state.ownsPassword = password != nil && (!hasPassword || stored?.state.ownsPassword == true)
+            state.ownsAppSecret = stored?.state.ownsAppSecret
             if let stored, !isNew {
                 state = stored.state
                 (state.app, state.service) = (app.key.name, spec.name)

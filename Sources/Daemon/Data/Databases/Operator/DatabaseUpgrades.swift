@@ -79,6 +79,8 @@ struct DatabaseUpgrades: Sendable {
             do {
                 guard case .deploy(let image) = step else { return try await startJob(stored, database) }
                 try await deploy(image, stored, database)
+                guard stored.state.upgrade?.progress.phase != .switching else { return }
+                try await change(stored) { $0.upgrade?.redeployedAt = Clock.now() }
             } catch let problem as Problem
                 where ![.noLeader, .timeout, .busy, .preconditionFailed].contains(problem.code)
             {

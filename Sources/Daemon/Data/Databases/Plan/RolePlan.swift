@@ -127,6 +127,10 @@ package struct RolePlan: Sendable {
         if members.allSatisfy(\.replica.isSurplus) { return true }
         // The previous image cannot run the data of an upgrade, so there is nothing to hand over.
         if member.replica.isOutdated, state.isUnfit(member.replica.image) { return true }
+        // A lone replica that has rejected a new image goes back without waiting for a failover.
+        let isGoingBack: Bool =
+            member.replica.image != state.servedImage && member.replica.wantedImage == state.servedImage
+        if member.replica.isOutdated, isGoingBack, members.count == 1 { return true }
         // A new release may be the repair, but it must not interrupt a failover.
         let isFailingOver: Bool = primary == nil && state.timeline > 0 && member.idleMilliseconds < 60_000
         if member.replica.isOutdated, member.isBroken, !isFailingOver { return true }

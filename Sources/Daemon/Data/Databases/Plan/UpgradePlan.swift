@@ -33,6 +33,8 @@ package struct Upgrade: Hashable, Codable, Sendable {
     /// The job of the previous upgrade, until the operator has removed it.
     package var earlierJob: String?
     package var systemId: String?
+    /// When the operator last deployed the image again after a rollback.
+    package var redeployedAt: Timestamp?
     /// For an undo: the data that comes back.
     package var undoes: OldData?
 }
@@ -103,6 +105,8 @@ package enum UpgradeStep: Hashable, Sendable {
             if let job = upgrade.job { return .removeJob(job) }
             // A rollout that fails for another reason, such as another service, goes back to the previous image.
             guard let image = facts.image, state.isUnfit(image.digest), !facts.isRollingOut else { return nil }
+            // Each deploy restarts the replicas, and may fail in the same way.
+            if let last = upgrade.redeployedAt, now - last < patienceMilliseconds { return nil }
             return state.fittingImage.map(UpgradeStep.deploy)
         }
     }
@@ -161,7 +165,7 @@ extension DatabaseState {
             }
             if request.undo == true, running.phase == .starting { return goBack("it was cancelled") }
         }
-        try checkNoUpgrade(view.name)
+        try checkNoUpgrade(view.name, isStrict: true)
         if let job, job.running {
             throw Problem(
                 .conflict, "a \(job.kind.rawValue) of database `\(view.name)` is in progress",
@@ -219,8 +223,10 @@ extension DatabaseState {
     }
 
     /// An undo that waits for its replicas holds up nothing, because a restore may be the only way out.
-    package func checkNoUpgrade(_ name: String) throws(Problem) {
-        guard let running = upgrade?.progress, running.isRunning, running.kind != .undo || running.phase != .starting
+    /// - Parameter isStrict: that undo counts too.
+    package func checkNoUpgrade(_ name: String, isStrict: Bool = false) throws(Problem) {
+        guard let running = upgrade?.progress, running.isRunning,
+            isStrict || running.kind != .undo || running.phase != .starting
         else { return }
         throw Problem(
             .conflict, "an upgrade of database `\(name)` is in progress",
