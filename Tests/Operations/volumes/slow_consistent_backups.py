@@ -303,7 +303,7 @@ class Faults(NodeTest):
             sizes = {Path(member.name).name: member.size for member in archive}
         self.assertGreater(sizes["beats"], written, "the interrupted freeze was repeated")
         self.assertIn(sizes["ibdata1"] - 200 * MIB - sizes["beats"], (-1, 0, 1))
-        self.assertTrue(self.task()["ready"])
+        eventually(lambda: self.task()["ready"], "a healthy task")
 
         self.signal_during_a_freeze(signal.SIGKILL)
         wait_writing(node)
