@@ -180,6 +180,14 @@ import Testing
         #expect(Self.writes(volume) == [nil])
     }
 
+    @Test func `replaced data is backed up without waiting for the schedule`() {
+        var volume = Self.volume()
+        volume.newest = nil
+        #expect(Self.writes(volume) == [Self.time(40)])
+        volume.rules[0].nextAt = Self.time(40)
+        #expect(Self.writes(volume).isEmpty)
+    }
+
     @Test func `lost data keeps its rule, gets no backup and fails a run`() {
         var volume = Self.volume(next: nil)
         volume.isLost = true

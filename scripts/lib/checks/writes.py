@@ -13,8 +13,12 @@ DECIDING_ENUMS = {
     "Command.swift": ("Change",),
     "ChangeImpact.swift": ("Deployment", "Access", "Start", "Operation", "Growth"),
 }
-# Its `default` applies a new command in a savepoint, which is the safe choice.
-SAFE_DEFAULTS = ("var mayUndo: Bool {",)
+SAFE_DEFAULTS = (
+    # Its `default` applies a new command in a savepoint, which is the safe choice.
+    "var mayUndo: Bool {",
+    # A user's request with a new command also writes an audit record, which starts the backup.
+    "static func matters(_ change: Change) -> Bool {",
+)
 # Code that serves requests may propose, or act as a duty, only here. `NodeBackend` runs the guards. The others write
 # data that no caller chooses, or clean up.
 DUTIES_IN_REQUESTS = (

@@ -109,7 +109,7 @@ struct VolumeRestore: AsyncParsableCommand {
             let kind: String = other.dataId.map { "other data (ID \($0))" } ?? "unknown data, without an ID,"
             terminal.note(
                 "warning: `\(other.place.printable)` also holds backups of \(kind) under this name; the newest is "
-                    + "from \(other.at)\nhint: to restore that one: hivemind volume restore \(name) --from "
+                    + "from \(other.at)\nhint: to restore that backup: hivemind volume restore \(name) --from "
                     + "\(other.path.printable) --stop")
         }
     }

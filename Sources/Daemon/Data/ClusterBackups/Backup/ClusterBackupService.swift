@@ -146,9 +146,10 @@ package struct ClusterBackupService: Sendable {
     }
 
     private func claim(_ claim: TargetClaim) async throws -> TargetClaim.Result {
-        if backend.core.consensus.status.isLeader { return try await claim.carryOut(backend) }
         let member = backend.core.consensus.status.leader
-        guard let leader = try await backend.state.read({ try $0.nodes() }).first(where: { $0.member == member }),
+        let found: NodeRow? = try await backend.state.read { try $0.nodes().first { $0.member == member } }
+        if found?.id == backend.identity.id { return try await claim.carryOut(backend) }
+        guard let leader = found,
             let result = try await backend.calls.ask(
                 ClusterBackupCall.claimBackupTarget(claim), of: leader, deadline: .seconds(150), isLong: true
             ).claim

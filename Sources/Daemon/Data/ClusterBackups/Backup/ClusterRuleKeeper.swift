@@ -23,12 +23,7 @@ struct ClusterRuleKeeper: Controller {
     func allKeys(in state: StateView) throws -> [WholeCluster] { try BackupSetup.keys(state) }
 
     func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
-        let changesApps: Bool = touched.changes.contains { change in
-            switch change {
-            case .putApp, .endRollout, .deleteApp, .removeApp: true
-            default: false
-            }
-        }
+        let changesApps: Bool = touched.changes.contains(where: StateBackupPlan.matters)
         let isRelevant: Bool =
             changesApps || !touched.volumes.isEmpty || touched.nodes || BackupSetup.isTouched(by: touched)
             || !touched.keys(ClusterBackupRule.exclusions).isEmpty || !touched.keys(DatabaseState.records).isEmpty

@@ -49,6 +49,10 @@ struct ProtectedVolume: Sendable {
         if let requestedAt, old?.lastAt.map({ $0 < requestedAt }) ?? true {
             guard old?.nextAt != requestedAt || old?.rule != wanted else { return removals }
             due = requestedAt
+        } else if let old, let oldNext = old.nextAt, let last = old.lastAt, newest == nil, old.failure == nil {
+            // An import or a restore has replaced the data, so the earlier backups no longer protect it.
+            due = min(oldNext, max(now, last + Self.firstDelayMilliseconds))
+            guard old.rule != wanted || due < oldNext else { return removals }
         } else if let old, let oldNext = old.nextAt {
             guard old.rule != wanted else { return removals }
             due = old.lastAt == nil ? min(oldNext, next) : next

@@ -1,5 +1,5 @@
-package import Model
 // SPDX-License-Identifier: Apache-2.0
+package import Model
 internal import Orchestrator
 package import Store
 
