@@ -1,18 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Volumes whose data is missing or replaced, and the backups of each body of data."""
+"""Volumes whose data is missing or replaced, the backups of each body of data, and what a loss would cost."""
 
 import shutil
 from pathlib import Path
 
-from nodes import Node, NodeTest, eventually
+from nodes import Network, NodeTest, eventually, image_archive
 from projects import RARELY, Project
 from standbys import files
+
+IMAGE = "hivemind/hello:1.0"
 
 
 class Identity(NodeTest):
     @classmethod
     def setUpClass(cls):
-        cls.one = cls.enterClassContext(Node("--min-healthy", "0s"))
+        cls.net = cls.enterClassContext(Network())
+        cls.one = cls.net.node("--min-healthy", "0s").start()
+        cls.one.cli("image", "import", image_archive())
 
     def volume(self, name):
         return self.one.api("GET", f"/v1/volumes/{name}")
@@ -53,7 +57,7 @@ class Identity(NodeTest):
         self.assertEqual(((root / "row").read_text(), self.volume("orders")["data_id"]), ("42", data))
 
     def test_a_declared_schedule_waits_for_the_restore_of_a_deleted_volume(self):
-        shop = Project(self.one, "shop", volumes=["data:/data"])
+        shop = Project(self.one, "shop", IMAGE, volumes=["data:/data"], stop_signal="SIGKILL")
         target, root = shop.directory("backups"), files(self.one, "shop-data")
         shop.file["volumes"]["data"]["x-hivemind"] = {"backup": {"schedule": RARELY, "to": target}}
         shop.up()
@@ -70,3 +74,30 @@ class Identity(NodeTest):
         self.one.cli("volume", "restore", "shop-data", "--from", "latest", "--stop", "--yes")
         self.assertEqual((root / "row").read_text(), "42")
         eventually(next_time, "the schedule to continue")
+
+    def test_the_risk_of_a_volume_shrinks_with_a_backup(self):
+        node = self.one
+        node.cli("deploy", "notes", "--image", IMAGE, "--volume", "notes:/data")
+        node.cli("deploy", "notes", "--image", IMAGE, "--volume", "theirs:/data", "-n", "team")
+
+        def risks(*flags):
+            return {risk["name"]: risk for risk in node.json("cluster", "risks", *flags)["items"]}
+
+        found = [risk for name, risk in risks().items() if name in ("notes", "theirs")]
+        self.assertEqual(
+            [(risk["kind"], risk["namespace"], risk["name"], risk["if_all_die"]["amount"]) for risk in found],
+            [("volume", "default", "notes", "everything"), ("volume", "team", "theirs", "everything")],
+        )
+        self.assertIn("hivemind cluster backup --to", found[0]["hint"])
+        self.assertRegex(node.cli("doctor", code=1).stdout, "no backup of .*volume `notes`, .*volume `team/theirs`")
+        team = node.json("cluster", "risks", "-n", "team")
+        volumes = [risk["name"] for risk in team["items"] if risk["kind"] == "volume"]
+        self.assertEqual((volumes, team.get("state")), (["theirs"], None))
+
+        (target := node.directory / "backups").mkdir()
+        node.cli("volume", "backup", "notes", "--to", target)
+        risk = risks("-n", "default")["notes"]
+        self.assertEqual(risk["if_node_dies"]["amount"], "uncertain")
+        self.assertIn(str(target), risk["risk"])
+        warning = node.cli("node", "remove", risk["node"], "--dry-run", code=None).stderr
+        self.assertIn("volume restore notes --from latest", warning)
