@@ -31,6 +31,10 @@ import Testing
             #expect(try await volumes.inspect(key) == nil)
             #expect(rename(away, data) == 0)
             #expect(try await volumes.inspect(key)?.label == old)
+            // The file system usually gives the new directory the inode number of the deleted one.
+            try FileManager.default.removeItem(atPath: data)
+            try makeDirectory(data)
+            #expect(try await volumes.inspect(key) == nil)
         }
     }
 
