@@ -10,6 +10,8 @@ internal import VolumeDelta
 /// Decides which containers of this node are frozen: for a copy, or because their volume's lease has expired.
 actor NodeFence {
     static let freezeLimit: Duration = .seconds(10)
+    /// The watchdog reads its orders well within this time.
+    private static let settleMilliseconds: Int64 = 30_000
     static let expired: Reason = Reason(
         .waiting,
         "this node has no lease from a quorum or the standby node, so the apps are suspended to prevent a split brain",
@@ -34,6 +36,7 @@ actor NodeFence {
     private var watched: Set<TaskID> = []
     private var suspended: Set<TaskID> = []
     private var hasOrders: Bool
+    private var orderedAt: Int64 = 0
 
     init(node: NodeID, state: StateMachine, cache: RecordCache, runtime: any Runtime, store: CopyStore, log: Logger) {
         let real: ContainerdRuntime? = runtime as? ContainerdRuntime
@@ -49,6 +52,9 @@ actor NodeFence {
     }
 
     nonisolated var hasProcesses: Bool { runtime != nil }
+
+    /// Whether `refresh` and `release` have nothing to do until there is a standby or another freeze.
+    var isIdle: Bool { runtime == nil || watched.isEmpty && !hasOrders }
 
     func renew(_ ids: [String], askedAt: Int64) { for id in ids { book.renew(id, askedAt: askedAt) } }
 
@@ -83,8 +89,9 @@ actor NodeFence {
     func release() async throws {
         guard let runtime, !watched.isEmpty else { return }
         let freezers: [Freezer] = Freezer.all(in: roots).filter { watched.contains($0.task) }
-        // A task stays watched until its container is gone: the watchdog may not have read its last orders yet.
-        watched = Set(freezers.map(\.task)).union(leased.keys)
+        // A running task stays watched for a while: the watchdog may not have read its last orders yet.
+        let isSettled: Bool = !hasOrders && Clock.monotonic() - orderedAt > Self.settleMilliseconds
+        watched = Set(freezers.filter { !isSettled || $0.state != .thawed }.map(\.task)).union(leased.keys)
         func isDue(_ one: Freezer) -> Bool { copying[one.container] == nil && mayRun(one.task) && one.state != .thawed }
         for freezer in freezers where isDue(freezer) {
             let row: TaskRow? = try await state.read { try $0.task(freezer.task) }
@@ -111,7 +118,7 @@ actor NodeFence {
             thaws: copying.map { .init(container: $0.key, at: $0.value) })
         try store.create()
         try Watchdog.send(orders, through: "\(store.path)/watchdog")
-        hasOrders = isNeeded
+        (hasOrders, orderedAt) = (isNeeded, Clock.monotonic())
     }
 
     /// See `VolumeFreezing`. A task is frozen for one copy at a time.

@@ -95,26 +95,42 @@ package final class StandbyService: Service {
     package func run() async throws {
         let keeper: CopyKeeper = CopyKeeper(host: host, backend: backend)
         await Authority.duty("standbys").performUntilShutdown { [self] in
-            // Most clusters have no standby, and pay for one query a second.
-            while !host.store.exists, (try? await host.state.read { try $0.volumesWithStandbys().isEmpty }) ?? true {
-                do { try await Task.sleep(for: .seconds(1)) } catch { return }
-            }
-            // Separate loops, so that nothing delays a lease.
-            await withDiscardingTaskGroup { group in
-                group.addTask { await self.every(1000) { try await self.renewByQuorum() } }
-                group.addTask { await self.every(2000) { try await self.renewByStandbys() } }
-                group.addTask {
-                    await self.every(500) {
-                        try await self.host.fence.refresh()
-                        try await self.host.fence.release()
-                    }
-                }
-                group.addTask { await self.every(500) { if self.isConfirmed { try await keeper.advance() } } }
-                await every(5000) { if isConfirmed { try await deleteIndexes() } }
+            while !Task.isCancelled {
+                // Most clusters have no standby, and pay for one query a second.
+                if await hasWork() { await maintain(keeper) }
+                try? await Task.sleep(for: .seconds(1))
             }
         }
         for session in senders.withLock({ Array($0.values) }) { await session.close() }
         await keeper.stop()
+    }
+
+    /// An error counts as work, so that the loops report it.
+    private func hasWork() async -> Bool {
+        guard await host.fence.isIdle else { return true }
+        do {
+            return try await !host.state.read { try $0.volumesWithStandbys().isEmpty }
+                || !host.store.ids(.copies).isEmpty || !host.store.ids(.indexes).isEmpty
+        } catch { return true }
+    }
+
+    /// Returns when no work is left.
+    private func maintain(_ keeper: CopyKeeper) async {
+        // Separate loops, so that nothing delays a lease.
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.every(1000) { try await self.renewByQuorum() } }
+            group.addTask { await self.every(2000) { try await self.renewByStandbys() } }
+            group.addTask {
+                await self.every(500) {
+                    try await self.host.fence.refresh()
+                    try await self.host.fence.release()
+                }
+            }
+            group.addTask { await self.every(500) { if self.isConfirmed { try await keeper.advance() } } }
+            group.addTask { await self.every(5000) { if self.isConfirmed { try await self.deleteIndexes() } } }
+            while !Task.isCancelled, await hasWork() { try? await Task.sleep(for: .seconds(5)) }
+            group.cancelAll()
+        }
     }
 
     private func every(_ milliseconds: Int, _ body: () async throws -> Void) async {
