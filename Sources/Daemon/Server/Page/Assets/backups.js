@@ -126,11 +126,13 @@ const restore = (volume, file) => askFirst({
 /** A part of the volume's view. */
 export function backups(volume) {
   const found = need(key(volume), () => get(at('volumes', volume, 'backups'), { namespace: volume.namespace, look: true, consistency: 'local' }).catch(error => { if (error.status !== 404) throw error; return { files: [] }; }), { every: 30_000 });
-  const { rule, files: known = [], reason, faults: silent = [], next_at: next, last_at: last } = found.value ?? {}, files = [...(made.get(key(volume)) ?? []).filter(file => !known.some(other => other.path === file.path)), ...known], now = underWay.get(key(volume)), canAct = may('operator') && !now;
+  const { rule: first, files: known = [], reason, faults: silent = [], next_at: next, last_at: last } = found.value ?? {}, files = [...(made.get(key(volume)) ?? []).filter(file => !known.some(other => other.path === file.path)), ...known], now = underWay.get(key(volume)), canAct = may('operator') && !now;
+  // Only `cluster backup` changes the cluster's schedule, which comes last.
+  const rule = first?.bucket?.cluster ? undefined : first;
   return h('section', { 'data-test': 'backups' }, h('header.split', h('h3', 'Backups'), canAct && h('div.tools', button(rule ? 'Edit schedule' : 'Schedule backups', { kind: 'quiet', 'data-test': 'schedule-backups', onclick: () => schedule(volume, rule) }), button('Back up now', { icon: 'save', 'data-test': 'back-up', onclick: () => backUp(volume, rule) }))),
     now && note('busy', h('p', { role: 'status' }, now)), refused(found.error), refused(faults.get(key(volume))), why(reason, 'bad'), silent.map(fault => why(fault)),
-    rule && facts([['Schedule', h('code', rule.schedule)], ['Destination', h('code', rule.directory)], next && ['Next backup', when(next)], last && ['Last backup', when(last)]]),
-    (found.value?.schedules ?? []).slice(1).map(other => [why(other.reason, 'bad'), facts([['Schedule', h('code', other.rule.schedule)], ['Destination', h('code', other.rule.directory)], other.next_at && ['Next backup', when(other.next_at)], other.last_at && ['Last backup', when(other.last_at)]])]),
+    first && facts([[rule ? 'Schedule' : 'Cluster schedule', h('code', first.schedule)], ['Destination', h('code', first.directory)], next && ['Next backup', when(next)], last && ['Last backup', when(last)]]),
+    (found.value?.schedules ?? []).slice(1).map(other => [why(other.reason, 'bad'), facts([[other.rule.bucket?.cluster ? 'Cluster schedule' : 'Schedule', h('code', other.rule.schedule)], ['Destination', h('code', other.rule.directory)], other.next_at && ['Next backup', when(other.next_at)], other.last_at && ['Last backup', when(other.last_at)]])]),
     files.length ? small(['Created', 'File', 'Size', ''], files.map(file => ({ key: file.path, cells: [when(file.at), [h('code', file.path), file.node && h('small', file.node)], bytes(file.bytes), canAct && button('Restore', { kind: 'quiet', 'data-test': 'restore', onclick: () => restore(volume, file) })] })), { label: 'Backups' })
       : found.value && h('p.dim', prose('No backups found. Store backups on another disk so that they survive a disk failure.')));
 }
