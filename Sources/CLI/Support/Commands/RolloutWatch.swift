@@ -146,7 +146,8 @@ package struct RolloutWatch: Sendable {
             do {
                 let view = try await client.call(AppAPI.get, app)
                 let count = view.value.replicas.running
-                progress.update([("", "\(app): \(view.value.status.rawValue), \(count) running")])
+                let delay: String = view.value.reason.map { "; \($0.message.printable)" } ?? ""
+                progress.update([("", "\(app): \(view.value.status.rawValue), \(count) running\(delay)")])
                 return nil
             } catch let error as CLIError where error.exit == .notFound {
                 return true
@@ -155,10 +156,10 @@ package struct RolloutWatch: Sendable {
     }
 
     /// What the app waits for, when that is known.
-    private func reason() async -> String? {
+    private func reason() async -> Reason? {
         do {
             let view = try await client.call(AppAPI.get, app)
-            return view.value.reason?.message.printable
+            return view.value.reason
         } catch {
             // The timeout is reported in any case, then without a reason.
             return nil
@@ -198,12 +199,15 @@ package struct RolloutWatch: Sendable {
                 }
             }
             guard terminal.elapsed() < deadline else {
+                let reason: Reason? = await reason()
+                let remedy: String? = reason?.code == .nodeLost ? reason?.hint?.printable : nil
                 throw CLIError(
                     .timeout,
                     "timed out after \(Format.duration(seconds: timeout.components.seconds)) waiting for `\(app)`"
-                        + (await reason().map { ": \($0)" } ?? ""),
-                    hint: "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its "
-                        + "progress")
+                        + (reason.map { ": \($0.message.printable)" } ?? ""),
+                    hint: remedy
+                        ?? "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its progress"
+                )
             }
             try await terminal.sleep(min(pause, max(.milliseconds(1), deadline - terminal.elapsed())))
             pause = min(pause * 3 / 2, .milliseconds(500))

@@ -28,6 +28,7 @@ extension NodeBackend {
                 guard let picture = try AppPicture(state, key) else { return nil }
                 var view = Views.app(picture, placement: try reasons.reason(for: picture, state))
                 view.warnings = try PlacementReasons.idle(picture, state)
+                view.reason = try Self.delayOfDeletion(of: key, in: state) ?? view.reason
                 let former = try state.formerNames(of: key)
                 if !former.isEmpty { view.formerNames = former }
                 return view
@@ -37,6 +38,18 @@ extension NodeBackend {
         let obstacles = networkRepair.obstacles
         if !view.ports.isEmpty, !obstacles.isEmpty { view.warnings = (view.warnings ?? []) + obstacles }
         return view
+    }
+
+    /// A deleted app stays until its tasks have ended, and a task with a volume ends only on its node.
+    static func delayOfDeletion(of key: ObjectKey, in state: StateView) throws -> Reason? {
+        guard try state.app(key)?.deleting == true else { return nil }
+        for node in try state.nodes() where node.liveness == .down {
+            guard try state.livingTasks(node: node.id).contains(where: { $0.app == key }) else { continue }
+            return Reason(
+                .nodeLost, "the deletion waits for node `\(node.name)`, which is down and has a task of the app",
+                hint: "start that node, or remove it if it is permanently lost: hivemind node remove \(node.name)")
+        }
+        return nil
     }
 
     /// Deploys a whole app without files; see `Deployer`.

@@ -53,7 +53,10 @@ extension Deployer {
         let caller: Caller? = try RequestContext.required()?.caller
         if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
         let (version, present): (UInt64?, [ServiceSpec]) = try await backend.state.read { view in
-            (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
+            if let delay = try NodeBackend.delayOfDeletion(of: key, in: view) {
+                throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", hint: delay.hint)
+            }
+            return (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
         }
         var request: PutAppRequest = sent
         request.services = try sent.services(of: key.name, over: present)
