@@ -4,7 +4,7 @@
 import shutil
 
 from nodes import PROGRAMS, NodeTest, eventually, released
-from projects import RARELY
+from projects import RARELY, Project
 from standbys import files
 from upgrades import LATEST_RELEASE
 
@@ -33,8 +33,46 @@ class Identity(NodeTest):
         [copy] = [item["name"] for item in node.api("GET", "/v1/volumes")["items"] if item.get("old_copy_of")]
         self.assertEqual((files(node, copy) / "row").read_text(), "other")
 
+    def test_latest_skips_the_backups_of_new_volumes_until_they_have_files(self):
+        node = self.network().node().start()
+        (target := node.directory / "backups").mkdir()
+
+        def create(*names):
+            node.discard("volume", "delete", "orders", "--yes")
+            node.cli("volume", "create", "orders")
+            for name in names:
+                (files(node, "orders") / name).touch()
+            node.cli("volume", "backup", "orders", "--to", target)
+
+        def restore():
+            done = node.cli("volume", "restore", "orders", "--from", "latest", "--yes")
+            self.assertIn("also holds backups of other data", done.stderr)
+            return [file.name for file in files(node, "orders").iterdir()]
+
+        create("first")
+        create()
+        create()
+        self.assertEqual(restore(), ["first"])
+        create("second")
+        self.assertEqual(restore(), ["second"])
+
+    def test_down_and_up_name_the_node_that_they_wait_for(self):
+        cluster = self.cluster(2, "--min-healthy", "0s")
+        first, home = cluster.nodes
+        home.cli("volume", "create", "shop-data")
+        shop = Project(first, "shop", volumes=["data:/data"])
+        shop.up()
+        home.kill()
+        eventually(lambda: volume(first, "shop-data").get("lost"))
+        for done in shop.cli("down", "--timeout", "2s", code=None), shop.up(code=7):
+            self.assertIn("node `node2`, which is down", done.stderr)
+            self.assertIn("hivemind node remove node2", done.stderr)
+        home.start()
+        eventually(lambda: first.http("GET", "/v1/apps/shop")[0] == 404, "the deletion")
+        shop.up()
+
     def test_a_volume_and_its_backups_get_an_id_in_an_upgrade(self):
-        node = self.node(programs=released(LATEST_RELEASE))
+        node = self.network().node(programs=released(LATEST_RELEASE)).start()
         (target := node.directory / "backups").mkdir()
         node.cli("volume", "create", "orders")
         (files(node, "orders") / "row").write_text("42")

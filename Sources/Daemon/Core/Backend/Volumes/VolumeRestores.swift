@@ -171,13 +171,13 @@ extension NodeBackend {
             if !others.isEmpty { source.others = others }
             return source
         }
-        let (data, isWaiting): (DataID?, Bool) = try await state.read { view in
-            let data: VolumeDataRow? = try view.volume(key)?.data
-            let isSuspended: Bool = try view.volumeBackups(of: key).contains { $0.nextAt == nil }
-            return (data?.id, data?.isFresh == true && isSuspended && request.test != true)
-        }
+        let (data, rules) = try await state.read { (try $0.volume(key)?.data, try $0.volumeBackups(of: key)) }
+        // A user who sets a schedule by hand has accepted the new data.
+        let isAccepted: Bool = rules.contains { $0.nextAt != nil && $0.rule.declared != true && !$0.rule.isOfCluster }
         let search = BackupSearch(
-            volume: key, node: node.name, ready: Set(ready.map(\.name)), data: data, isWaiting: isWaiting)
+            volume: key, node: node.name, ready: Set(ready.map(\.name)), data: data?.id,
+            isFresh: data?.isFresh == true && request.test != true,
+            isWaiting: !isAccepted && rules.contains { $0.nextAt == nil })
         if let id = request.dataId {
             let (file, use) = try await newestBackup(of: id, request, for: key, on: node, known: all)
             return (source(file, use), use)
@@ -290,16 +290,27 @@ struct BackupSearch {
     /// The node that listed them.
     let node: String
     let ready: Set<String>
-    /// The volume's data, and whether it waits for a restore. See `VolumeRecovery.candidates`.
     var data: DataID?
+    /// See `VolumeDataRow.isFresh`.
+    var isFresh: Bool = false
+    /// A schedule of the volume waits for a restore.
     var isWaiting: Bool = false
+
+    /// The archive of a directory without files: its header, with extended fields, and the end marker.
+    private static let emptyBytes: ClosedRange<Int64> = 1...2_560
 
     func present(known: [VolumeBackupFile], _ seen: [SeenBackups]) -> [VolumeBackupFile] {
         VolumeBackupPlan.present(known, seen: NodeBackend.byPlace(seen), on: node)
     }
 
+    /// A new volume prefers the earlier data under its name while it waits for a restore, or has never backed up a file.
     func candidates(among files: [VolumeBackupFile]) -> [VolumeBackupFile] {
-        VolumeRecovery.candidates(among: files, for: data, isWaiting: isWaiting)
+        let isEmpty: Bool = files.allSatisfy { $0.dataId != data || Self.emptyBytes.contains($0.bytes) }
+        let wanted: [VolumeBackupFile] = VolumeRecovery.candidates(
+            among: files, for: data, isWaiting: isFresh && (isWaiting || isEmpty))
+        // The name may have had several new volumes since its last real data.
+        let filled: Set<DataID?> = Set(wanted.filter { !Self.emptyBytes.contains($0.bytes) }.map(\.dataId))
+        return data != nil && !isFresh || filled.isEmpty ? wanted : wanted.filter { filled.contains($0.dataId) }
     }
 
     /// Whether the name alone shows that a path is a file.
