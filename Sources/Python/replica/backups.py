@@ -210,8 +210,11 @@ class Backups:
             self.link.report["restore_progress"] = progress
             return "order" in self.link.state and self.link.state["job"]["id"] == job
 
+        attempt = Recovery(repository, backup, RESTORING, is_test=False)
+        # A cluster is restored to one time, at which some of its databases were idle.
+        attempt.accepts_end = self.link.state.get("lost") == "imported"
         try:
-            result = Recovery(repository, backup, RESTORING, is_test=False).run(target, self.adapt, tick)
+            result = attempt.run(target, self.adapt, tick)
             RESTORING.rename(restored)
             flush(VOLUME)
         finally:

@@ -92,6 +92,8 @@ class Recovery:
         # The space that stays free for the live server.
         self.reserve = (512 if is_test else 128) << 20
         self.step = "copying files"
+        # Whether a target after the last commit means that commit. Otherwise it is taken for a mistake.
+        self.accepts_end = False
 
     def run(self, target: int | None, finish: Callable[[str], None], tick: Callable[[str], bool]) -> Json:
         """Calls `finish` with the socket directory of the recovered server, and returns a `DatabaseRecovery`.
@@ -163,6 +165,9 @@ class Recovery:
                 raise
             if gap:
                 raise gap_fault(gap, None) from fault
+            if self.accepts_end and target:
+                remove(draft)
+                return self.recover({}, finish)
             raise Fault(
                 "the archive has no commit after that time; choose an earlier time, or omit --to-time "
                 f"and add --data-id {data_id(backup)} for its last commit"
