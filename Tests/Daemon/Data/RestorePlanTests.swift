@@ -134,6 +134,21 @@ import Testing
         #expect(part.item.state == .done && part.item.dataAt == Self.at(-60))
     }
 
+    @Test(arguments: [false, true]) func `a database with a bucket of its own has two sources`(isVolumeCopy: Bool) {
+        var (history, plan) = (RestoreInventory.History(), Self.plan([]))
+        history.databasesWithOwnBuckets = [ObjectKey(name: "rows")]
+        history.copiedDatabases = isVolumeCopy ? [ObjectKey(name: "rows"): [DataID("x")]] : [:]
+        plan.parts = Self.parts([Self.app("shop", databases: ["rows"])], history, present: [Self.image])
+            .filter { $0.database != nil }
+        plan.set(["rows": .running])
+        #expect(plan.parts[0].database?.usesOwnBucket == isVolumeCopy)
+        plan.facts = ["database/default/rows": .failed(Reason(.volumeFailed, "no backup"))]
+        #expect(plan.words == ["rows is running"])
+        for case .record(let part) in plan.steps { plan.parts = [part] }
+        #expect(plan.parts[0].database?.usesOwnBucket == !isVolumeCopy && plan.parts[0].database?.retries == true)
+        #expect(plan.words == ["rows is failed"])
+    }
+
     @Test func `an image does not take the tag of another image`() {
         let newer = ClusterBackupImage(name: Self.image.name, digest: "sha256:2", sizeBytes: 1)
         let parts = Self.parts([Self.app("shop")], present: [newer], isCopy: true)

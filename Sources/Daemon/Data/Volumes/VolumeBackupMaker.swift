@@ -113,7 +113,13 @@ package struct VolumeBackupMaker: Service {
         guard core.isConfirmed.withLock({ $0 }) else { return Work() }
         let now = Clock.now()
         return try await state.read { view in
-            let rows = try view.volumeBackups()
+            var rows = try view.volumeBackups()
+            // A restore imports the cluster's rules before it owns their target.
+            if rows.contains(where: \.rule.isOfCluster),
+                try view.list(StoredTarget.records).allSatisfy({ $0.value.readers != nil })
+            {
+                rows.removeAll(where: \.rule.isOfCluster)
+            }
             guard !rows.isEmpty else { return Work() }
             // While one is copied to another node, its tasks may stop at any moment.
             let busy = Set(try view.volumeMoves().filter { !$0.phase.isOver }.flatMap(\.keys))

@@ -13,6 +13,8 @@ struct BackupSetup: Sendable {
     var status: ClusterBackupStatus
     var stored: StoredRecord<String, StoredTarget>
     var clusterID: String
+    /// The ID before `cluster recover` or `admin restore`.
+    var formerClusterID: String
 
     /// Nil if the cluster has never had backups.
     init?(_ view: StateView) throws {
@@ -20,6 +22,7 @@ struct BackupSetup: Sendable {
             let stored = try view.get(StoredTarget.records, StoredTarget.key(of: rule.target))
         else { return nil }
         (self.rule, self.stored, clusterID) = (rule, stored, try view.meta().clusterID)
+        formerClusterID = try view.meta().previousClusterID
         status = try view.get(ClusterBackupStatus.records)?.value ?? ClusterBackupStatus()
     }
 

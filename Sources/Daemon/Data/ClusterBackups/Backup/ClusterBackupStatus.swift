@@ -57,6 +57,8 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var failure: Reason?
     /// Set while another cluster owns the target.
     var takeover: Reason?
+    /// When this cluster took the target over. The newest backups there may have other data than its volumes.
+    var ownedSince: Timestamp?
     var taskFailures: [TaskFailure] = []
     var test: Test?
     var run: ClusterBackupRun?

@@ -56,7 +56,9 @@ struct ClusterRuleKeeper: Controller {
             }
             wanted?.testSchedule = rule.schedule.map { _ in VolumeBackupRule.defaultTestSchedule }
             let changes: [PutVolumeBackup] = volumes.flatMap {
-                $0.changes(wanted: wanted, zone: zone, next: next, requestedAt: setup.status.requestedAt, now: now)
+                $0.changes(
+                    wanted: wanted, zone: zone, next: next, requestedAt: setup.status.requestedAt,
+                    ownedSince: setup.status.ownedSince, now: now)
             }
             do { try await apply(changes, in: namespace, setup, as: leader) } catch {
                 try Task.checkCancellation()

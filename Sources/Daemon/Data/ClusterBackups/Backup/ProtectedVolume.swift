@@ -34,8 +34,11 @@ struct ProtectedVolume: Sendable {
     /// - Parameters:
     ///   - wanted: nil if the cluster makes no backups now.
     ///   - next: the next time of the schedule.
-    ///   - requestedAt: see `ClusterBackupStatus.requestedAt`.
-    func changes(wanted: VolumeBackupRule?, zone: String, next: Timestamp, requestedAt: Timestamp?, now: Timestamp)
+    ///   - requestedAt, ownedSince: see `ClusterBackupStatus`.
+    func changes(
+        wanted: VolumeBackupRule?, zone: String, next: Timestamp, requestedAt: Timestamp?, ownedSince: Timestamp? = nil,
+        now: Timestamp
+    )
         -> [PutVolumeBackup]
     {
         var wanted: VolumeBackupRule? = createdAt != nil && leftOut == nil && (hasNode || isLost) ? wanted : nil
@@ -49,6 +52,10 @@ struct ProtectedVolume: Sendable {
         if let requestedAt, old?.lastAt.map({ $0 < requestedAt }) ?? true {
             guard old?.nextAt != requestedAt || old?.rule != wanted else { return removals }
             due = requestedAt
+        } else if let old, let ownedSince, let last = old.lastAt, last < ownedSince {
+            let isDue: Bool = old.nextAt.map { ownedSince <= $0 && $0 <= max(now, ownedSince) } ?? false
+            guard old.rule != wanted || !isDue else { return removals }
+            due = max(now, ownedSince)
         } else if let old, let oldNext = old.nextAt, let last = old.lastAt, newest == nil, old.failure == nil {
             // An import or a restore has replaced the data, so the earlier backups no longer protect it.
             due = min(oldNext, max(now, last + Self.firstDelayMilliseconds))

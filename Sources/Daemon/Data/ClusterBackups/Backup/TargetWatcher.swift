@@ -38,6 +38,7 @@ struct TargetWatcher: Controller {
         do {
             // Without a note, the next backup reports that the target is empty.
             guard let owner = try await connection.read(.owner) else { return .after(connection.noteInterval) }
+            if try await succeed(owner, setup, target) { return .after(.zero) }
             let takeover: Reason? =
                 owner.cluster == setup.clusterID ? nil : VolumeCopy.fault(connection.takenOver(by: owner))
             if takeover != setup.status.takeover {
@@ -51,6 +52,24 @@ struct TargetWatcher: Controller {
             backend.log.debug("cannot reach the backup target", metadata: ["reason": "\(failureText(error))"])
         }
         return .after(connection.noteInterval)
+    }
+
+    /// `cluster recover` gives the cluster a new ID. It keeps its target, unless the cluster with the old ID still runs, or
+    /// has made backups that this state does not know, as after `admin restore` of an old file.
+    /// - Returns: whether this cluster has become the owner.
+    private func succeed(_ owner: TargetNote, _ setup: BackupSetup, _ target: OpenTarget) async throws -> Bool {
+        guard owner.cluster == setup.formerClusterID, setup.status.takeover == nil,
+            try await target.connection.livingOwner(besides: setup.clusterID) == nil
+        else { return false }
+        let backups: [ClusterBackupEntry] = try await ClusterRepository(target.connection, key: target.key).backups
+        // A leader without a quorum can write one more backup, but cannot record it.
+        guard backups.prefix(while: { !setup.status.backups.contains($0) }).count <= 1,
+            try await target.connection.read(.owner) == owner
+        else { return false }
+        try await target.connection.write(.owner, TargetNote(cluster: setup.clusterID, at: Clock.now()))
+        try await backend.updateStatus(of: setup) { $0.ownedSince = Clock.now() }
+        backend.log.notice("the recovered cluster continues its backups", metadata: ["target": "\(setup.rule.target)"])
+        return true
     }
 
     /// The secret belongs to a namespace, so its new value counts only if it opens the backups and may write there.

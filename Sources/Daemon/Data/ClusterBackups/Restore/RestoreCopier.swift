@@ -171,7 +171,7 @@ package struct RestoreCopier: Controller {
         }
         switch volume.withoutBackup {
         case .stayLost: throw Problem(.notFound, "`\(restore.target)` has no backup of it, so it stays lost")
-
+        case .skip: return done.with(.skipped, Reason(.completed, "the target has no copy of it"), at: Clock.now())
         case .useOwnBackups:
             done.item.reason = Reason(.completed, "it was restored from a backup target of its own")
             return try await run(from: VolumeRestoreRequest.latest)

@@ -87,14 +87,16 @@ struct RestoreFacts {
         }
         let place: String = record.target.databasePlace(database.sourceNamespace, id: database.sourceId)
         let source: DatabaseControl.Source =
-            database.isVolumeCopy
-            ? .volumeCopy : .cluster(DatabaseRepository(url: place, bucket: .ofCluster, authority: nil))
+            database.usesOwnBucket
+            ? .ownBucket
+            : database.isVolumeCopy
+                ? .volumeCopy : .cluster(DatabaseRepository(url: place, bucket: .ofCluster, authority: nil))
         let hint: String =
-            "for an earlier state add --to-time TIME; `hivemind database restore \(key.name)\(scope)` restores it from a "
-            + "bucket of its own, and with --empty starts it without data"
+            "for an earlier state add --to-time TIME; `hivemind database restore \(key.name)\(scope)` restores it from "
+            + "another bucket with --from, and with --empty starts it without data"
         do {
             switch try await DatabaseControl(backend).restore(
-                key, from: source, until: database.isVolumeCopy ? nil : record.toTime, retries: database.retries)
+                key, from: source, until: source == .volumeCopy ? nil : record.toTime, retries: database.retries)
             {
             case .running(let words): return isLost ? .restoring(words) : .incomplete(Reason(.replicasPerNode, words))
             case .failed(let text): return .failed(Reason(.volumeFailed, text, hint: hint))

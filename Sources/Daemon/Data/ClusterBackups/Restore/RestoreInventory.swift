@@ -16,6 +16,7 @@ struct RestoreInventory: Sendable {
         var ofReplicas: Set<ObjectKey> = []
         /// For the databases that are backed up as volumes: the data of their replicas.
         var copiedDatabases: [ObjectKey: [DataID]] = [:]
+        var databasesWithOwnBuckets: Set<ObjectKey> = []
         var failingApps: Set<ObjectKey> = []
         /// Apps that look stopped only because an earlier restore had not started them yet.
         var heldApps: [ObjectKey: RestorePart.App] = [:]
@@ -39,9 +40,11 @@ struct RestoreInventory: Sendable {
         for database in report.databases {
             var part: RestorePart = RestorePart(.database, database.key, at: now)
             let copied: [DataID]? = history.copiedDatabases[database.source]
+            // A copy does not get the database's own backup settings.
+            let hasOwnBucket: Bool = !isCopy && history.databasesWithOwnBuckets.contains(database.source)
             part.database = RestorePart.Database(
                 app: database.app, service: database.service, sourceNamespace: database.source.namespace,
-                sourceId: database.sourceId, isVolumeCopy: copied != nil)
+                sourceId: database.sourceId, isVolumeCopy: copied != nil, hasOwnBucket: hasOwnBucket)
             part.needs = imageNeeds(apps[ObjectKey(namespace: database.key.namespace, name: database.app)])
             if let copied {
                 let name: String = ReplicaVolumes.name(database.volume, of: 1)
@@ -50,6 +53,7 @@ struct RestoreInventory: Sendable {
                 copy.volume = RestorePart.Volume(
                     sourceNamespace: database.source.namespace, data: copied, group: copy.id)
                 copy.volume?.database = database.key.name
+                copy.volume?.withoutBackup = hasOwnBucket ? .skip : .stayLost
                 volumes.append(copy)
                 part.needs.append(copy.id)
             }
@@ -138,7 +142,9 @@ extension RestoreInventory.History {
         }
         withOwnBackups.formUnion(rules.filter { !$0.rule.isOfCluster }.map(\.volume))
         let copied: Set<ObjectKey> = Set(rules.filter(\.rule.isOfCluster).map(\.volume))
-        for database in try DatabaseSummary.all(old) where database.clusterRule == nil {
+        let databases: [DatabaseSummary] = try DatabaseSummary.all(old)
+        databasesWithOwnBuckets = Set(databases.filter { $0.ownRule != nil }.map(\.key))
+        for database in databases where database.clusterRule == nil {
             guard !target.takesDatabases || database.volumes.contains(where: copied.contains) else { continue }
             copiedDatabases[database.key] = try database.volumes.compactMap { try old.volume($0)?.data?.id }
         }

@@ -74,13 +74,13 @@ struct RestorePlan {
         case (.volume, .present) where state != .running, (.database, .present) where state != .running:
             return part.with(.skipped, Reason(.completed, "it was restored with another command"), at: now)
         case (.database, .present(let time)):
-            var done: RestorePart = part.with(.done, nil, at: now)
+            var done: RestorePart = part.with(.done, part.database?.note, at: now)
             done.item.dataAt = time ?? copyTime(of: part)
             return done
         case (.database, .incomplete(let reason)):
             guard part.item.reason?.code == reason.code else { return part.with(.running, reason, at: now) }
             return now - part.since > Self.standbyPatience ? part.with(.done, reason, at: now) : nil
-        case (.database, .failed(let reason)) where state == .running: return part.with(.failed, reason, at: now)
+        case (.database, .failed(let reason)) where state == .running: return fail(database: part, reason)
         case (.database, .restoring(let words)):
             let progress: Reason = Reason(.waiting, words)
             return part.item.reason != progress && now - part.since > 2_000
@@ -91,6 +91,19 @@ struct RestorePlan {
         case (.app, _) where state != .waiting: return observe(app: part, fact, lastData: lastData)
         default: return nil
         }
+    }
+
+    /// A database with two sources fails only when both have failed.
+    private func fail(database part: RestorePart, _ reason: Reason) -> RestorePart {
+        guard let database = part.database, database.hasOwnBucket else { return part.with(.failed, reason, at: now) }
+        if let first = database.firstFailure {
+            return part.with(
+                .failed, Reason(reason.code, "\(first); also: \(reason.message)", hint: reason.hint), at: now)
+        }
+        var next: RestorePart = part.with(.running, nil, at: now)
+        next.database?.firstFailure = reason.message
+        next.database?.retries = true
+        return next
     }
 
     /// A database that comes from the copy of a volume is as old as that copy.

@@ -42,7 +42,8 @@ struct RestorePart: Hashable, Codable, Sendable {
         /// What happens if the cluster's target has no backup of it.
         enum Fallback: String, Hashable, Codable, Sendable {
             case stayLost, startEmpty, useOwnBackups
-
+            /// It is the copy of a database that also has a bucket of its own.
+            case skip
         }
 
         /// Its namespace in the backup.
@@ -67,8 +68,24 @@ struct RestorePart: Hashable, Codable, Sendable {
         var sourceId: String
         /// The target has copies of its primary's volume, and no WAL.
         var isVolumeCopy: Bool
-        /// A user has asked for another attempt.
+        var hasOwnBucket: Bool = false
+        /// Why the first of its two sources has failed.
+        var firstFailure: String?
+        /// A user has asked for another attempt, or the second source is next.
         var retries: Bool = false
+
+        /// Its own bucket has WAL, so it comes before the copy of a volume. Otherwise it is the second source.
+        var usesOwnBucket: Bool { hasOwnBucket && isVolumeCopy == (firstFailure == nil) }
+
+        /// Names the source, if it had two.
+        var note: Reason? {
+            let (own, cluster): (String, String) = ("its own bucket", "the cluster's target")
+            let (used, other): (String, String) = usesOwnBucket ? (own, cluster) : (cluster, own)
+            guard usesOwnBucket || firstFailure != nil else { return nil }
+            return Reason(
+                .completed,
+                "it was restored from \(used)" + (firstFailure.map { ", because \(other) failed: \($0)" } ?? ""))
+        }
     }
 
     struct App: Hashable, Codable, Sendable {

@@ -231,6 +231,7 @@ extension RestorePart {
         var part: RestorePart = with(app?.isStarted == true ? .running : .waiting, nil, at: now)
         (part.node, part.term, part.item.node, part.item.bytes) = (nil, nil, nil, nil)
         part.database?.retries = true
+        part.database?.firstFailure = nil
         return part
     }
 }
@@ -241,7 +242,7 @@ extension RestorePart.Volume.Fallback {
         case .stayLost: "the target has no backup of it, so it stays lost"
         case .startEmpty: "it was excluded from the cluster's backups, so it starts empty"
         case .useOwnBackups: "it is restored from its own backups"
-
+        case .skip: "the target has no copy of this database, so it is restored from its own bucket"
         }
     }
 }

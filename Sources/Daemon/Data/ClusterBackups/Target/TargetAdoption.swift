@@ -46,7 +46,7 @@ extension NodeBackend {
         }
         var (rule, status): (ClusterBackupRule, ClusterBackupStatus) = (manifest.rule, ClusterBackupStatus())
         rule.target = connection.target
-        (status.backups, status.images) = (repository.backups, manifest.images)
+        (status.backups, status.images, status.ownedSince) = (repository.backups, manifest.images, Clock.now())
         let stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
         return [
             try StoredTarget.records.put(StoredTarget.key(of: rule.target), stored, sealed: try keys.sealed(with: key)),
