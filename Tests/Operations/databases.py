@@ -64,7 +64,7 @@ def current_image_archive(path, tag=IMAGE, more_files=None, variables=(), versio
     home = Path(os.environ.get("POSTGRES_HOME", CACHE / f"postgres-{version}"))
     assert home.exists(), "run scripts/setup connectors"
     programs = [*home.glob("bin/pg_*"), *(home / "bin" / name for name in ("postgres", "initdb", "psql"))]
-    programs += [home / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver")]
+    programs += [home / f"lib/{name}.so" for name in ("plpgsql", "dict_snowball", "libpqwalreceiver", "amcheck")]
     libraries = {Path(os.path.normpath(name)) for name in re.findall(r"(/\S+) \(0x", run("ldd", *programs).stdout)}
     shared = [file for file in home.glob("share/**/*") if not re.search("share/(man|doc|terminfo)/", str(file))]
     files = {str(file)[1:]: file.read_bytes() for file in [*programs, *libraries, *shared] if file.is_file()}
@@ -85,7 +85,9 @@ class DatabaseCluster(Cluster):
     def __init__(self, count=3, disks=False, is_current=False, version=18, **options):
         self.disks, self.away = disks, set()
         super().__init__(count, real=True, **options)
-        archive = current_image_archive(self[0].directory / "image.tar", version=version) if is_current else image_archive()
+        archive = (
+            current_image_archive(self[0].directory / "image.tar", version=version) if is_current else image_archive()
+        )
         self[0].cli("image", "import", archive)
 
     def new_node(self, **options):
@@ -290,9 +292,9 @@ def bucket_server(network, gigabytes=2):
         host.process = subprocess.Popen(command, cwd=host.directory, env=host.env | NO_INTERNET, stdout=log, stderr=log)
     try:
         sign = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "test:sesame", "--noproxy", "*"]
-        for path in ("backups", "backups/probe"):
-            url = f"http://{host.address}:8333/{path}"
-            eventually(lambda url=url: host.run("curl", "-sf", "-m", "5", "-X", "PUT", *sign, url), "the bucket")
+        put, url = ["curl", "-sf", "-m", "5", "-X", "PUT", *sign], f"http://{host.address}:8333/backups"
+        # A request that has timed out may still have created the bucket, which makes the next one fail.
+        eventually(lambda: host.run(*put, url, code=None) and host.run(*put, f"{url}/probe"), "the bucket")
         yield host
     finally:
         host.kill()
