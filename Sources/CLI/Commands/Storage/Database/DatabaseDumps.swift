@@ -111,7 +111,7 @@ struct DatabaseExport: AsyncParsableCommand {
     }
 }
 
-/// Runs a command of `replica/dumps.py` in the primary's container, which needs the same permissions as `database shell`.
+/// Runs a command of the package `replica` in the primary's container, which needs the same permissions as `database shell`.
 private struct DumpProgram: Sendable {
     let answer: Answer<DatabaseView>
     private let client: Client

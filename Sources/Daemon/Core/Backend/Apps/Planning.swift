@@ -31,7 +31,11 @@ extension NodeBackend {
     /// - Parameter later: changes that follow the deploy, and must be accepted too.
     func outlook(of deploy: PutApp, _ given: [String: String], then later: [Change] = []) async throws -> Outlook {
         let (spec, key): (AppSpec, ObjectKey) = (deploy.spec, deploy.spec.key)
-        let earlier = deploy.files == nil ? Self.made(given, for: spec) : []
+        let provided: [ObjectKey] = try await state.read { [serviceOperators] view in
+            try serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
+        }
+        var earlier: [Change] = provided.map { .putSecret(PutSecret(secret: $0, sealedData: "")) }
+        if deploy.files == nil { earlier += Self.made(given, for: spec) }
         let changes = earlier + [.putApp(deploy)] + later
         if let level = changes.map(\.level).max(), level > .first { try await core.require(level) }
         let volumes = Set(

@@ -11,6 +11,8 @@ package protocol ServiceOperator: Sendable {
     func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws
     /// Creates the records and secrets that an admitted change needs. A dry run does not call it.
     func provide(for change: Change, _ backend: NodeBackend) async throws
+    /// The missing secrets that a deploy uses and that `provide` will create. A plan counts them as present.
+    func providedSecrets(for spec: AppSpec, in view: StateView) throws -> [ObjectKey]
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws
 }
 

@@ -97,6 +97,17 @@ struct DatabaseAdmission: ServiceOperator {
         }
     }
 
+    /// Lets the other services of a project use the URL for apps in the deploy that creates the database.
+    func providedSecrets(for spec: AppSpec, in view: StateView) throws -> [ObjectKey] {
+        let names: [String] = spec.services.filter(DatabaseService.isDatabase).map {
+            DatabaseSecrets.appSecret(of: DatabaseService.name(app: spec.key.name, service: $0.name))
+        }
+        guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }
+        let used: [FileKey] = spec.services.flatMap(\.fileKeys)
+        return try names.filter { used.contains(FileKey(.secret, $0)) }
+            .map { ObjectKey(namespace: spec.key.namespace, name: $0) }.filter { try view.newestSecret($0) == nil }
+    }
+
     func admit(overwriting volume: ObjectKey, _ backend: NodeBackend) async throws {
         guard let owner = try await backend.state.read({ try Self.owner(of: volume, $0) }) else { return }
         // A restore of the cluster puts the copy of the primary's volume there.
@@ -266,12 +277,17 @@ struct DatabaseAdmission: ServiceOperator {
     /// If it still fails, the operator removes them.
     private func createStates(of app: AppSpec, for deploy: Change, _ backend: NodeBackend) async throws {
         var (records, passwords): ([ChangeRecords.Item], [Change]) = ([], [])
+        let provided: [ObjectKey] = try await backend.state.read { try providedSecrets(for: app, in: $0) }
+        func put(_ secret: ObjectKey, _ text: String) async throws -> Change {
+            let sealed: String = try await backend.seal.seal(SecretBytes(Array(text.utf8)).base64)
+            return .putSecret(PutSecret(secret: secret, sealedData: sealed))
+        }
         for spec in app.services {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
             let volume: ObjectKey = ObjectKey(namespace: app.key.namespace, name: pattern)
-            let password: ObjectKey? = DatabaseView(spec, of: app.key).passwordSecret.map {
-                ObjectKey(namespace: volume.namespace, name: $0)
-            }
+            let names: DatabaseView = DatabaseView(spec, of: app.key)
+            let password: ObjectKey? = names.passwordSecret.map { ObjectKey(namespace: volume.namespace, name: $0) }
+            let appSecret: ObjectKey? = provided.first { $0.name == DatabaseSecrets.appSecret(of: names.name) }
             let (stored, isNew, hasPassword): (StoredState?, Bool, Bool) = try await backend.state.read { view in
                 let stored: StoredState? = try StoredState.find(volume, view)
                 return (
@@ -282,19 +298,20 @@ struct DatabaseAdmission: ServiceOperator {
             var state: DatabaseState = DatabaseState(
                 id: newID(), app: app.key.name, service: spec.name, synchronous: DatabaseService.isSynchronous(spec))
             state.ownsPassword = password != nil && (!hasPassword || stored?.state.ownsPassword == true)
-            state.ownsAppSecret = stored?.state.ownsAppSecret
+            state.ownsAppSecret = appSecret == nil ? stored?.state.ownsAppSecret : true
             if let stored, !isNew {
+                let ownsAppSecret: Bool? = state.ownsAppSecret
                 state = stored.state
-                (state.app, state.service) = (app.key.name, spec.name)
+                (state.app, state.service, state.ownsAppSecret) = (app.key.name, spec.name, ownsAppSecret)
                 if state != stored.state { records.append(try stored.replaced(by: state)) }
             } else {
                 let sealed: String = try await backend.seal.seal(Secret(DatabaseSecrets.newPassword()))
                 records.append(try StoredState.records.put(volume, state, sealed: sealed, over: stored?.record))
             }
-            guard let password, !hasPassword else { continue }
-            let sealed: String = try await backend.seal.seal(
-                SecretBytes(Array(DatabaseSecrets.newPassword().utf8)).base64)
-            passwords.append(.putSecret(PutSecret(secret: password, sealedData: sealed)))
+            if let password, !hasPassword { passwords.append(try await put(password, DatabaseSecrets.newPassword())) }
+            // If a secret names the SQL database, the operator corrects the URL. This node may not have the key.
+            guard let appSecret else { continue }
+            passwords.append(try await put(appSecret, DatabaseSecrets.appURL(of: names, database: names.database)))
         }
         let states: [Change] = records.isEmpty ? [] : [.changeRecords(ChangeRecords(records))]
         guard !states.isEmpty || !passwords.isEmpty else { return }

@@ -95,9 +95,14 @@ struct DatabaseSecrets: Sendable {
         }
         let user: String = try await variable("POSTGRES_USER", of: database) ?? database.view.user
         let name: String = try await variable("POSTGRES_DB", of: database) ?? user
-        let login: String = "\(DatabaseService.appRole):\(password ?? Self.newPassword())"
-        let url: String = "postgresql://\(login)@\(database.view.host):\(database.view.port)/\(percentEncoded(name))"
+        let url: String = Self.appURL(of: database.view, database: name, password: password)
         _ = try await backend.putSecret(key, SecretBytes(Array(url.utf8)))
+    }
+
+    /// - Parameter password: percent-encoded; nil for a new one.
+    static func appURL(of view: DatabaseView, database: String, password: String? = nil) -> String {
+        let login: String = "\(DatabaseService.appRole):\(password ?? newPassword())"
+        return "postgresql://\(login)@\(view.host):\(view.port)/\(percentEncoded(database))"
     }
 
     /// Still percent-encoded. Nil if the secret is missing or is no URL for the role.
