@@ -176,7 +176,9 @@ class Recovery:
         position = wal.last_commit_before(end, segment_bytes, self.segments(fetch, history))
         log.info("recovering again, to stop before a DROP DATABASE")
         remove(draft)
-        return self.recover({"recovery_target_lsn": f"{position >> 32:X}/{position & 0xFFFFFFFF:X}"}, finish)
+        self.recover({"recovery_target_lsn": f"{position >> 32:X}/{position & 0xFFFFFFFF:X}"}, finish)
+        # PostgreSQL does not report the time of the commit at which it stops.
+        return last_commit
 
     def unpack(self) -> None:
         draft, self.step = self.draft, "copying files"
