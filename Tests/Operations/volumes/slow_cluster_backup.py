@@ -1,17 +1,38 @@
 # SPDX-License-Identifier: Apache-2.0
 """The life of a cluster's backups: later volumes, expiry, teams, damage, a takeover, and bad targets."""
 
+import hashlib
+import hmac
 import json
 import shutil
+import tarfile
 
 from databases import bucket_server
 from disasters import FILES_IMAGE, KEYS, Objects, endpoint, import_files_image, recovery_code, volume_path
-from nodes import NodeTest, eventually
-from projects import RARELY
-
-from volumes.test_cluster_backup import snapshots, statuses, volumes_password
+from nodes import NodeTest, eventually, run
+from projects import RARELY, Project
 
 LONG = 300
+
+
+def restic(repository, password, *words):
+    return run("env", f"RESTIC_PASSWORD={password}", "restic", "--no-cache", "--no-lock", "-r", repository, *words)
+
+
+def snapshots(repository, password):
+    """The IDs by file name, oldest first."""
+    listed = json.loads(restic(repository, password, "snapshots", "--json").stdout)
+    return {item["paths"][0].lstrip("/"): item["id"] for item in sorted(listed, key=lambda item: item["time"])}
+
+
+def volumes_password(target, code, namespace="default"):
+    name, snapshot = [item for item in snapshots(target / "cluster", code).items() if "manifest" in item[0]][-1]
+    key = json.loads(restic(target / "cluster", code, "dump", snapshot, name).stdout)["data_key"]
+    return hmac.new(key.encode(), f"volumes/{namespace}".encode(), hashlib.sha256).hexdigest()
+
+
+def statuses(view):
+    return {(piece["kind"], piece["name"]): piece["status"] for piece in view["run"]["pieces"]}
 
 
 def alerts(node):
@@ -21,6 +42,42 @@ def alerts(node):
 
 def files(directory):
     return {path: path.stat().st_mtime_ns for path in directory.rglob("*") if path.is_file()}
+
+
+class Standalone(NodeTest):
+    def test_everything_is_encrypted_and_restic_alone_reads_it(self):
+        network = self.network()
+        node = network.node("--min-healthy", "0s").start()
+        target = node.directory / "target"
+        import_files_image(node)
+        shop = Project(node, "shop", FILES_IMAGE, volumes=["data:/data", "cache:/cache"])
+        shop.file["volumes"]["cache"] = {"x-hivemind": {"cluster_backup": False}}
+        shop.up()
+        (volume_path([node], "shop-data") / "note").write_text("the only copy")
+
+        view = node.json("cluster", "backup", "--to", target, "--schedule", RARELY, "--now")
+        code = view["recovery_code"]
+        expected = {("state", "cluster"): "done", ("image", FILES_IMAGE): "done"}
+        expected |= {("volume", "shop-data"): "done", ("volume", "shop-cache"): "skipped"}
+        self.assertEqual(statuses(view), expected)
+
+        stored = b"".join(path.read_bytes() for path in target.rglob("*") if path.is_file())
+        for word in ("the only copy", "shop-data", FILES_IMAGE, code):
+            self.assertNotIn(word.encode(), stored)
+        volumes, password = target / "volumes/default", volumes_password(target, code)
+        ((name, snapshot),) = snapshots(volumes, password).items()
+        restic(volumes, password, "restore", snapshot, "--target", node.directory / "read")
+        with tarfile.open(node.directory / "read" / name) as archive:
+            (note,) = [member for member in archive if member.name.endswith("note")]
+            self.assertEqual(archive.extractfile(note).read(), b"the only copy")
+
+        self.assertIn("exclude", node.cli("volume", "backup", "shop-data", "--schedule", "off", code=7).stderr)
+        shop.up()
+        self.assertEqual(list(shop.backups()), [f"restic:{volumes}"])
+
+        stranger = network.node(runtime="simulated").start()
+        self.assertIn("another cluster", stranger.cli("cluster", "backup", "--to", target, code=7).stderr)
+        self.assertNotIn(code, node.log)
 
 
 class Directory(NodeTest):
@@ -115,6 +172,23 @@ class Directory(NodeTest):
         self.assertEqual(files(self.target / "volumes/team/snapshots").keys() - before.keys(), set())
         self.back_up("--take-over")
         eventually(lambda: not alerts(self.one), "the end of the alert")
+
+
+class Recovery(NodeTest):
+    def test_a_recovered_cluster_keeps_its_target(self):
+        nodes = self.cluster(3)
+        last, target = nodes.followers()[0], nodes[0].directory / "target"
+        last.cli("cluster", "backup", "--to", target, "--schedule", RARELY, "--now", timeout=LONG)
+        for node in nodes:
+            node.kill()
+        last.cli("cluster", "recover", "--data-dir", last.data, "--yes")
+        identity = last.start().api("GET", "/v1/cluster")["id"]
+        eventually(lambda: json.loads((target / "owner.json").read_text())["cluster"] == identity, "the new owner")
+        for node in nodes:
+            if node is not last:
+                eventually(lambda node=node: last.cli("node", "remove", node.name, "--yes"))
+        last.cli("cluster", "backup", timeout=LONG)
+        self.assertEqual(alerts(last), set())
 
 
 class Bucket(NodeTest):

@@ -163,7 +163,9 @@ class Disaster(NodeTest):
         self.assertNotIn("stopped manually", why)
 
         repair()
-        return node.json(*self.restore, timeout=LONG)
+        report = node.json(*self.restore, timeout=LONG)
+        self.assertEqual(node.json(*self.restore, timeout=LONG), report)
+        return report
 
     def rows(self, namespace="default"):
         return set(

@@ -1,0 +1,209 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`cluster restore` onto a standalone node: each kind of target, an earlier time, and a second disaster."""
+
+import contextlib
+import os
+import subprocess
+import time
+from datetime import UTC, datetime
+
+from databases import CACHE, IMAGE, PASSWORD, DatabaseCluster, bucket_server, image_archive
+from disasters import (
+    FILES_IMAGE,
+    KEYS,
+    Objects,
+    delete_data,
+    endpoint,
+    import_files_image,
+    items,
+    recovery_code,
+    restore_command,
+    seconds,
+    stop_machines,
+    volume_path,
+)
+from nodes import NodeTest, eventually, run
+from projects import RARELY, Project
+
+LONG = 300
+
+
+def sql(node, text, name="db"):
+    return node.cli("database", "shell", name, "--", "-Atqc", text).stdout.strip()
+
+
+def note(*nodes, volume="data"):
+    return volume_path(nodes, volume) / "note"
+
+
+def back_up(node, *flags):
+    return node.json("cluster", "backup", *flags, timeout=LONG)
+
+
+class RestoreTest(NodeTest):
+    def machine(self, name):
+        return self.net.node("--min-healthy", "0s", name=name).start()
+
+    def first_machine(self, has_database):
+        node = self.machine("first")
+        import_files_image(node)
+        node.cli("deploy", "web", "--image", FILES_IMAGE, "--volume", "data:/data")
+        node.cli("secret", "set", "keys", stdin=KEYS)
+        note(node).write_text("first")
+        if has_database:
+            node.cli("image", "import", image_archive())
+            node.cli(
+                "database", "create", "db", "--engine", "postgres", "--image", IMAGE, "--replicas", 1, timeout=LONG
+            )
+            sql(node, "CREATE TABLE steps AS SELECT 1")
+        return node
+
+    def replace(self, old, name):
+        stop_machines(old)
+        delete_data(old)
+        return self.machine(name)
+
+    def restore(self, node, target, code, *flags, server=None):
+        """--force saves the wait for a sign of life, which slow_disaster.py covers."""
+        report = node.json(*restore_command(node, target, code, server), "--force", *flags, timeout=LONG)
+        self.assertEqual((report["state"], report["owns_target"]), ("done", True))
+        return report
+
+
+class Directory(RestoreTest):
+    def test_a_project_survives_two_disasters_with_single_backups(self):
+        old = self.keep(DatabaseCluster(2))
+        self.net, code, target = old.network, recovery_code(old), old[0].directory / "target"
+        import_files_image(old[0])
+        shop = Project(old[0], "shop", "shop:1", volumes=["data:/data", "cache:/cache"], ports=["8080:8080"])
+        shop.web["build"] = {"dockerfile_inline": f"FROM {FILES_IMAGE}\nRUN echo built >/built"}
+        shop.web["deploy"] = {"placement": {"constraints": ["node.hostname == node2"]}}
+        shop.file["volumes"] |= {"rows": {}, "cache": {"x-hivemind": {"cluster_backup": False}}}
+        shop.file["services"]["db"] = {
+            "image": IMAGE,
+            "environment": {"POSTGRES_PASSWORD": PASSWORD},
+            "volumes": ["rows:/var/lib/postgresql/data"],
+            "x-hivemind": {"database": "postgres"},
+        }
+        shop.up(timeout=LONG)
+        old.wait(name="shop-db")
+        sql(old[0], "CREATE TABLE steps AS SELECT 1", "shop-db")
+        for volume in ("shop-data", "shop-cache"):
+            note(*old, volume=volume).write_text("first")
+        before = int(time.time())
+        back_up(old[0], "--to", target)
+
+        second = self.replace(old.nodes, "second")
+        report = self.restore(second, target, code)
+        self.assertIn("node.hostname == node2", " ".join(report["notes"]))
+        self.assertGreaterEqual(seconds(items(report)["database", "shop-db"]["data_at"]), before)
+        self.assertIn("starts empty", items(report)["volume", "shop-cache"]["reason"]["message"])
+        self.assertFalse(note(second, volume="shop-cache").exists())
+        self.assertEqual(second.get(f"http://{second.address}:8080/note"), "first")
+        self.assertEqual(sql(second, "INSERT INTO steps VALUES (2); TABLE steps", "shop-db"), "1\n2")
+        note(second, volume="shop-data").write_text("second")
+        back_up(second, "--now")
+
+        third = self.replace([second], "third")
+        self.restore(third, target, code)
+        self.assertEqual(third.get(f"http://{third.address}:8080/note"), "second")
+        self.assertEqual(third.cli("exec", "shop/web", "--", "cat", "/built").stdout, "built\n")
+        self.assertEqual(sql(third, "TABLE steps", "shop-db"), "1\n2")
+
+    def test_a_full_disk_fails_the_backup_and_keeps_the_earlier_one(self):
+        self.net = self.network()
+        node = self.first_machine(has_database=False)
+        (disk := node.directory / "disk").mkdir()
+        run("mount", "-t", "tmpfs", "-o", "size=8m", "small", disk)
+        self.addCleanup(run, "umount", "--lazy", disk, code=None)
+        code = back_up(node, "--to", disk)["recovery_code"]
+        (volume_path([node], "data") / "large").write_bytes(large := os.urandom(16 << 20))
+        self.assertIn("space", node.cli("cluster", "backup", code=1, timeout=LONG).stderr)
+        copy = ["--app", "web", "--into-namespace", "drill"]
+        node.cli(*restore_command(node, disk, code), *copy, timeout=LONG)
+        self.assertEqual([path.name for path in volume_path([node], "data", "drill").glob("[nl]*")], ["note"])
+
+        run("mount", "-o", "remount,size=64m", disk)
+        back_up(node)
+        second = self.replace([node], "second")
+        self.restore(second, disk, code)
+        self.assertEqual((volume_path([second], "data") / "large").read_bytes(), large)
+
+
+class Bucket(RestoreTest):
+    def setUp(self):
+        self.net = self.network()
+        self.server = self.enterContext(bucket_server(self.net))
+        self.access = ["--credentials", "keys", "--endpoint", endpoint(self.server)]
+
+    def test_an_earlier_time_is_kept_and_a_database_falls_back_to_its_own_bucket(self):
+        first, target = self.first_machine(has_database=True), "s3://backups/prod"
+        first.cli("database", "backup", "db", "--to", "s3://backups/own", *self.access, timeout=LONG)
+        code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]
+        # The database has no commit after this time.
+        then = datetime.now(UTC).isoformat()
+        note(first).write_text("a mistake")
+        back_up(first)
+
+        second, before = self.replace([first], "second"), time.time()
+        self.restore(second, target, code, "--to-time", then, server=self.server)
+        self.assertEqual(note(second).read_text(), "first")
+        self.assertEqual(sql(second, "INSERT INTO steps VALUES (2); TABLE steps"), "1\n2")
+        second.cli("database", "backup", "db", timeout=LONG)
+
+        def is_protected():
+            pieces = second.json("cluster", "backup", "ls")["pieces"]
+            assert all(piece["status"] == "done" and seconds(piece["at"]) > before for piece in pieces), pieces
+            return True
+
+        eventually(is_protected, "backups of the restored data", within=LONG)
+        third = self.replace([second], "third")
+        Objects(self.server).spoil("prod/databases/", delete=True)
+        report = self.restore(third, target, code, server=self.server)
+        self.assertIn("its own bucket", items(report)["database", "db"]["reason"]["message"])
+        self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
+
+    def test_a_single_backup_waits_for_room_in_the_bucket(self):
+        first, target = self.first_machine(has_database=True), "s3://backups/prod"
+        with self.full_bucket():
+            done = first.cli("cluster", "backup", "--to", target, *self.access, code=None, timeout=LONG)
+            self.assertRegex(done.stderr, "(?s)error: .*s3://backups.*hint: ")
+        code = back_up(first, "--to", target, *self.access)["recovery_code"]
+
+        second = self.replace([first], "second")
+        with self.full_bucket():
+            done = second.cli(*restore_command(second, target, code, self.server), "--force", code=1, timeout=LONG)
+            self.assertIn("cannot take over the target", done.stderr)
+            self.assertEqual((note(second).read_text(), sql(second, "TABLE steps")), ("first", "1"))
+        self.restore(second, target, code, server=self.server)
+
+    @contextlib.contextmanager
+    def full_bucket(self):
+        """SeaweedFS makes a bucket read-only when it exceeds its quota."""
+        shell = [CACHE / "backup-tools/bin/weed", "shell", f"-master={self.server.address}:9333"]
+        command = "fs.configure -locationPrefix=/buckets/backups/ -apply"
+        self.server.run(*shell, stdin=f"{command} -readOnly\n")
+        yield
+        self.server.run(*shell, stdin=f"{command} -delete\n")
+
+    def test_restic_reaches_the_target(self):
+        first, target = self.first_machine(has_database=False), f"restic:s3:{endpoint(self.server)}/backups/prod"
+        code = back_up(first, "--to", target, "--credentials", "keys", "--schedule", RARELY, "--now")["recovery_code"]
+        second = self.replace([first], "second")
+        self.restore(second, target, code, "--credentials-file", "keys")
+        self.assertEqual(note(second).read_text(), "first")
+        back_up(second)
+
+    def test_a_database_is_copied_to_a_loopback_endpoint(self):
+        def forward(node):
+            ends = ["TCP-LISTEN:8333,bind=127.0.0.1,fork,reuseaddr", f"TCP:{self.server.address}:8333"]
+            self.addCleanup(self.enterContext(subprocess.Popen([*node.enter, "socat", *ends])).kill)
+            eventually(lambda: node.run("curl", "-s", "--noproxy", "*", local[1]), "the forwarder")
+            return node
+
+        target, local = "s3://backups/prod", ["--endpoint", "http://127.0.0.1:8333"]
+        first = forward(self.first_machine(has_database=True))
+        code = back_up(first, "--to", target, "--credentials", "keys", *local, "--schedule", RARELY, "--now")
+        second = forward(self.replace([first], "second"))
+        self.restore(second, target, code["recovery_code"], "--credentials-file", "keys", *local)
+        self.assertEqual((note(second).read_text(), sql(second, "TABLE steps")), ("first", "1"))
