@@ -113,7 +113,7 @@ class Directory(RestoreTest):
     def test_a_full_disk_fails_the_backup_and_keeps_the_earlier_one(self):
         self.net = self.network()
         node = self.first_machine(has_database=False)
-        (disk := node.directory / "disk").mkdir()
+        (disk := self.net.node().directory / "disk").mkdir()
         run("mount", "-t", "tmpfs", "-o", "size=8m", "small", disk)
         self.addCleanup(run, "umount", "--lazy", disk, code=None)
         code = back_up(node, "--to", disk)["recovery_code"]
@@ -196,8 +196,8 @@ class Bucket(RestoreTest):
 
     def test_a_database_is_copied_to_a_loopback_endpoint(self):
         def forward(node):
-            ends = ["TCP-LISTEN:8333,bind=127.0.0.1,fork,reuseaddr", f"TCP:{self.server.address}:8333"]
-            self.addCleanup(self.enterContext(subprocess.Popen([*node.enter, "socat", *ends])).kill)
+            relay = f"busybox nc -ll -p 8333 -e busybox nc {self.server.address} 8333".split()
+            self.addCleanup(self.enterContext(subprocess.Popen([*node.enter, *relay])).kill)
             eventually(lambda: node.run("curl", "-s", "--noproxy", "*", local[1]), "the forwarder")
             return node
 
