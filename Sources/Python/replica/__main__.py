@@ -35,7 +35,7 @@ def main(command: str, *words: str) -> None:
     elif command == "archive":
         from .backups import archive_all
 
-        archive_all()
+        archive_all(*words)
     elif command == "push":
         from .push import await_archive
 

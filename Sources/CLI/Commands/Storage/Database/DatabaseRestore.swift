@@ -80,7 +80,8 @@ struct DatabaseRestore: AsyncParsableCommand {
             // The source's latest commits are not in the bucket yet.
             let run: ProgramRun = ProgramRun(
                 client: watch.client, terminal: watch.output.terminal, isInteractive: false, wantsTerminal: false)
-            try await run.run(.run(ProgramSpec(command: DatabaseService.program + ["archive"])), in: sourcePrimary)
+            let words: [String] = request.fromCluster == true ? ["archive", Self.cluster] : ["archive"]
+            try await run.run(.run(ProgramSpec(command: DatabaseService.program + words)), in: sourcePrimary)
                 .asExitCode()
         }
         let first: Answer<DatabaseView> = try await watch.client.call(DatabaseAPI.restore, name, body: request)
