@@ -135,6 +135,9 @@ def enter_epoch(link: Link) -> None:
             if shutil.disk_usage(VOLUME).free < 1.2 * sum(path.lstat().st_size for path in kept.rglob("*")):
                 shutil.rmtree(kept)
         flush(VOLUME)
+    elif previous != current and epoch > 0 and "system_id" not in link.state and DATA.exists():
+        # After `restore --empty`, the rest of the lost data must not become the new data.
+        DATA.rename(VOLUME / f"before-restore-{epoch}")
     if previous != current:
         write_atomically(marker, current)
 
