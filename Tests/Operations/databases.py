@@ -287,7 +287,9 @@ def bucket_server(network, gigabytes=2):
     flags = "-dir=. -s3 -s3.config=users -master.volumeSizeLimitMB=64 -master.telemetry=false"
     flags += f" -volume.max={16 * gigabytes}"
     flags += f" -ip={host.address} -s3.port.https=8443 -s3.key.file=key -s3.cert.file=ca"
-    command = [*host.enter, CACHE / "backup-tools/bin/weed", "server", *flags.split()]
+    # Its parts meet at sockets with fixed names in /tmp, so two servers would mix their data.
+    own_tmp = ["unshare", "--mount", "sh", "-c", 'mount --bind . /tmp && cd /tmp && exec "$@"', "sh"]
+    command = [*host.enter, *own_tmp, CACHE / "backup-tools/bin/weed", "server", *flags.split()]
     with (host.directory / "daemon.log").open("w") as log:
         host.process = subprocess.Popen(command, cwd=host.directory, env=host.env | NO_INTERNET, stdout=log, stderr=log)
     try:
