@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import shutil
 
 from databases import IMAGE, DatabaseCluster, Writer, bucket_server, psycopg2
 from nodes import NodeTest, eventually
@@ -114,11 +115,14 @@ class Settings(NodeTest):
         self.nodes.why("backups fail")
         self.assertIn("degraded", self.node.cli("database", "ls").stdout)
 
-    def test_a_removed_tools_image_is_assembled_without_a_deploy(self):
+    def test_a_lost_tools_image_is_assembled_without_a_deploy(self):
         self.create("bare")
-        self.node.cli("stop", "bare", timeout=320)
-        for image in self.node.json("image", "ls")["items"]:
-            if "postgres-tools" in image["name"]:
-                self.node.cli("image", "rm", image["name"], "--force")
-        self.node.cli("start", "bare", "--no-wait")
+        self.nodes.sql("CREATE TABLE steps AS SELECT 1", name="bare")
+        archive = self.node.directory / "saved.tar"
+        self.node.cli("image", "save", IMAGE, "-o", archive)
+        self.nodes.cut_power(self.node)
+        shutil.rmtree(self.node.data / "containerd")
+        self.nodes.bring_back(self.node)
+        self.node.cli("image", "import", archive)
         self.nodes.wait(name="bare")
+        self.assertEqual(self.nodes.sql("TABLE steps", name="bare"), "1")
