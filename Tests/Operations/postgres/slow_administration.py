@@ -3,12 +3,14 @@
 
 import gzip
 import json
+import shutil
 from pathlib import Path
 
-from databases import IMAGE, PASSWORD, DatabaseCluster, Writer, bucket_server, current_image_archive
+from databases import IMAGE, PASSWORD, DatabaseCluster, Writer, bucket_server, current_image_archive, image_archive
 from nodes import NodeTest, eventually
 
 NEW, OTHER_LIBC = "databases.test/postgres:18", "databases.test/postgres:18-libc"
+KEYS = "[default]\naws_access_key_id=test\naws_secret_access_key=sesame\n"
 LIBC_VERSION = 'const char *gnu_get_libc_version(void) { return "2.17"; }'
 
 
@@ -47,11 +49,13 @@ class AdministrationTest(NodeTest):
         self.cli("secret", "set", f"{name}.password", stdin=PASSWORD)
         self.cli("database", "create", name, "--image", image, *(flags or ("--replicas", "1")))
 
-    def project(self, name, **service):
-        service |= {"x-hivemind": {"database": {"engine": "postgres", "replicas": 1}}}
-        (self.nodes.witness.directory / "compose.yaml").write_text(
-            json.dumps({"name": name, "services": {"pg": service}})
-        )
+    def project(self, name, others=None, backups=None, **service):
+        """Its other services can use the secret `url`."""
+        service["x-hivemind"] = {"database": {"engine": "postgres", "replicas": 1}}
+        service["x-hivemind"] |= {"backups": backups} if backups else {}
+        project = {"name": name, "services": {"pg": service} | (others or {}), "volumes": {"data": {}}}
+        project["secrets"] = {"url": {"external": True, "name": f"{name}-pg.app-url"}}
+        (self.nodes.witness.directory / "compose.yaml").write_text(json.dumps(project))
 
     def connect(self, secret, text, code=0):
         """Runs SQL in a container that has only the secret."""
@@ -76,15 +80,20 @@ class Upgrades(AdministrationTest):
         nodes.sql("ALTER SYSTEM SET temp_buffers = '9MB'")
         self.assertIn("can be upgraded", self.cli("database", "upgrade", "db", "--image", NEW, "--dry-run").stdout)
         self.assertEqual((self.version("db"), nodes.info()["image"]), (old, IMAGE))
+        # The copy lasts until another node leads.
+        pause = "current_setting('server_version_num')::int < 180000 OR pg_sleep(20)::text = ''"
+        nodes.sql(f"CREATE TABLE slow (n int CHECK ({pause})); INSERT INTO slow VALUES (1)")
         with bucket_server(nodes.network) as host:
-            self.cli("secret", "set", "keys", stdin="[default]\naws_access_key_id=test\naws_secret_access_key=sesame\n")
+            self.cli("secret", "set", "keys", stdin=KEYS)
             place = ["--to", "s3://backups/x", "--credentials", "keys", "--endpoint", f"http://{host.address}:8333"]
             self.cli("database", "backup", "db", *place)
             with Writer(nodes) as writer:
                 self.cli("database", "upgrade", "db", "--image", NEW, "--no-wait")
-                eventually(lambda: self.phase() != "checking", "the copy", within=200)
+                eventually(lambda: "upgrading" in [one["state"] for one in nodes.info()["members"]], "the copy")
                 leader = nodes.leader()
                 leader.kill()
+                nodes.leader()
+                self.assertEqual(eventually(self.phase), "copying")
                 leader.start()
                 eventually(lambda: self.phase() == "finished", "the upgrade", within=300)
                 nodes.wait()
@@ -130,19 +139,45 @@ class Upgrades(AdministrationTest):
 
 class OneNode(AdministrationTest):
     def test_a_project_is_upgraded_by_the_command_and_not_by_its_file(self):
-        self.addCleanup(self.nodes.witness.discard, "database", "rm", "shop-pg", "--volumes", "--yes")
-        self.project("shop", image=IMAGE)
-        self.cli("up")
-        self.nodes.sql("CREATE TABLE t AS SELECT 1 n", name="shop-pg")
-        self.project("shop", image=NEW)
-        self.assertIn("hivemind database upgrade shop-pg", self.failure("up"))
-        eventually(lambda: self.nodes.witness.api("GET", "/v1/apps/shop")["rollout"]["state"] != "running")
-        self.nodes.wait(name="shop-pg")
+        nodes = self.nodes
+        host = self.enterContext(bucket_server(nodes.network))
+        self.cli("secret", "set", "keys", stdin=KEYS)
+        rule = {"to": "s3://backups/shop", "schedule": "@yearly", "credentials": "keys"}
+        rule["endpoint"] = f"http://{host.address}:8333"
+        create = 'until psql "$$url" -c "CREATE TABLE IF NOT EXISTS t AS SELECT 1 n"; do sleep 1; done'
+        script = f"trap exit TERM; read -r url </run/secrets/url; {create}; sleep 9999 & wait"
+        web = {"web": {"image": IMAGE, "secrets": ["url"], "command": ["sh", "-c", script]}}
+
+        def up(image, **options):
+            self.project("shop", web, rule, image=image, volumes=["data:/var/lib/postgresql/data"])
+            return self.cli("up", **options)
+
+        self.addCleanup(nodes.witness.discard, "database", "rm", "shop-pg", "--volumes", "--yes")
+        self.addCleanup(nodes.witness.discard, "app", "rm", "shop", "--yes")
+        up(IMAGE)
+        eventually(lambda: nodes.sql("TABLE t", name="shop-pg"), "the table of the other service")
+        before = eventually(lambda: nodes.info("shop-pg")["backups"], "a backup")
+        done = up(NEW, code=None)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("hivemind database upgrade shop-pg", " ".join(f"{done.stdout} {done.stderr}".split()))
+        eventually(lambda: nodes.witness.api("GET", "/v1/apps/shop")["rollout"]["state"] != "running")
+        nodes.wait(name="shop-pg")
+
         self.assertIn(f"set `image: {NEW}`", self.cli("database", "upgrade", "shop/pg", "--image", NEW).stderr)
-        self.cli("up")
-        self.project("shop", image=IMAGE)
-        self.assertIn(f"image: {NEW}", self.cli("up", code=7).stderr)
-        self.assertEqual((self.version("shop-pg"), self.nodes.sql("TABLE t", name="shop-pg")), (18, "1"))
+        self.connect("shop-pg.app-url", "ALTER TABLE t ADD s text; INSERT INTO t VALUES (2)")
+        eventually(lambda: len(nodes.info("shop-pg")["backups"]) > len(before), "a backup of the new version")
+        self.cli("database", "verify", "shop-pg")
+        up(NEW)
+        self.assertIn(f"image: {NEW}", up(IMAGE, code=7).stderr)
+        self.cli("database", "restore", "shop-pg", "--yes")
+        self.assertEqual((self.version("shop-pg"), nodes.sql("SELECT sum(n) FROM t", name="shop-pg")), (18, "3"))
+
+        # A restore after an undo must not choose a backup of the newer version.
+        self.cli("database", "upgrade", "shop-pg", "--undo", "--yes")
+        self.assertEqual(nodes.sql("TABLE t", name="shop-pg"), "1")
+        self.cli("database", "backup", "shop-pg")
+        self.cli("database", "restore", "shop-pg", "--yes")
+        self.assertEqual(nodes.sql("TABLE t", name="shop-pg"), "1")
 
     def test_an_image_with_another_collation_needs_an_upgrade(self):
         node = self.nodes[0]
@@ -152,12 +187,14 @@ class OneNode(AdministrationTest):
         for name, replicas in [("alone", "1"), ("pair", "2")]:
             self.create(name, "--replicas", replicas, image=NEW)
             self.nodes.sql("CREATE TABLE t (s text PRIMARY KEY); INSERT INTO t VALUES ('a')", name=name)
+            query = "SELECT s, datcollversion, pg_relation_filenode('t_pkey') FROM t, pg_database WHERE datname = user"
+            before = self.nodes.sql(query, name=name)
             self.assertIn("has version 2.17 in this image", self.failure("app", "update", name, "--image", OTHER_LIBC))
             eventually(lambda name=name: node.api("GET", f"/v1/apps/{name}")["rollout"]["state"] != "running")
             self.assertEqual(self.nodes.wait(name=name)["image"], NEW)
+            self.assertEqual(self.nodes.sql(query, name=name), before)
         self.cli("database", "upgrade", "pair", "--image", OTHER_LIBC)
-        query = "SELECT s, datcollversion FROM t, pg_database WHERE datname = current_database()"
-        self.assertEqual(self.nodes.sql(query, name="pair"), "a|2.17")
+        self.assertRegex(self.nodes.sql(query, name="pair"), r"^a\|2\.17\|")
 
     def test_every_format_comes_back_and_a_failed_import_changes_nothing(self):
         directory = self.nodes[0].directory
@@ -168,8 +205,11 @@ class OneNode(AdministrationTest):
             "INSERT INTO t (s) SELECT md5(n::text) FROM generate_series(1, 50000) n",
             name="source",
         )
+        dump = '"$0" exec source -- pg_dump -U postgres -h /dev/shm/hivemind -Ft >a.tar && gzip -k a.tar'
+        self.nodes[0].run("sh", "-c", dump, self.nodes[0].programs / "hivemind")
         for file in ("a.sql", "a.sql.gz", "a.dump"):
             self.cli("database", "export", "source", file)
+        for file in ("a.sql", "a.sql.gz", "a.dump", "a.tar", "a.tar.gz"):
             self.cli("database", "export", "source", file, code=7)
             whole = (directory / file).read_bytes()
             (directory / "part").write_bytes(whole[: len(whole) // 2])
@@ -231,3 +271,29 @@ class OneNode(AdministrationTest):
         self.project("init", **service, environment={"PGDATA": "/var/lib/postgresql/data"})
         self.cli("up")
         eventually(lambda: self.connect("init-pg.app-url", "TABLE t; SHOW work_mem").split() == ["seed|7MB", "7MB"])
+
+
+class NewAuthority(NodeTest):
+    def test_a_database_gets_new_passwords_when_the_cluster_key_is_lost(self):
+        nodes = self.keep(DatabaseCluster(1))
+        node, backup = nodes[0], nodes[0].directory / "cluster.backup"
+        nodes.create("--replicas", "2")
+        nodes.sql("CREATE TABLE t AS SELECT 42 n")
+        node.cli("stop", "db")
+        node.cli("admin", "backup", backup)
+        nodes.cut_power(node)
+        old = node.data.rename(node.directory / "old")
+        node.data.mkdir(mode=0o700)
+        shutil.move(old / "volumes", node.data)
+        node.cli("admin", "restore", backup, "--data-dir", node.data, "--advertise", node.address, "--new-authority")
+        nodes.bring_back(node)
+        node.cli("image", "import", image_archive())
+        node.cli("secret", "set", "db.password", stdin="new")
+        node.cli("start", "db", timeout=320)
+        # The standby connects with the new password for replication.
+        nodes.wait()
+        for secret in ("db.url", "db.app-url"):
+            script = f'read -r url </run/secrets/{secret}; psql "$url" -Atc "TABLE t"'
+            self.assertEqual(
+                node.cli("run", "--rm", "--secret", secret, IMAGE, "--", "sh", "-c", script).stdout, "42\n"
+            )
