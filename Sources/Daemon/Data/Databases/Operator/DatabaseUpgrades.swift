@@ -27,10 +27,15 @@ struct DatabaseUpgrades: Sendable {
         }
         guard let image = asked.image else { return }
         let (app, name): (ObjectKey, String) = (database.service.app, database.view.name)
-        guard try await backend.state.read({ try $0.rollout(app: app)?.state }) != .running else {
-            throw Problem(
-                .conflict, "cannot upgrade database `\(name)` during a rollout of app `\(app.name)`",
-                hint: "wait until `hivemind app info \(app.name)` no longer shows it")
+        // `database create` and an upgrade return once the database serves, a little before their rollout ends.
+        let end: ContinuousClock.Instant = .now + .seconds(45)
+        while try await backend.state.read({ try $0.rollout(app: app)?.state }) == .running {
+            guard ContinuousClock.now < end else {
+                throw Problem(
+                    .conflict, "cannot upgrade database `\(name)` during a rollout of app `\(app.name)`",
+                    hint: "wait until `hivemind app info \(app.name)` no longer shows it")
+            }
+            try await Task.sleep(for: .milliseconds(200))
         }
         if let replica = database.replicas.first(where: { $0.nodeState != .active || $0.isMoving }) {
             throw Problem(
