@@ -23,7 +23,10 @@ def run(supervisor: int, command: Sequence[str]) -> int:
         configuration = Configuration(parameters(command), link.state["synchronous"])
         backups = Backups(link)
         backups.await_restore()
-        data.prepare(link, configuration.given)
+        try:
+            data.prepare(link, configuration.given)
+        except data.OtherData as fault:
+            backups.await_replacement(fault)
         backups.start()
         Upkeep(link).start()
         failover.run(link, configuration)

@@ -59,6 +59,17 @@ class Backups:
             time.sleep(0.1)
         raise SystemExit
 
+    def await_replacement(self, fault: Fault) -> None:
+        """A replica with other data starts no server, but it must be able to restore. Those files are never deleted."""
+        log.error("%s", fault)
+        self.link.report.update(state="failed", fault=str(fault), has_data=False)
+        while self.is_current:
+            if not self.obey() and not data.has_other_data(self.link):
+                raise SystemExit
+            time.sleep(1)
+        DATA.rename(VOLUME / f"other-data-{self.link.state['epoch']}")
+        raise SystemExit
+
     def start(self) -> None:
         def repeat(step: Callable[[], None]) -> None:
             while True:
@@ -200,6 +211,8 @@ class Backups:
         backup, notes = usable[-1], other_data(found, data_id(usable[-1]), source)
         if backup is not fitting[-1]:
             notes.append(f"files of the newer backup {fitting[-1]['label']} are missing in the bucket")
+        if backup.get("error"):
+            notes.append(damaged_pages(backup))
         for old in VOLUME.glob("restored-*"):
             shutil.rmtree(old)
         for name, one in self.targets.items():
@@ -285,7 +298,13 @@ class Backups:
         checks: list[str] = []
         run = Recovery(repository, found[-1], VERIFYING, is_test=True).run
         result = run(None, lambda sockets: checks.append(recovery.check_data(sockets)), tick)
+        if found[-1].get("error"):
+            raise Fault(damaged_pages(found[-1]))
         return result | {"url": place["url"], "check": checks[0]}
+
+
+def damaged_pages(backup: Json) -> str:
+    return f"the database had pages with a wrong checksum when the backup {backup['label']} was made"
 
 
 def archive_all(target: str = FIRST) -> None:

@@ -31,6 +31,18 @@ REWRITING = VOLUME / "rewriting"
 ARCHIVED = "hivemind.archived"
 
 
+class OtherData(Fault):
+    """The volume has files, but not the data of this database."""
+
+
+def has_other_data(link: Link) -> bool:
+    if not ((DATA / "global/pg_control").exists() and (DATA / "PG_VERSION").exists()):
+        return False
+    with contextlib.suppress(Fault):
+        return system_id(DATA) != link.state.get("system_id")
+    return True
+
+
 def rewriting(action: Callable[..., Any], success: object) -> Callable[..., Any]:
     """Wraps pg_basebackup or pg_rewind. If one fails or is interrupted, its files may look valid, but they are not."""
 
@@ -88,8 +100,8 @@ def prepare(link: Link, given: dict[str, str]) -> None:
         link.insist("initialize", system_id=system_id(DATA))
     if link.state["epoch"] != link.report["epoch"]:
         raise SystemExit
-    if exists and system_id(DATA) != link.state["system_id"]:
-        raise Fault("its volume holds the data of another database")
+    if has_other_data(link):
+        raise OtherData("its volume holds the data of another database, or a damaged pg_control")
     if not exists and link.reply["replica"] not in (link.state["last_primary"], link.state.get("standby")):
         # The rest of a directory whose removal was interrupted.
         shutil.rmtree(DATA, ignore_errors=True)

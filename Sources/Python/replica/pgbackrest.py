@@ -168,6 +168,8 @@ class PgBackRest:
         if basebackups.is_tar(backup):
             return basebackups.unpack(self.bucket, backup, target)
         flags = [f"--pg1-path={target}", f"--set={backup['label']}", "--type=none", processes(1 if tablespaces else 4)]
+        # One page that was damaged before the backup must not cost all other data.
+        flags += ["--no-checksum-page-error"]
         flags += [f"--tablespace-map-all={tablespaces}"] if tablespaces else []
         self.execute(f"--stanza={backup['stanza']}", "restore", *flags, seconds_max=None)
 
