@@ -5,9 +5,10 @@ import json
 import os
 import shutil
 import sys
+import time
 from datetime import datetime
 
-from databases import IMAGE, PORT, DatabaseCluster, Writer, bucket_server
+from databases import IMAGE, PORT, DatabaseCluster, Writer, bucket_server, image_archive
 from nodes import CHECKOUT, NodeTest, eventually
 
 sys.path.append(str(CHECKOUT / "Sources/Python"))
@@ -104,6 +105,36 @@ class Failover(BackupTest):
         self.nodes.why("cannot connect to")
 
 
+class Disaster(BackupTest):
+    count, is_current = 3, False
+
+    def test_the_loss_of_all_nodes_costs_less_than_a_minute_of_commits(self):
+        self.nodes.create("--replicas", "3")
+        self.back_up("db")
+        writer, bucket = Writer(self.nodes), self.bucket("default.db")
+        with writer:
+            count = len(bucket.names("archive"))
+            eventually(lambda: len(bucket.names("archive")) > count, "a WAL file")
+            # The worst moment is just before the next file.
+            end = time.monotonic() + 36
+            eventually(lambda: max(list(writer.acknowledged.values())) > end, "more commits")
+        for node in self.nodes.nodes:
+            self.nodes.isolate(node)
+        for node in self.nodes.nodes:
+            self.nodes.cut_power(node)
+
+        new = self.nodes.network.node().start()
+        new.cli("image", "import", image_archive())
+        new.cli("secret", "set", "keys", stdin="test\nsesame\n")
+        new.cli("database", "create", "db", "--image", IMAGE, "--replicas", "1", timeout=320)
+        new.cli("database", "restore", "db", "--yes", "--from", "s3://backups", *self.access, timeout=320)
+        rows = new.cli("database", "shell", "db", "--", "-Atqc", f"TABLE {writer.table}").stdout.split()
+        lost = [at for number, at in writer.acknowledged.items() if str(number) not in rows]
+        seconds = max(writer.acknowledged.values()) - min(lost) if lost else 0
+        print(f"lost {len(lost)} of {len(writer.acknowledged)} commits, those of the last {seconds:.1f} s")
+        self.assertLess(seconds, 60)
+
+
 class Restores(BackupTest):
     def test_a_restore_fails_at_a_gap_and_a_new_backup_follows_an_undone_archive_command(self):
         sql, bucket = self.create("gap"), self.bucket("default.gap")
@@ -114,15 +145,19 @@ class Restores(BackupTest):
         file, name = self.archive(sql, bucket, "INSERT INTO steps VALUES (3)")
         self.archive(sql, bucket, "INSERT INTO steps VALUES (4)")
         late = sql("SELECT now()")
+        # Otherwise the primary would find the gap, and bridge it with a new backup.
+        self.cli("database", "backup", "gap", "--off")
         bucket.delete(name)
         restore = ["database", "restore", "gap", "--yes"]
         for flags in ([], ["--to-time", late]):
-            self.assertIn(file, self.cli(*restore, *flags, code=1).stderr)
+            self.assertIn(file, self.cli(*restore, "--from", "s3://backups", *self.access, *flags, code=1).stderr)
         self.assertEqual(sql("SELECT count(*) FROM steps"), "4")
 
+        self.assertIn(f"the WAL file {file} is missing", " ".join(self.back_up("gap").stderr.split()))
+        count = len(self.nodes.info("gap")["backups"])
         sql("ALTER SYSTEM SET archive_command = 'exit 0'")
         sql("SELECT pg_reload_conf()")
-        eventually(lambda: len(self.nodes.info("gap")["backups"]) >= 2, "a backup after the undone setting")
+        eventually(lambda: len(self.nodes.info("gap")["backups"]) > count, "a backup after the undone setting")
         self.archive(sql, bucket, "INSERT INTO steps VALUES (5)")
         self.cli(*restore)
         self.assertEqual(sql("SELECT count(*) FROM steps"), "5")
@@ -176,6 +211,8 @@ class Restores(BackupTest):
         sql("CREATE TABLE steps AS SELECT 1 AS n")
         (result,) = self.nodes[0].json("database", "verify", "check", timeout=320)["verification"]["results"]
         self.assertGreaterEqual(datetime.fromisoformat(result["reached_at"]), datetime.fromisoformat(before))
+        # Only the current image has the extension amcheck.
+        self.assertEqual(result["check"], "pg_amcheck" if self.is_current else "full read")
 
         name = next(f"backup/{name}" for name in bucket.names("backup") if "/bundle/" in name)
         content = bucket.get(name)
@@ -194,6 +231,22 @@ class Restores(BackupTest):
         )
         eventually(lambda: "backup_test_failed" not in self.alerts(), "the end of the alert", within=150)
 
+    def test_a_page_that_was_damaged_before_the_backup_fails_verify_but_not_a_restore(self):
+        sql = self.create("page")
+        sql("CREATE TABLE steps AS SELECT generate_series(1, 1000) AS n")
+        sql("VACUUM FREEZE steps")
+        sql("CHECKPOINT")
+        table = sql("SELECT pg_relation_filepath('steps')")
+        (file,) = self.nodes[0].data.glob(f"volumes/default/page-data-1/data/*/{table}")
+        with file.open("r+b") as pages:
+            pages.write(b"\xff" * 64)
+        self.back_up("page")
+        said = self.cli("database", "verify", "page", code=1).stderr
+        self.assertIn(f"{'pg_amcheck' if self.is_current else 'pg_dumpall'} has found damage", said)
+        said = self.cli("database", "restore", "page", "--yes").stderr
+        # Only the current version has page checksums by default.
+        self.assertEqual("pages with a wrong checksum" in said, self.is_current, said)
+
     def test_a_database_without_its_data_is_lost_until_a_restore_or_an_empty_start(self):
         sql, node = self.create("lost"), self.nodes[0]
         sql("CREATE TABLE steps AS SELECT 1 AS n")
@@ -201,22 +254,31 @@ class Restores(BackupTest):
         identity = self.nodes.info("lost")["data_id"]
         self.assertIn("not lost", self.cli("database", "restore", "lost", "--empty", "--yes", code=7).stderr)
 
-        def lose():
+        volume = node.data / "volumes/default/lost-data-1/data"
+
+        def lose(pattern, damage=lambda path: shutil.rmtree(path) if path.is_dir() else path.unlink()):
             self.cli("app", "stop", "lost")
             eventually(lambda: all("task" not in one for one in self.nodes.info("lost")["members"]), "the stop")
-            for path in (node.data / "volumes/default/lost-data-1/data").iterdir():
-                shutil.rmtree(path) if path.is_dir() else path.unlink()
+            for path in list(volume.glob(pattern)):
+                damage(path)
             self.cli("app", "start", "lost", "--no-wait")
             eventually(lambda: self.nodes.info("lost")["lost"], "the loss")
 
-        lose()
+        lose("*")
         self.nodes.why("its data is lost", "lost")
         self.assertIn("is lost", self.cli("database", "backup", "lost", code=7).stderr)
         self.cli("database", "restore", "lost", "--yes")
         self.assertEqual(sql("TABLE steps"), "1")
 
-        lose()
+        lose("pgdata/global/pg_control", lambda path: path.write_bytes(bytes(8192)))
+        self.nodes.why("damaged pg_control", "lost")
+        self.cli("database", "restore", "lost", "--yes")
+        self.assertEqual(sql("TABLE steps"), "1")
+        self.assertTrue(list(volume.glob("other-data-*/PG_VERSION")))
+
+        lose("pgdata/global/pg_control")
         self.cli("database", "restore", "lost", "--empty", "--yes")
+        self.assertTrue(list(volume.glob("before-restore-*/PG_VERSION")))
         self.assertEqual(sql("SELECT to_regclass('steps') IS NULL"), "t")
         for _ in range(2):
             self.cli("database", "backup", "lost")
@@ -276,11 +338,12 @@ class ClusterTarget(BackupTest):
             return times[0] < datetime.fromisoformat(before) < times[1]
 
         eventually(is_reported, "the state of both targets")
+        copy = self.create("copy", port=PORT + 1)
+        sql("INSERT INTO steps VALUES (4)")
+        self.cli("database", "restore", "copy", "--yes", "--source", "db", "--from", "cluster")
+        self.assertEqual(copy("TABLE steps"), "1\n2\n3\n4")
+
         self.cli("secret", "set", "own", stdin="test\nsesame\n")
         eventually(lambda: any(file in name for name in own.names("archive")), "the own bucket to catch up")
         verification = self.nodes[0].json("database", "verify", "db", timeout=320)["verification"]
         self.assertEqual([one["url"] for one in verification["results"]], ["s3://backups", target["url"]])
-
-        copy = self.create("copy", port=PORT + 1)
-        self.cli("database", "restore", "copy", "--yes", "--source", "db", "--from", "cluster")
-        self.assertEqual(copy("TABLE steps"), "1\n2\n3")
