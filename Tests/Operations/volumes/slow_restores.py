@@ -180,7 +180,8 @@ class Bucket(RestoreTest):
     @contextlib.contextmanager
     def full_bucket(self):
         """SeaweedFS makes a bucket read-only when it exceeds its quota."""
-        shell = [CACHE / "backup-tools/bin/weed", "shell", f"-master={self.server.address}:9333"]
+        shell = ["nsenter", "--mount", "--target", self.server.process.pid]
+        shell += [CACHE / "backup-tools/bin/weed", "shell", f"-master={self.server.address}:9333"]
         command = "fs.configure -locationPrefix=/buckets/backups/ -apply"
         self.server.run(*shell, stdin=f"{command} -readOnly\n")
         yield
