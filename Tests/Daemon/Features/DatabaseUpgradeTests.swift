@@ -218,6 +218,20 @@ import Testing
         #expect(throws: Problem.self) { try deleted.ask(undo, running: Scene.new) }
     }
 
+    @Test func `after an undo the lease goes to the replica with the old data, whichever was the primary`() throws {
+        var scene = Scene()
+        try scene.advance(to: .finished)
+        (scene.state.holder, scene.state.lastPrimary) = (3, 3)
+        scene.view.members[0].oldData = [scene.state.epoch]
+        try scene.ask(DatabaseUpgradeRequest(undo: true), running: Scene.new)
+        scene.state.enterUpgradeEpoch(earlier: [], now: Scene.start)
+        scene.run(Scene.old, wanted: Scene.old)
+        for _ in 0..<12 { scene.hear(3, "not streaming", .acquire) }
+        #expect(scene.state.holder == nil && scene.phase == .starting)
+        scene.hear(1, "starting", .acquire)
+        #expect(scene.state.holder == 1 && scene.phase == .finished)
+    }
+
     @Test func `a repeated request joins the running upgrade, and other work waits for it`() throws {
         var scene = Scene()
         try scene.advance(to: .copying)

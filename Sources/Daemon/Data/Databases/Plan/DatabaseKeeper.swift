@@ -64,7 +64,9 @@ package struct DatabaseKeeper: Sendable {
                 if state.epoch != beat.report.epoch {
                     state.noteRestore(with: replicas.first { $0.number == number }?.image)
                 }
-                result.renewed = state.holder == number && beat.report.responsive
+                // The holder from before an undo or a restore may come back in time, but with the data of a standby.
+                let hasAllCommits: Bool = number == state.lastPrimary || number == state.standby
+                result.renewed = state.holder == number && beat.report.responsive && hasAllCommits
                 if result.renewed { state.finishUpgrade() }
             }
         }
