@@ -96,6 +96,7 @@ struct DatabaseUpgradeCommand: AsyncParsableCommand {
         }
         guard !dryRun else { return output.next("database upgrade \(name) --image \(image)") }
         Self.noteFile(first.value, image: image, output)
+        guard !wait.isNotWaiting else { return output.next("database info \(name)") }
         output.next("database upgrade \(name) --delete-old", "database upgrade \(name) --undo")
     }
 
