@@ -6,7 +6,17 @@ import json
 import shutil
 from pathlib import Path
 
-from databases import IMAGE, PASSWORD, DatabaseCluster, Writer, bucket_server, current_image_archive, image_archive
+from databases import (
+    BIN,
+    IMAGE,
+    PASSWORD,
+    PORT,
+    DatabaseCluster,
+    Writer,
+    bucket_server,
+    current_image_archive,
+    image_archive,
+)
 from nodes import NodeTest, eventually
 
 NEW, OTHER_LIBC = "databases.test/postgres:18", "databases.test/postgres:18-libc"
@@ -62,6 +72,9 @@ class AdministrationTest(NodeTest):
         script = f'read -r url </run/secrets/{secret}; psql "$url" -Atq -v ON_ERROR_STOP=1 -c "$0"'
         done = self.cli("run", "--rm", "--secret", secret, IMAGE, "--", "sh", "-c", script, text, code=code)
         return (done.stderr if code else done.stdout).strip()
+
+    def await_rollout(self, app):
+        eventually(lambda: self.nodes.witness.api("GET", f"/v1/apps/{app}")["rollout"]["state"] != "running")
 
     def version(self, name):
         return int(self.nodes.sql("SHOW server_version_num", name=name)) // 10000
@@ -160,7 +173,7 @@ class OneNode(AdministrationTest):
         done = up(NEW, code=None)
         self.assertNotEqual(done.returncode, 0)
         self.assertIn("hivemind database upgrade shop-pg", " ".join(f"{done.stdout} {done.stderr}".split()))
-        eventually(lambda: nodes.witness.api("GET", "/v1/apps/shop")["rollout"]["state"] != "running")
+        self.await_rollout("shop")
         nodes.wait(name="shop-pg")
 
         self.assertIn(f"set `image: {NEW}`", self.cli("database", "upgrade", "shop/pg", "--image", NEW).stderr)
@@ -189,8 +202,10 @@ class OneNode(AdministrationTest):
             self.nodes.sql("CREATE TABLE t (s text PRIMARY KEY); INSERT INTO t VALUES ('a')", name=name)
             query = "SELECT s, datcollversion, pg_relation_filenode('t_pkey') FROM t, pg_database WHERE datname = user"
             before = self.nodes.sql(query, name=name)
+            # A deploy rolls back only to a release that has succeeded.
+            self.await_rollout(name)
             self.assertIn("has version 2.17 in this image", self.failure("app", "update", name, "--image", OTHER_LIBC))
-            eventually(lambda name=name: node.api("GET", f"/v1/apps/{name}")["rollout"]["state"] != "running")
+            self.await_rollout(name)
             self.assertEqual(self.nodes.wait(name=name)["image"], NEW)
             self.assertEqual(self.nodes.sql(query, name=name), before)
         self.cli("database", "upgrade", "pair", "--image", OTHER_LIBC)
@@ -198,15 +213,15 @@ class OneNode(AdministrationTest):
 
     def test_every_format_comes_back_and_a_failed_import_changes_nothing(self):
         directory = self.nodes[0].directory
-        self.create("source")
+        self.create("source", "--replicas", "1", "--port", f"{PORT}:5432")
         self.create("target")
         self.nodes.sql(
             "CREATE ROLE shop; CREATE TABLE t (n serial, s text); ALTER TABLE t OWNER TO shop;"
             "INSERT INTO t (s) SELECT md5(n::text) FROM generate_series(1, 50000) n",
             name="source",
         )
-        dump = '"$0" exec source -- pg_dump -U postgres -h /dev/shm/hivemind -Ft >a.tar && gzip -k a.tar'
-        self.nodes[0].run("sh", "-c", dump, self.nodes[0].programs / "hivemind")
+        dump = f"{BIN}/pg_dump -U postgres -h {self.nodes[0].address} -p {PORT} -Ft -f a.tar && gzip -k a.tar"
+        self.nodes[0].run("sh", "-c", dump, env={"PGPASSWORD": PASSWORD})
         for file in ("a.sql", "a.sql.gz", "a.dump"):
             self.cli("database", "export", "source", file)
         for file in ("a.sql", "a.sql.gz", "a.dump", "a.tar", "a.tar.gz"):
