@@ -183,6 +183,16 @@ import Testing
         #expect(try Self.alerts(ground).map(\.rule) == ["backup_stopped"])
     }
 
+    @Test func `a suspended schedule of the cluster raises no alert`() throws {
+        var ground = try Self.ground()
+        var rule = VolumeBackupRule(schedule: "@daily", directory: "restic:/b/volumes/default")
+        rule.bucket = .ofCluster
+        let key = ObjectKey(name: "spare")
+        try ground.apply(.putVolume(PutVolume(volume: key, node: "n1")))
+        try ground.apply(.putVolumeBackup(PutVolumeBackup(volume: key, rule: rule, zoneRule: "UTC0", nextAt: nil)))
+        #expect(try Self.alerts(ground).isEmpty)
+    }
+
     @Test func `the latest backup is the newest one that can be read`() {
         let (local, remote) = (Self.file("/b", at: 20), Self.file(Self.place, at: 10))
         func latest(_ seen: [String: [VolumeBackupFile]], ready: Set<String> = ["node-2"]) -> [VolumeBackupFile?] {

@@ -124,6 +124,8 @@ public enum VolumeBackupPlan {
             // `volume_lost` explains why a volume without its data gets no backups.
             guard let volume = try state.volume(row.volume), volume.data?.fault == nil, hasLevel6 || row.nextAt != nil
             else { return nil }
+            // The cluster resumes its own schedule, and rejects the commands that this alert would advise.
+            if row.nextAt == nil, row.rule.isOfCluster { return nil }
             if row.nextAt == nil, row.rule.declared == true, volume.data != nil {
                 let why: Reason = waiting(row.volume, in: row.rule.directory)
                 let alert: Alert = Alert(
