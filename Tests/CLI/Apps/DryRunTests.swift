@@ -9,6 +9,7 @@ import Testing
 struct DryRunTests {
     /// They only read, or do what cannot be tried on the state.
     private static let without = """
+        ClusterBackup ClusterRisks DatabaseExport DatabaseImport
         DatabaseShell HelmGet HelmHistory
         AdminAnswerNames AdminBackup AdminBundle AdminLogInspect AdminLogVerify AdminStopContainers AppBuild
         AdminProfile
