@@ -16,12 +16,12 @@ struct ClusterBackup: AsyncParsableCommand {
             code. A standalone node prints its recovery code here.
 
             Without --schedule, the command makes one backup and waits for it. With
-            --schedule, the backups also cover volumes and databases that are created later,
-            the state is saved about a minute after each change, and the backups are tested
-            daily. An alert fires if a backup or a test fails.
+            --schedule, the backups also cover volumes and databases that are created
+            later, the state is saved about a minute after each change, and the backups
+            are tested daily. An alert fires if a backup or a test fails.
 
-            `ls` shows the backups. `exclude VOLUME` leaves a volume out, and `include VOLUME`
-            undoes that.
+            `ls` shows the backups. `exclude VOLUME` leaves a volume out, and
+            `include VOLUME` undoes that.
 
             Examples:
               hivemind cluster backup --to s3://backups/prod --credentials backup-keys --schedule @daily --now

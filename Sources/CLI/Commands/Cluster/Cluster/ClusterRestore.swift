@@ -10,12 +10,13 @@ struct ClusterRestore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore", abstract: "Restore a lost cluster, or a copy of one app, from a cluster backup.",
         discussion: """
-            Run it on a new, empty node or cluster. It restores what `cluster backup` wrote:
-            apps, secrets, routes, certificates, images, volumes and databases. Each app
-            starts when its data is back. Afterwards this cluster backs up to the target.
+            Run it on a new, empty node or cluster. It restores what `cluster backup`
+            wrote: apps, secrets, routes, certificates, images, volumes and databases.
+            Each app starts when its data is back. Afterwards this cluster backs up to
+            the target.
 
-            The restore continues if this command is interrupted. Run the same command again
-            to follow it, or to retry what has failed.
+            The restore continues if this command is interrupted. Run the same command
+            again to follow it, or to retry what has failed.
 
             With --app and --into-namespace it restores a copy of one app, without its
             schedules and routes. This also works on the cluster that made the backup, and
