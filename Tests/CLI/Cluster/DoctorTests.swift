@@ -32,7 +32,7 @@ import Testing
         .on("GET /v1/apps", .ok(Sample.list(app)))
     }
 
-    @Test func `data without a backup is one problem`() async {
+    @Test func `data without a backup is one warning`() async {
         let all = DataRisk.Loss(.everything, text: "everything")
         let items = ["a", "b", "excluded"].map { name in
             var risk = DataRisk(.volume, ObjectKey(name: name), ifNodeDies: all, ifAllDie: all)
@@ -41,7 +41,7 @@ import Testing
         }
         let result = await hivemind(
             "doctor", daemon: daemon().on("GET /v1/risks", .ok(RiskReport(items: items, state: nil, index: 7))))
-        #expect(result.status == 1 && result.out.contains("no backup of volume `a`, volume `b`;"), "\(result)")
+        #expect(result.status == 0 && result.out.contains("no backup of volume `a`, volume `b`;"), "\(result)")
         #expect(result.out.contains("cluster backup --now"), "\(result)")
     }
 

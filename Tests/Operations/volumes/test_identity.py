@@ -89,7 +89,7 @@ class Identity(NodeTest):
             [("volume", "default", "notes", "everything"), ("volume", "team", "theirs", "everything")],
         )
         self.assertIn("hivemind cluster backup --to", found[0]["hint"])
-        self.assertRegex(node.cli("doctor", code=1).stdout, "no backup of .*volume `notes`, .*volume `team/theirs`")
+        self.assertRegex(node.cli("doctor", code=None).stdout, "no backup of .*volume `notes`, .*volume `team/theirs`")
         team = node.json("cluster", "risks", "-n", "team")
         volumes = [risk["name"] for risk in team["items"] if risk["kind"] == "volume"]
         self.assertEqual((volumes, team.get("state")), (["theirs"], None))

@@ -26,6 +26,8 @@ package struct Checkup: Sendable {
         package var limits: [String]
         /// Stored work without a grant. It keeps working, so it does not count as a problem. Nil if there is none.
         package var fullPermissions: [Finding]?
+        /// Data without a backup. Everything works, so the exit code stays 0. Nil if there is none.
+        package var warnings: [Finding]?
 
         package init(items: [Finding], limits: [String]) {
             self.items = items
@@ -57,8 +59,7 @@ package struct Checkup: Sendable {
         async let controllers = part("controllers", controllers)
         async let backups = part("backups", backups)
         async let unlimited = unlimitedWork()
-        let looked = await [nodes, network, disks, certificates, apps, routes, fleet, controllers, backups].flatMap(
-            \.self)
+        let looked = await [nodes, network, disks, certificates, apps, routes, fleet, controllers].flatMap(\.self)
         // Where a line sends people to the same command already, an alert adds nothing.
         let open = await alerts.filter { alert in
             guard let remedy = alert.remedy else { return true }
@@ -76,6 +77,8 @@ package struct Checkup: Sendable {
         var report = Report(items: found, limits: limits)
         let work = await unlimited
         if !work.isEmpty { report.fullPermissions = work }
+        let warnings = await backups
+        if !warnings.isEmpty { report.warnings = warnings }
         return report
     }
 

@@ -9,7 +9,7 @@ package struct DoctorCommand: AsyncParsableCommand {
         discussion: """
             Checks nodes, the network between them, disks, certificates, apps and backups.
             Prints each problem with the command that fixes it. Exits with code 1 if there
-            is a problem.
+            is a problem. Data without a backup is only a warning.
 
             Example:
               hivemind doctor
@@ -26,10 +26,11 @@ package struct DoctorCommand: AsyncParsableCommand {
         let table = Table(
             ["WHERE", "WHAT IS WRONG", "WHAT HELPS"],
             findings.map { [Cell($0.about), Cell($0.problem.printable, .bad), Cell($0.remedy?.printable)] })
-        let notes = (report.fullPermissions ?? []).map { "note: \($0.problem); \($0.remedy ?? "")".printable + "\n" }
-            .joined()
+        let warnings = report.warnings ?? []
+        let notes = Self.lines("warning", warnings) + Self.lines("note", report.fullPermissions ?? [])
+        let suffix = warnings.isEmpty ? "" : ", but \(plural(warnings.count, "warning"))"
         try output.show(json: Array(try JSON.encode(report)), names: findings.map(\.about)) {
-            if findings.isEmpty { return "no problems found\n" + notes }
+            if findings.isEmpty { return "no problems found\(suffix)\n" + notes }
             guard $0.width != nil, !$0.isWide else { return table.rendered($0) + notes }
             let style: Style = $0
             // Two columns of sentences do not fit a terminal.
@@ -42,5 +43,9 @@ package struct DoctorCommand: AsyncParsableCommand {
         }
         for limit in report.limits { output.note("limitation of this machine: \(limit.printable)") }
         if !findings.isEmpty { throw ExitCode(1) }
+    }
+
+    private static func lines(_ label: String, _ findings: [Checkup.Finding]) -> String {
+        findings.map { "\(label): \($0.problem); \($0.remedy ?? "")".printable + "\n" }.joined()
     }
 }
