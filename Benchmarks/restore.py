@@ -116,6 +116,23 @@ def peaks(cluster: Any) -> list[float]:
     return [measuring.Node(node.socket, process=node.process).peak() for node in cluster]
 
 
+def restore(node: Any, command: list[str]) -> dict[str, float]:
+    """Returns the seconds from the command until each phase ended. The phases overlap."""
+    start = time.monotonic()
+    node.cli(*command, "--no-wait", timeout=LONG)
+    ends = {"the state is imported": time.monotonic() - start}
+    while time.monotonic() - start < LONG:
+        view, now = node.api("GET", "/v1/cluster/restores/cluster"), time.monotonic() - start
+        assert view["state"] != "failed", view
+        for kind in ("image", "volume", "database", "app"):
+            if all(item["state"] == "done" for item in view["items"] if item["kind"] == kind):
+                ends.setdefault(f"every {kind} is back", now)
+        if view["state"] == "done":
+            return ends | {"the cluster owns the target": now}
+        time.sleep(0.25)
+    raise TimeoutError(view)
+
+
 def measure(old: Any, server: Any) -> None:
     alone = ToolsAlone(server)
     alone.back_up(fill(old))
@@ -124,19 +141,23 @@ def measure(old: Any, server: Any) -> None:
     old[0].cli("cluster", "backup", "--to", TARGET, *flags, timeout=LONG)
     backup_peaks = peaks(old)
     disasters.stop_machines(old.nodes)
+    lost_at = time.monotonic()
     disasters.delete_data(old.nodes)
     os.sync()
     by_hand = alone.restore()
 
     new = disasters.successor(old, "new1", "new2", "new3")
-    idle_peaks, start = peaks(new), time.monotonic()
-    new[0].cli(*disasters.restore_command(new[0], TARGET, disasters.recovery_code(old), server), timeout=LONG)
-    took = time.monotonic() - start
+    # Nobody sets up three machines faster. The restore would otherwise wait for the old cluster's next sign of life.
+    time.sleep(max(0, lost_at + 30 - time.monotonic()))
+    idle_peaks = peaks(new)
+    ends = restore(new[0], disasters.restore_command(new[0], TARGET, disasters.recovery_code(old), server))
     for app in APPS:
         assert len(list(disasters.volume_path(new.nodes, app).glob("file[0-9]*"))) == MEGABYTES_EACH
     assert int(new.sql("SELECT count(*) FROM pgbench_accounts")) == math.ceil(MEGABYTES_EACH / 16) * 100_000
     title = f"restore of ten apps with {GIGABYTES:g} GB on three nodes"
-    row(title, "s", [took], ("restic and pgBackRest alone", [by_hand]), "300 s, 1.5 x")
+    row(title, "s", [max(ends.values())], ("restic and pgBackRest alone", [by_hand]), "300 s, 1.5 x")
+    for phase, end in ends.items():
+        row(f"until {phase}", "s", [end])
     row("peak memory of a daemon, with the backup", "MiB", backup_peaks)
     row("peak memory of a daemon, with the restore", "MiB", peaks(new), ("before the restore", idle_peaks))
 
