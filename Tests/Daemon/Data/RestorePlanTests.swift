@@ -2,6 +2,7 @@
 import FeatureAPI
 import Model
 import Testing
+import VolumeData
 
 @testable import ClusterBackups
 
@@ -178,6 +179,26 @@ import Testing
         #expect(plan.words == ["blog is skipped"])
         plan.facts = ["app/default/blog": .incomplete(reason)]
         #expect(plan.words == ["blog is done"])
+    }
+
+    @Test func `the age of a sign of life comes from the bucket's own clock`() {
+        let written = "Mon, 02 Mar 2026 12:29:58 GMT"
+        #expect(TargetConnection.age(from: written, to: "Mon, 02 Mar 2026 12:30:05 GMT") == .seconds(7))
+        #expect(TargetConnection.age(from: written, to: nil) == nil)
+    }
+
+    @Test func `a copy reports the addresses that lead out of it`() {
+        let reach = CopyReach(originals: ["db.default"], namespace: "drill", apps: ["shop", "db"])
+        func texts(_ contents: String...) -> [CopyReach.Text] {
+            contents.map { CopyReach.Text(title: $0, content: $0, isHost: !$0.contains("/")) }
+        }
+        let inside = texts(
+            "db", "redis://cache.shop:6379", "pg://u:p.w@db.drill.hive.internal/x.y", "http://127.0.0.1", "/db.defaults"
+        )
+        #expect(reach.outside(in: inside).isEmpty && reach.leadToOriginal(in: inside) == nil)
+        let outside = texts("10.0.0.7", "a://api.team.hive.internal", "mysql://u:p@rds.example.com:3306/shop")
+        #expect(reach.outside(in: outside) == outside.map(\.title) && reach.leadToOriginal(in: outside) == nil)
+        #expect(reach.leadToOriginal(in: texts("host=tasks.db.default port=1"))?.hasSuffix("`db.default`") == true)
     }
 
     @Test(arguments: [false, true]) func `only a whole restore takes over the target`(isCopy: Bool) {

@@ -2,7 +2,9 @@
 """`cluster restore` onto a standalone node: each kind of target, an earlier time, and a second disaster."""
 
 import contextlib
+import json
 import os
+import signal
 import subprocess
 import time
 from datetime import UTC, datetime
@@ -110,6 +112,28 @@ class Directory(RestoreTest):
         self.assertEqual(third.cli("exec", "shop/web", "--", "cat", "/built").stdout, "built\n")
         self.assertEqual(sql(third, "TABLE steps", "shop-db"), "1\n2")
 
+    def test_an_app_waits_for_its_node_label_and_its_copy_does_not_reach_it(self):
+        self.net = self.network()
+        first = self.first_machine(has_database=False)
+        first.cli("node", "label", "first", "disk=fast")
+        flags = ["--constraint", "node.labels.disk==fast", "--env", "WEB=web.default", "--env", "API=https://api.test"]
+        first.cli("deploy", "picky", "--image", FILES_IMAGE, "--volume", "picky:/data", *flags)
+        note(first, volume="picky").write_text("first")
+        code = back_up(first, "--to", target := first.directory / "target")["recovery_code"]
+
+        copy = ["--app", "picky", "--into-namespace", "drill"]
+        notes = " ".join(first.json(*restore_command(first, target, code), *copy, timeout=LONG)["notes"])
+        self.assertIn("variable `WEB` names the original `web.default`", notes)
+        self.assertIn("through its variable `API`", notes)
+        self.assertEqual(first.json("ps", "picky", "--namespace", "drill")["items"], [])
+
+        second = self.replace([first], "second")
+        report = self.restore(second, target, code)
+        self.assertIn("hivemind node label second disk=fast", items(report)["app", "picky"]["reason"]["message"])
+        self.assertEqual(note(second, volume="picky").read_text(), "first")
+        second.cli("node", "label", "second", "disk=fast")
+        eventually(lambda: second.cli("exec", "picky", "--", "true"), "the app on its labelled node")
+
     def test_a_full_disk_fails_the_backup_and_keeps_the_earlier_one(self):
         self.net = self.network()
         node = self.first_machine(has_database=False)
@@ -162,6 +186,24 @@ class Bucket(RestoreTest):
         report = self.restore(third, target, code, server=self.server)
         self.assertIn("its own bucket", items(report)["database", "db"]["reason"]["message"])
         self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
+
+    def test_the_keys_of_the_restore_replace_those_of_the_old_cluster(self):
+        def accept(*names):
+            keys = [{"accessKey": name, "secretKey": "sesame"} for name in names]
+            users = [{"name": "test", "credentials": keys, "actions": ["Admin"]}]
+            (self.server.directory / "users").write_text(json.dumps({"identities": users}))
+            self.server.process.send_signal(signal.SIGHUP)
+
+        first, target = self.first_machine(has_database=False), "s3://backups/prod"
+        accept("test", "new")
+        code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]
+        second = self.replace([first], "second")
+        (second.directory / "new-keys").write_text("new\nsesame\n")
+        self.restore(second, target, code, "--credentials-file", "new-keys", server=self.server)
+        back_up(second, "--now")
+        accept("new")
+        eventually(lambda: not Objects(self.server).is_readable(), "the end of the old keys")
+        back_up(second, "--now")
 
     def test_a_single_backup_waits_for_room_in_the_bucket(self):
         first, target = self.first_machine(has_database=True), "s3://backups/prod"

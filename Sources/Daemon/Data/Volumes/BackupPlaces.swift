@@ -118,10 +118,10 @@ package struct BackupPlaces: Sendable {
 
     /// - Returns: a session that gives all of it.
     package func open(
-        _ path: String, of volume: ObjectKey, _ bucket: BucketAccess?
+        _ path: String, of volume: ObjectKey, _ bucket: BucketAccess?, snapshot: String? = nil
     ) async throws -> any ContainerSession {
         if let repository = try await repository(VolumeBackupFile.place(of: path), bucket, volume) {
-            return try await repository.open(Self.name(path))
+            return try await repository.open(Self.name(path), snapshot: snapshot)
         }
         if let client = try await client(VolumeBackupFile.place(of: path), bucket, volume) {
             let object = BucketObject(Self.name(path), in: client)

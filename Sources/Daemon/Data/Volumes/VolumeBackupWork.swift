@@ -53,6 +53,8 @@ package struct BackupSource: Codable, Sendable {
     package var continues: DataID?
     /// See `VolumeRestoreOutcome.others`.
     package var others: [VolumeBackupFile]?
+    /// The ID of its restic snapshot, if the caller has listed the repository.
+    package var snapshot: String?
 
     package init(
         file: VolumeBackupFile, bucket: BucketAccess? = nil, node: NodeID? = nil, skipped: VolumeBackupFile? = nil
@@ -136,8 +138,14 @@ package struct VolumeBackupWork: Sendable {
             let sink =
                 try await isRecovery
                 ? local.restorer.open(key, data: source.continues) : local.replaceFiles(of: key, data: source.continues)
-            let reading: BackupReading
-            do { reading = try await open(key, source) } catch {
+            let reading: any ContainerSession
+            do {
+                // Restic checks the content of a snapshot against its ID, so a second checksum would only cost time.
+                reading =
+                    try await source.snapshot == nil
+                    ? open(key, source)
+                    : places.open(source.file.path, of: key, source.bucket, snapshot: source.snapshot)
+            } catch {
                 await sink.close()
                 throw error
             }

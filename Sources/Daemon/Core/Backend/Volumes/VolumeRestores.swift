@@ -7,7 +7,7 @@ internal import Orchestrator
 internal import Replication
 internal import Sessions
 internal import Store
-internal import VolumeData
+package import VolumeData
 
 /// Restores: in place on the volume's node, or on a new node if the volume is lost or does not exist.
 extension NodeBackend {
@@ -21,13 +21,16 @@ extension NodeBackend {
     }
 
     /// Runs a restore for the cluster itself, which may also restore the volume of a database.
-    /// - Parameter progress: gets the number of bytes that have been read.
+    /// - Parameters:
+    ///   - chosen: a backup that the caller has found in the request's place.
+    ///   - progress: gets the number of bytes that have been read.
     /// - Returns: nil for an empty volume.
     package func completeRestore(
-        _ key: ObjectKey, _ request: VolumeRestoreRequest, progress: @Sendable (Int64) async -> Void = { _ in }
+        _ key: ObjectKey, _ request: VolumeRestoreRequest, chosen: BackupSource?,
+        progress: @Sendable (Int64) async -> Void
     ) async throws -> VolumeRestoreOutcome? {
         try await catchUp()
-        let session: any ContainerSession = try await startRestore(key, request).0
+        let session: any ContainerSession = try await startRestore(key, request, chosen: chosen).0
         var (rest, outcome): ([UInt8], VolumeRestoreOutcome?) = ([], nil)
         do {
             while let output = try await session.read() {
@@ -55,7 +58,7 @@ extension NodeBackend {
     }
 
     private func startRestore(
-        _ key: ObjectKey, _ request: VolumeRestoreRequest
+        _ key: ObjectKey, _ request: VolumeRestoreRequest, chosen: BackupSource? = nil
     ) async throws -> (any ContainerSession, node: String) {
         let isTest = request.test == true
         let (needsHome, exists, level) = try await state.read {
@@ -73,7 +76,12 @@ extension NodeBackend {
         var source: BackupSource
         let use: BucketUse
         do {
-            (source, use) = try await backupSource(of: request, for: key, on: node, exists: exists)
+            if let chosen {
+                (source, use) = (chosen, try await bucketUse(of: request.from, request.bucket, for: key))
+                source.bucket = use.access
+            } else {
+                (source, use) = try await backupSource(of: request, for: key, on: node, exists: exists)
+            }
             source.continues = try await state.read { [file = source.file] in
                 try VolumeRecovery.continuedData(of: file, into: key, in: $0)
             }

@@ -123,7 +123,7 @@ package struct ClusterBackupService: Sendable {
             let (present, stored, keys) = try await backend.state.read { view in
                 (
                     try view.get(ClusterBackupRule.records), try view.get(ClusterBackupStatus.records),
-                    try view.version(StoredTarget.records, key)
+                    try view.get(StoredTarget.records, key)
                 )
             }
             // Two first requests for one target would each have made a data key.
@@ -134,10 +134,10 @@ package struct ClusterBackupService: Sendable {
             (status.backups, status.takeover, status.taskFailures) = (claim.backups, nil, [])
             if rule.schedule != old?.schedule || rule.zone != old?.zone { status.nextAt = nil }
             if request.schedule == nil || request.now == true { try status.start(isTest: false) }
+            var target: StoredTarget = StoredTarget(target: rule.target, secret: claim.secret)
+            if request.credentials == nil { target.outdatedVersion = keys?.value.outdatedVersion }
             let items: [ChangeRecords.Item] = [
-                try StoredTarget.records.put(
-                    key, StoredTarget(target: rule.target, secret: claim.secret), sealed: claim.sealed,
-                    if: .unchanged(keys)),
+                try StoredTarget.records.put(key, target, sealed: claim.sealed, over: keys),
                 try ClusterBackupRule.records.put(NoKey(), rule, over: present),
                 try ClusterBackupStatus.records.put(NoKey(), status, over: stored),
             ]

@@ -76,6 +76,8 @@ struct TargetWatcher: Controller {
     /// - Returns: whether the credentials have changed.
     private func followSecret(_ setup: BackupSetup, _ target: OpenTarget, _ memory: inout Memory) async throws -> Bool {
         guard let secret = setup.stored.value.secret, setup.status.takeover == nil,
+            try await backend.state.read({ try $0.newestSecret(secret)?.version })
+                != setup.stored.value.outdatedVersion,
             let credentials = try? await backend.credentials(in: secret), credentials != target.keys.credentials
         else { return false }
         if let (last, at) = memory.rejected, last == credentials, .now - at < .seconds(300) { return false }

@@ -16,6 +16,7 @@ struct ImportPlan: Sendable {
     private(set) var report: ImportReport = ImportReport()
     /// The old and the new namespace of a copy.
     private let move: (from: String, into: String)?
+    private var reach: CopyReach?
 
     /// - Parameters:
     ///   - home: the node for standalone containers.
@@ -32,6 +33,9 @@ struct ImportPlan: Sendable {
             let needs: CopyNeeds = try old.read { try CopyNeeds(of: app, in: $0) }
             rows = .copy(apps: needs.apps, secrets: needs.secrets, from: app.namespace, into: namespace)
             (move, apps) = ((app.namespace, namespace), needs.apps)
+            let originals: [String] = try live.read { try $0.apps() }.filter { $0.key.namespace == app.namespace }
+                .map { "\($0.key.name).\(app.namespace)" }
+            reach = CopyReach(originals: Set(originals), namespace: namespace, apps: apps)
             report.notes = needs.apps.subtracting([app.name]).sorted().map {
                 "app `\($0)` is copied too, because `\(app.name)` uses its database"
             }
@@ -53,6 +57,8 @@ struct ImportPlan: Sendable {
     func pack(attempt: UInt64, indexes: [UInt64], from oldKey: ClusterKey?, to newKey: ClusterKey) throws -> (
         commit: ImportState.Commit, report: ImportReport
     ) {
+        var report: ImportReport = report
+        if let reach { try warn(of: reach, oldKey, in: &report) }
         var opened: Int = 0
         var unreadable: [String: Int] = [:]
         let commit: ImportState.Commit = try draft.pack(
@@ -71,12 +77,53 @@ struct ImportPlan: Sendable {
                 .conflict, "cannot decrypt the secrets in the backup: the key belongs to another cluster",
                 hint: "use an older backup, or the recovery code of the cluster that made this one")
         }
-        var report: ImportReport = report
         for (table, count) in unreadable.sorted(by: { $0.key < $1.key }) {
             report.notes.append(
                 "the old cluster's key does not open \(count) of the values in `\(table)`: set them again")
         }
         return (commit, report)
+    }
+
+    /// An app that would connect to the original stays stopped, because it has the original's passwords.
+    private func warn(of reach: CopyReach, _ oldKey: ClusterKey?, in report: inout ImportReport) throws {
+        for (index, app) in report.apps.enumerated() {
+            let texts: [CopyReach.Text] = try draft.state.read { try self.texts(of: app.key, oldKey, $0) }
+            if let lead = reach.leadToOriginal(in: texts) {
+                report.apps[index].staysStopped = true
+                report.notes.append(
+                    "the copy of app `\(app.key.name)` stays stopped, because its \(lead): change that, then run "
+                        + "`hivemind start \(app.key.name) --namespace \(app.key.namespace)`")
+            }
+            let titles: [String] = reach.outside(in: texts)
+            guard !titles.isEmpty else { continue }
+            report.notes.append(
+                "the copy of app `\(app.key.name)` can reach the same outside addresses as the original, through its "
+                    + titles.prefix(10).joined(separator: ", ") + (titles.count > 10 ? " and more" : ""))
+        }
+    }
+
+    private func texts(of app: ObjectKey, _ oldKey: ClusterKey?, _ view: StateView) throws -> [CopyReach.Text] {
+        var texts: [CopyReach.Text] = []
+        for spec in try view.services(of: app).filter({ !$0.removed }).flatMap(\.spec.containers) {
+            let words: [String] = (spec.entrypoint ?? []) + (spec.command ?? []) + (spec.beforeRelease?.command ?? [])
+            texts.append(CopyReach.Text(title: "command", content: words.joined(separator: " ")))
+            for (name, value) in spec.environment.sorted(by: <) {
+                texts.append(
+                    CopyReach.Text(title: "variable `\(name)`", content: value, isHost: name.hasSuffix("HOST")))
+            }
+            for file in spec.fileKeys {
+                let key: ObjectKey = ObjectKey(namespace: app.namespace, name: file.name)
+                if file.kind == .config {
+                    texts.append(
+                        CopyReach.Text(title: "config `\(file.name)`", content: try view.config(key)?.data ?? ""))
+                } else if let row = try view.newestSecret(key), let text = try? oldKey?.open(row.sealedData) {
+                    let bytes: [UInt8] = SecretBytes(base64: Secret(redirected(secret: text)))?.bytes ?? []
+                    texts.append(
+                        CopyReach.Text(title: "secret `\(file.name)`", content: String(decoding: bytes, as: UTF8.self)))
+                }
+            }
+        }
+        return texts
     }
 
     /// The URL of a copied database must point to the copy.

@@ -117,7 +117,7 @@ package struct RestoreController: Controller {
         if app.staysStopped {
             // Its databases ran for their restores.
             try await backend.write(.stopApp(AppChange(app: key)))
-            return part.with(.skipped, Reason(.stopped, "it was not running, and stays stopped"), at: Clock.now())
+            return part.with(.skipped, Reason(.stopped, "it stays stopped"), at: Clock.now())
         }
         if app.stoppedServices.isEmpty {
             try await backend.write(.startApp(AppChange(app: key)))

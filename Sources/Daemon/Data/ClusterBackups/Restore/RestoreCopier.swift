@@ -9,6 +9,7 @@ internal import Orchestrator
 package import Replication
 package import Store
 internal import Synchronization
+internal import VolumeData
 
 /// Copies the images and volumes that `RestoreController` has set running. The key is the record of a part.
 package struct RestoreCopier: Controller {
@@ -24,6 +25,8 @@ package struct RestoreCopier: Controller {
     private static let patience: Duration = .seconds(60)
 
     let backend: NodeBackend
+    private let repositories: SharedReads<ClusterRepository> = SharedReads()
+    private let listings: SharedReads<NewestBackups> = SharedReads()
 
     package init(backend: NodeBackend) { self.backend = backend }
 
@@ -63,6 +66,8 @@ package struct RestoreCopier: Controller {
                 next = try await copyImage(part, restore)
             }
         } catch {
+            await repositories.forget()
+            await listings.forget()
             try Task.checkCancellation()
             let since: ContinuousClock.Instant = memory.failingSince ?? .now
             let isTransient: Bool =
@@ -113,7 +118,9 @@ package struct RestoreCopier: Controller {
         if try await backend.effects.runtime.images().contains(where: { $0.name == name && $0.digest == digest }) {
             return done
         }
-        let repository: ClusterRepository = try await RestoreSource(restore, backend).open()
+        let repository: ClusterRepository = try await repositories.value(restore.value.id) {
+            try await RestoreSource(restore, backend).open()
+        }
         let images: [ImageSummary] = try await backend.withRestoreScratch { directory in
             let archive: String = try await repository.downloadImage(digest, into: directory)
             return try await backend.importImages(archive: archive, name: name) { _ in name }.items
@@ -135,13 +142,18 @@ package struct RestoreCopier: Controller {
             (try RestoreFacts.fact(ofVolume: part.key, [], view), try part.node.flatMap(view.node))
         }
         var done: RestorePart = part.with(.done, nil, at: Clock.now())
-        func newest() async throws -> (key: DataID, value: Timestamp)? {
-            try await backend.newestBackups(of: restore, namespace: part.key.namespace, source: volume.sourceNamespace)
-                .filter { volume.data.contains($0.key) }.max { $0.value < $1.value }
+        func newest() async throws -> BackupSource? {
+            let (namespace, source): (String, String) = (part.key.namespace, volume.sourceNamespace)
+            let all: NewestBackups = try await listings.value(
+                "\(restore.id) \(source) \(restore.toTime?.milliseconds ?? 0)"
+            ) {
+                try await backend.newestBackups(of: restore, namespace: namespace, source: source)
+            }
+            return volume.data.compactMap { all[$0] }.max { $0.file.at < $1.file.at }
         }
         if case .present = fact {
             // The previous leader has copied it, but could not record that.
-            done.item.dataAt = try await newest()?.value
+            done.item.dataAt = try await newest()?.file.at
             return done
         }
         guard let node, node.liveness != .down, node.availability == .active else {
@@ -150,19 +162,18 @@ package struct RestoreCopier: Controller {
             }
             return part.retried(at: Clock.now())
         }
-        func run(from place: String, _ bucket: BucketAccess? = nil, _ id: DataID? = nil) async throws -> RestorePart {
-            var request: VolumeRestoreRequest = VolumeRestoreRequest(from: place, bucket: bucket, node: node.name)
-            (request.dataId, request.notAfter) = (id, place == VolumeRestoreRequest.empty ? nil : restore.toTime)
-            let file: VolumeBackupFile? = try await self.restore(part.key, request, reportingTo: key)?.file
+        func run(from place: String, _ chosen: BackupSource? = nil) async throws -> RestorePart {
+            let request: VolumeRestoreRequest = VolumeRestoreRequest(
+                from: place, bucket: chosen == nil ? nil : .ofCluster, node: node.name)
+            let file: VolumeBackupFile? = try await self.restore(part.key, request, chosen, reportingTo: key)?.file
             (done.item.dataAt, done.item.bytes) = (file?.at, file?.bytes)
             return done
         }
         let prefersOwn: Bool = volume.isExcluded && volume.withoutBackup == .useOwnBackups
         // Only a listing may decide that there is no backup. A missing object must not start a volume empty.
-        let isSure: Bool = volume.withoutBackup == .stayLost && volume.data.count == 1
-        if !prefersOwn, let id = try await isSure ? volume.data.first : newest()?.key {
+        if !prefersOwn, let chosen = try await newest() {
             let place: String = restore.target.volumesPlace(volume.sourceNamespace)
-            let result: RestorePart = try await run(from: place, .ofCluster, id)
+            let result: RestorePart = try await run(from: place, chosen)
             // The place belongs to another namespace, or to other data.
             if restore.app != nil {
                 try await backend.write(.putBackupPlace(PutBackupPlace(volume: part.key, place: place, forgets: true)))
@@ -173,7 +184,10 @@ package struct RestoreCopier: Controller {
         case .stayLost: throw Problem(.notFound, "`\(restore.target)` has no backup of it, so it stays lost")
         case .skip: return done.with(.skipped, Reason(.completed, "the target has no copy of it"), at: Clock.now())
         case .useOwnBackups:
-            done.item.reason = Reason(.completed, "it was restored from a backup target of its own")
+            done.item.reason = Reason(
+                .completed,
+                "it was restored from a backup target of its own"
+                    + (restore.toTime == nil ? "" : ", where --to-time does not apply"))
             return try await run(from: VolumeRestoreRequest.latest)
         case .startEmpty:
             let reason: Reason = Reason(.completed, "it was excluded from the cluster's backups, and starts empty")
@@ -185,7 +199,9 @@ package struct RestoreCopier: Controller {
         let bytes: Atomic<Int64> = Atomic(0)
     }
 
-    private func restore(_ volume: ObjectKey, _ request: VolumeRestoreRequest, reportingTo key: String) async throws
+    private func restore(
+        _ volume: ObjectKey, _ request: VolumeRestoreRequest, _ chosen: BackupSource?, reportingTo key: String
+    ) async throws
         -> VolumeRestoreOutcome?
     {
         let counter: Counter = Counter()
@@ -198,7 +214,9 @@ package struct RestoreCopier: Controller {
                     try? await update(key) { $0.item.bytes = counter.bytes.load(ordering: .relaxed) }
                 }
             }
-            return try await backend.completeRestore(volume, request) { counter.bytes.store($0, ordering: .relaxed) }
+            return try await backend.completeRestore(volume, request, chosen: chosen) {
+                counter.bytes.store($0, ordering: .relaxed)
+            }
         }
     }
 }

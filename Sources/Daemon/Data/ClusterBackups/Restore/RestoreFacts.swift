@@ -66,6 +66,9 @@ struct RestoreFacts {
             let serves: Bool = app.services.allSatisfy {
                 $0.stopped == true || $0.replicas.ready > 0 || $0.replicas.expected == 0
             }
+            if !serves, let label = try await backend.state.read({ try Self.missingLabel(of: key, $0) }) {
+                return .unlabeled(label)
+            }
             return serves ? .incomplete(cause) : .unavailable(cause)
         case .running:
             let routes: [WebRouteView] = try await backend.webRoutes(leadingTo: key)
@@ -73,6 +76,38 @@ struct RestoreFacts {
             let text: String = "route \(route.url) is not served: \(route.reason?.message ?? route.state.rawValue)"
             return .incomplete(Reason(.networkFailed, text, hint: route.reason?.hint ?? why))
         }
+    }
+
+    /// A service with a volume needs the label on that volume's node.
+    static func missingLabel(of app: ObjectKey, _ view: StateView) throws -> Reason? {
+        let nodes: [NodeRow] = try view.nodes().filter { $0.liveness == .ready && $0.availability == .active }
+        let stopped: Set<String> = try view.stoppedServices(of: app)
+        var commands: Set<String> = []
+        for service in try view.services(of: app) where !service.removed && !stopped.contains(service.name) {
+            let homes: [NodeID] = try service.spec.volumes(of: ReplicaVolumes.numbers(of: service.replicas)).compactMap
+            {
+                try view.volume(ObjectKey(namespace: app.namespace, name: $0))?.node
+            }
+            let rules: [PlacementConstraint] = (service.spec.placement?.constraints ?? []).compactMap {
+                PlacementConstraint($0)
+            }
+            let gaps: [(node: String, labels: [String])] = nodes.filter { homes.isEmpty || homes.contains($0.id) }.map {
+                node in
+                let labels: [String] = rules.compactMap { rule in
+                    guard rule.isEqual, case .label(let name) = rule.field, node.labels[name] != rule.value else {
+                        return nil
+                    }
+                    return "\(name)=\(rule.value)"
+                }
+                return (node.name, labels)
+            }
+            guard let gap = gaps.min(by: { $0.labels.count < $1.labels.count }), !gap.labels.isEmpty else { continue }
+            commands.insert("`hivemind node label \(gap.node) \(gap.labels.joined(separator: " "))`")
+        }
+        guard !commands.isEmpty else { return nil }
+        return Reason(
+            .constraintUnmet,
+            "it needs a node label, and starts when you run \(commands.sorted().joined(separator: " and "))")
     }
 
     private func advance(_ part: RestorePart, _ database: RestorePart.Database, isLost: Bool) async throws

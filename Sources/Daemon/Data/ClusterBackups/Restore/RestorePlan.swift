@@ -20,6 +20,8 @@ struct RestorePlan {
         /// Every service of an app runs, but a replica or a route is missing. A database has its data, but is not ready.
         case incomplete(Reason)
         case unavailable(Reason)
+        /// An app starts as soon as a user adds the node label that the reason names.
+        case unlabeled(Reason)
     }
 
     enum Step: Hashable, Sendable {
@@ -117,6 +119,7 @@ struct RestorePlan {
         switch fact {
         case .ready: return part.with(.done, nil, at: now)
         case .stopped: return part.with(.skipped, Reason(.stopped, "it was stopped during the restore"), at: now)
+        case .unlabeled(let reason): return part.with(.skipped, reason, at: now)
         case .incomplete(let reason):
             if Self.isUnplaceable(reason) || now - part.since > 30_000 { return part.with(.done, reason, at: now) }
             next.item.reason = reason

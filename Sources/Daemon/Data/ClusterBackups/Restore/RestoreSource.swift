@@ -76,9 +76,8 @@ extension RestoreSource {
 extension NodeBackend {
     /// Lists the backups of a namespace's volumes in the source of a restore.
     /// - Parameter namespace: of this cluster; `source` is its name in the backup.
-    /// - Returns: the time of the newest backup of each body of data.
-    func newestBackups(of restore: RestoreRecord, namespace: String, source: String) async throws -> [DataID: Timestamp]
-    {
+    /// - Returns: the newest backup of each body of data.
+    func newestBackups(of restore: RestoreRecord, namespace: String, source: String) async throws -> NewestBackups {
         let access: TargetAccess = try await seal.openTarget(
             restore.target.volumesPlace(source), for: namespace, toWrite: false)
         return try await access.connection.newestBackups(in: source, password: access.password, until: restore.toTime)
@@ -104,22 +103,24 @@ extension NodeBackend {
     }
 }
 
+typealias NewestBackups = [DataID: BackupSource]
+
 extension TargetConnection {
-    func newestBackups(in namespace: String, password: Secret, until limit: Timestamp?) async throws -> [DataID:
-        Timestamp]
-    {
-        var times: [DataID: Timestamp] = [:]
+    func newestBackups(in namespace: String, password: Secret, until limit: Timestamp?) async throws -> NewestBackups {
+        var newest: NewestBackups = [:]
         do {
             var restic: ResticRepository = try repository(ClusterTarget.volumesPath(namespace), password: password)
             restic.usesCache = false
             for snapshot in try await restic.snapshots() {
-                guard let file = VolumeBackupPlan.file(at: snapshot.name)?.file, let id = file.dataId,
-                    file.at <= limit ?? file.at
+                let path: String = "\(target.volumesPlace(namespace))/\(snapshot.name)"
+                guard let file = VolumeBackupPlan.file(at: path, bytes: snapshot.bytes)?.file, let id = file.dataId,
+                    file.at <= limit ?? file.at, file.at >= newest[id]?.file.at ?? file.at
                 else { continue }
-                times[id] = max(file.at, times[id] ?? file.at)
+                newest[id] = BackupSource(file: file)
+                newest[id]?.snapshot = snapshot.id
             }
         } catch let problem as Problem where problem.code == .notFound { return [:] }
-        return times
+        return newest
     }
 }
 

@@ -158,9 +158,9 @@ struct RestoreStart: Sendable {
         let keys: TargetKeys = TargetKeys(credentials: nil, dataKey: manifest.dataKey)
         var times: [DataID: Timestamp] = [:]
         for source in Set(parts.compactMap(\.volume?.sourceNamespace)) {
-            let found: [DataID: Timestamp] = try await repository.connection.newestBackups(
+            let found: NewestBackups = try await repository.connection.newestBackups(
                 in: source, password: keys.password(of: ClusterTarget.volumesPath(source)), until: record.toTime)
-            times.merge(found, uniquingKeysWith: max)
+            times.merge(found.mapValues(\.file.at), uniquingKeysWith: max)
         }
         for index in parts.indices {
             guard let volume = parts[index].volume else { continue }

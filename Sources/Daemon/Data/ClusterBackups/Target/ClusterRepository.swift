@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Model
@@ -112,12 +113,21 @@ extension TargetConnection {
         guard let owner = try await read(.owner), owner.cluster != own, let first = try await read(.alive),
             first.cluster == owner.cluster
         else { return nil }
-        let age: Duration = .milliseconds(max(0, Clock.now() - first.at))
+        // The clock of a new machine may be wrong, so the bucket's own times come first.
+        let times: (written: String?, now: String?) = try await serverTimes(of: .alive)
+        let age: Duration =
+            Self.age(from: times.written, to: times.now) ?? .milliseconds(max(0, Clock.now() - first.at))
         let end: ContinuousClock.Instant = .now + noteInterval * 2.5 - age
         while ContinuousClock.now < end {
             try await Task.sleep(for: noteInterval / 10)
             if let next = try await read(.alive), next != first { return next }
         }
         return nil
+    }
+
+    /// The time between two HTTP dates.
+    static func age(from start: String?, to end: String?) -> Duration? {
+        let seconds: [Int] = [start, end].compactMap { RetryAfter.seconds($0 ?? "", now: Timestamp(milliseconds: 0)) }
+        return seconds.count == 2 ? .seconds(max(0, seconds[1] - seconds[0])) : nil
     }
 }

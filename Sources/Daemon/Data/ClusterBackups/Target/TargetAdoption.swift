@@ -34,20 +34,28 @@ extension NodeBackend {
         try await connection.write(.owner, TargetNote(cluster: cluster, at: Clock.now()))
         try await connection.write(.alive, TargetNote(cluster: cluster, at: Clock.now()))
         // The old cluster may have died with a lock, which would block backups for 30 minutes.
-        try await repository.restic.removeAllLocks()
-        for path in namespaces.map(ClusterTarget.volumesPath) {
+        let paths: [String] = namespaces.map(ClusterTarget.volumesPath)
+        async let unlocked: Void = {
             // A namespace without backups has no repository.
-            try? await connection.repository(path, password: keys.password(of: path)).removeAllLocks()
-        }
+            for path in paths {
+                try? await connection.repository(path, password: keys.password(of: path)).removeAllLocks()
+            }
+        }()
+        async let unlockedState: Void = repository.restic.removeAllLocks()
         do { _ = try await ClusterRepository(connection, key: key) } catch let problem as Problem
             where problem.code == .forbidden
         {
+            try await unlockedState
             try await repository.restic.addPassword(Secret(key.recoveryCode))
         }
+        _ = try await (unlocked, unlockedState)
         var (rule, status): (ClusterBackupRule, ClusterBackupStatus) = (manifest.rule, ClusterBackupStatus())
         rule.target = connection.target
         (status.backups, status.images, status.ownedSince) = (repository.backups, manifest.images, Clock.now())
-        let stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
+        var stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
+        if connection.secret == nil, connection.credentials != nil, let secret = manifest.credentials {
+            stored.outdatedVersion = try await state.read { try $0.newestSecret(secret)?.version }
+        }
         return [
             try StoredTarget.records.put(StoredTarget.key(of: rule.target), stored, sealed: try keys.sealed(with: key)),
             try ClusterBackupRule.records.put(NoKey(), rule), try ClusterBackupStatus.records.put(NoKey(), status),

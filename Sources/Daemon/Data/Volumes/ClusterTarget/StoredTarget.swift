@@ -14,6 +14,8 @@ package struct StoredTarget: Hashable, Codable, Sendable {
     package var target: ClusterTarget
     /// The secret that the credentials were copied from.
     package var secret: ObjectKey?
+    /// The version of that secret which a restore has brought back. The keys that the restore was given replace it.
+    package var outdatedVersion: UInt64?
     /// Set on the source of a restore, which is only read. Maps a namespace of this cluster to the namespace whose
     /// backups it may read. If it is empty, each namespace may read its own.
     package var readers: [String: String]?

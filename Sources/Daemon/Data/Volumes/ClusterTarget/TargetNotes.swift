@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import FoundationEssentials
+internal import HTTPClient
 package import Model
 internal import Synchronization
 
@@ -41,6 +42,17 @@ extension TargetConnection {
                 hint: "delete it, then run `hivemind cluster backup` on the cluster that owns the target")
         }
         return note
+    }
+
+    /// When a bucket stored a note, and its present time. Both are HTTP dates from the bucket's own clock.
+    package func serverTimes(of name: TargetNote.Name) async throws -> (written: String?, now: String?) {
+        guard target.isBucket else { return (nil, nil) }
+        let client: BucketClient = try bucket()
+        let request = BucketClient.Request(method: "GET", name: Self.file(name), silence: .seconds(10), tries: 3)
+        do {
+            let headers: HTTPHeaders = try await client.send(request).headers
+            return (headers["Last-Modified"], headers["Date"])
+        } catch { throw client.problem(error, Self.file(name)) }
     }
 
     package func write(_ name: TargetNote.Name, _ note: TargetNote) async throws {

@@ -48,7 +48,7 @@ package struct ResticRepository: Sendable {
 
         /// Of its only file.
         package var name: String { String(paths.first?.drop { $0 == "/" } ?? "") }
-        var bytes: Int64 { summary?.totalBytesProcessed ?? 0 }
+        package var bytes: Int64 { summary?.totalBytesProcessed ?? 0 }
     }
 
     // MARK: - What it is asked
@@ -160,16 +160,18 @@ package struct ResticRepository: Sendable {
         return file.path
     }
 
+    /// - Parameter snapshot: the ID of its snapshot, which saves a listing.
     /// - Returns: a session that gives all of one.
-    func open(_ name: String) async throws -> any ContainerSession {
-        guard let snapshot = try await snapshots().last(where: { $0.name == name }) else {
+    func open(_ name: String, snapshot: String? = nil) async throws -> any ContainerSession {
+        let found: String? = try await snapshot == nil ? snapshots().last { $0.name == name }?.id : snapshot
+        guard let id = found else {
             throw Problem(
                 .notFound, "no backup `\(name)` in `\(place)`",
                 hint: "run `hivemind volume backup ls NAME` to list the backups"
             )
         }
         if locksToRead { try await waitForLock() }
-        return ResticReading(try start(["dump", snapshot.id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"])), self)
+        return ResticReading(try start(["dump", id, "/\(name)"] + (locksToRead ? [] : ["--no-lock"])), self)
     }
 
     func begin(_ name: String, creates: Bool, tags: [String] = []) async throws -> ResticUpload {
