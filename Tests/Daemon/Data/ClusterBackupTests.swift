@@ -15,6 +15,16 @@ import Testing
 
     private static func time(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: seconds * 1_000) }
 
+    @Test func `a failed volume backup is repeated after 30 seconds, and then less often`() {
+        var (at, previous, seconds): (Timestamp, Timestamp?, [Int64]) = (Self.time(0), nil, [])
+        for _ in 0..<9 {
+            let delay = VolumeBackupMaker.retryDelay(at: at, previousFailure: previous)
+            (previous, at) = (at, at + delay)
+            seconds.append(delay / 1_000)
+        }
+        #expect(seconds == [30, 60, 120, 240, 480, 960, 1_920, 3_600, 3_600])
+    }
+
     // MARK: - The target
 
     @Test func `a namespace opens only its own places, and a drill only those of its source`() {

@@ -3,7 +3,7 @@
 
 import shutil
 
-from nodes import PROGRAMS, NodeTest, eventually, released
+from nodes import PROGRAMS, NodeTest, eventually, released, run
 from projects import RARELY, Project
 from standbys import files
 from upgrades import LATEST_RELEASE
@@ -55,6 +55,24 @@ class Identity(NodeTest):
         self.assertEqual(restore(), ["first"])
         create("second")
         self.assertEqual(restore(), ["second"])
+
+    def test_a_failed_backup_is_repeated_before_its_next_scheduled_time(self):
+        node = self.network().node().start()
+        (target := node.directory / "backups").mkdir()
+        node.cli("volume", "create", "orders")
+        schedule = ["volume", "backup", "orders", "--schedule", "@yearly", "--to", target, "--now"]
+        node.cli(*schedule)
+
+        # The target passes the check of the command, and the backup finds no space.
+        run("mount", "-t", "tmpfs", "-o", "size=64k", "tmpfs", target)
+        try:
+            (files(node, "orders") / "row").write_bytes(b"1" * 100_000)
+            node.cli(*schedule, code=1)
+        finally:
+            run("umount", target)
+        node.restart()
+        eventually(lambda: "reason" not in node.api("GET", "/v1/volumes/orders/backups"), "the retry", within=90)
+        self.assertEqual(len(list(target.glob("*.tar"))), 2)
 
     def test_down_and_up_name_the_node_that_they_wait_for(self):
         cluster = self.cluster(2, "--min-healthy", "0s")

@@ -157,6 +157,7 @@ package struct VolumeBackupMaker: Service {
         guard let due = row.nextAt else { return }
         let (at, _) = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now())
         var end = RecordVolumeBackup.End(at: at, next: nil, files: row.files, reason: nil)
+        var retryAt: Timestamp?
         // Only so that people see it: without a leader it is made all the same.
         do { try await propose(nil, of: row, due: due) } catch {
             log.debug("cannot record the start of a backup", metadata: ["reason": "\(failureText(error))"])
@@ -186,14 +187,22 @@ package struct VolumeBackupMaker: Service {
             // The other backups of its group must not wait while the failure is recorded.
             await shared.leave(row.volume)
             end.reason = VolumeCopy.fault(error)
+            retryAt = Clock.now() + Self.retryDelay(at: at, previousFailure: row.reason == nil ? nil : row.lastAt)
             log.warning(
                 "backup failed", metadata: ["volume": "\(row.volume)", "reason": "\(end.reason?.message ?? "")"])
         }
-        await record(end, of: row, due: due)
+        await record(end, of: row, due: due, retryAt: retryAt)
+    }
+
+    /// In milliseconds: 30 s after the first failure, then twice the time between the last two attempts, up to an hour.
+    static func retryDelay(at: Timestamp, previousFailure: Timestamp?) -> Int64 {
+        min(max(2 * (at - (previousFailure ?? at)), 30_000), 3_600_000)
     }
 
     /// Until the cluster knows of it: else it would be made again. The next time is that of the schedule as it is by then.
-    private func record(_ end: RecordVolumeBackup.End, of made: VolumeBackupRow, due: Timestamp) async {
+    private func record(_ end: RecordVolumeBackup.End, of made: VolumeBackupRow, due: Timestamp, retryAt: Timestamp?)
+        async
+    {
         while !Task.isCancelled {
             do {
                 let row = try await state.read { view in
@@ -204,6 +213,7 @@ package struct VolumeBackupMaker: Service {
                 guard let row else { return }
                 var end = end
                 end.next = JobQueue.times(row.rule.schedule, zone: row.zoneRule, due: due, now: Clock.now()).next
+                    .map { min($0, retryAt ?? $0) }
                 end.schedule = row.schedule
                 return try await propose(end, of: row, due: due)
             } catch {
