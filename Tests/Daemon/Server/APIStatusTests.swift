@@ -180,6 +180,8 @@ import Testing
                 ("PUT", "/v1/cluster/backup/exclusions/new", "", 204),
                 ("DELETE", "/v1/cluster/backup/exclusions/new", "", 204),
                 ("PUT", "/v1/cluster/backup/exclusions/none", "", 404),
+                ("DELETE", "/v1/volumes/new/backups/files", "", 400),
+                ("DELETE", "/v1/volumes/new/backups/files?data_id=abc", "", 404),
                 ("GET", "/v1/standbys", "", 200), ("GET", "/v1/volumes/new/standby", "", 404),
                 ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":0}"#, 422),
                 ("PUT", "/v1/volumes/new/standby", #"{"every_seconds":60}"#, 200),

@@ -91,6 +91,7 @@ class Directory(NodeTest):
         self.protect_later_data()
         self.expire()
         self.limit_a_team()
+        self.delete_old_data()
         self.repair_missing_files()
         self.stop_after_a_takeover()
         self.one.cli("cluster", "backup", "--schedule", "off")
@@ -149,6 +150,18 @@ class Directory(NodeTest):
             note.unlink()
             own("volume", "restore", "v0", "--from", source, "--stop", "--yes")
             self.assertEqual(note.read_text(), "the only copy")
+
+    def delete_old_data(self):
+        data = self.one.api("GET", "/v1/volumes/v3?namespace=team")["data_id"]
+        delete = ["volume", "backup", "v3", "--namespace", "team", "--delete-data", data, "--yes"]
+        self.one.cli(*delete, code=7)
+        self.one.cli("rm", "b", "--namespace", "team", "--yes")
+        self.one.cli("volume", "delete", "v3", "--namespace", "team", "--yes")
+        repository = self.target / "volumes/team", volumes_password(self.target, self.code, "team")
+        self.assertIn(data, "".join(snapshots(*repository)))
+        self.one.cli(*delete, timeout=LONG)
+        self.assertEqual({name.split(".")[1] for name in snapshots(*repository)}, {"v0", "v1", "v2", "v4", "v5"})
+        self.one.cli(*delete, code=6)
 
     def repair_missing_files(self):
         self.back_up("--test")

@@ -56,6 +56,12 @@ class Identity(NodeTest):
         node.cli("volume", "restore", "orders", "--from", target / backup, "--yes")
         self.assertEqual(((root / "row").read_text(), self.volume("orders")["data_id"]), ("42", data))
 
+        [other] = [name.split(".")[3] for name in both if name != backup]
+        self.assertIn(f"--delete-data {other}", node.cli("volume", "backup", "ls", "orders").stderr)
+        node.cli("volume", "backup", "orders", "--delete-data", data, "--yes", code=7)
+        node.cli("volume", "backup", "orders", "--delete-data", other, "--yes")
+        self.assertEqual([file.name for file in target.glob("*.tar")], [backup])
+
     def test_a_declared_schedule_waits_for_the_restore_of_a_deleted_volume(self):
         shop = Project(self.one, "shop", IMAGE, volumes=["data:/data"], stop_signal="SIGKILL")
         target, root = shop.directory("backups"), files(self.one, "shop-data")

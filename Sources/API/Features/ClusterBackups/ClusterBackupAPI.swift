@@ -21,6 +21,10 @@ package enum ClusterBackupAPI {
     package static let include = Endpoint<NoBody, NoBody>(
         .delete, "/v1/cluster/backup/exclusions/{name}", access: .write(.snapshot), group: .cluster,
         summary: "Include a volume in the cluster's backups again", query: ["namespace"], statuses: [204])
+    /// Only for admins, because it also deletes in the cluster's target.
+    package static let deleteVolumeData = Endpoint<NoBody, ItemList<VolumeBackupFile>>(
+        .delete, "/v1/volumes/{name}/backups/files", access: .write(.snapshot), group: .data,
+        summary: "Delete the backups of deleted or replaced data", query: ["namespace", "data_id"])
 }
 
 package struct ClusterBackupRule: Hashable, Codable, Sendable {

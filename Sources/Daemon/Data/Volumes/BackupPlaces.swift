@@ -75,19 +75,20 @@ package struct BackupPlaces: Sendable {
     }
 
     /// No error for those that are gone already.
+    /// - Parameter isRequested: a user has asked for it, so it is not an expiry that can wait.
     /// - Returns: those that could not be removed, and why not.
     package func remove(
-        _ files: [VolumeBackupFile], of volume: ObjectKey
+        _ files: [VolumeBackupFile], of volume: ObjectKey, isRequested: Bool = false
     ) async -> (left: [VolumeBackupFile], fault: (any Error)?) {
         var (left, fault) = ([VolumeBackupFile](), (any Error)?.none)
         for (place, files) in Dictionary(grouping: files, by: \.place) {
             do {
                 // All volumes of a namespace share the cluster's repository, so the leader expires them together.
-                if place.hasPrefix(ResticPlace.scheme), try await known(place, nil, volume).isOfCluster {
+                if !isRequested, place.hasPrefix(ResticPlace.scheme), try await known(place, nil, volume).isOfCluster {
                     left += files
                     continue
                 }
-                if let repository = try await repository(place, nil, volume) {
+                if let repository = try await repository(place, nil, volume, toWrite: true) {
                     // All at once: each time it looks through all that is there.
                     try await repository.remove(Set(files.map { Self.name($0.path) }))
                     continue
@@ -95,7 +96,7 @@ package struct BackupPlaces: Sendable {
             } catch {
                 left += files
                 // Others back up into it for hours, perhaps. One that stays locked takes no backup either.
-                if (error as? Problem)?.code != .busy { fault = error }
+                if isRequested || (error as? Problem)?.code != .busy { fault = error }
                 continue
             }
             for file in files {

@@ -30,6 +30,8 @@ package enum VolumeBackupCall: Codable, Sendable {
     case find(ObjectKey, data: DataID, place: String, BucketAccess?)
     /// A session that gives the files of the volume as a tar stream: see `VolumeSnapshots.stream`. Needs feature level 7.
     case stream(ObjectKey, freeze: Bool?)
+    /// Deletes backups from their targets. Needs feature level 7.
+    case delete(ObjectKey, [VolumeBackupFile])
 }
 
 /// Where a volume that is lost or absent gets its files.
@@ -116,6 +118,9 @@ package struct VolumeBackupWork: Sendable {
                 })
         case .check(let key, let order):
             try await places.check(order, for: key)
+            return .done
+        case .delete(let key, let files):
+            if let fault = await places.remove(files, of: key, isRequested: true).fault { throw fault }
             return .done
         }
     }

@@ -230,6 +230,15 @@ struct RegularBackup: ParsableArguments {
                 "note: \(plural(live.count, "backup")) may be inconsistent because an app was running; the newest is "
                     + "`\(newest.path.printable)`")
         }
+        let byData: [DataID?: [VolumeBackupFile]] = Dictionary(grouping: view.files, by: \.dataId)
+        let ids: [DataID] = byData.keys.compactMap { $0 }.sorted { $0.raw < $1.raw }
+        let own: DataID? = try await ids.isEmpty ? nil : VolumeName.view(name, client)?.value.dataId
+        for id in ids where id != own {
+            output.note(
+                "note: the deleted or replaced data \(id) has \(plural(byData[id]?.count ?? 0, "backup")), and no "
+                    + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)"
+                    + (view.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(view.namespace)"))
+        }
         for fault in view.faults ?? [] {
             output.note("note: showing the recorded backups without checking the target: \(fault.message.printable)")
         }

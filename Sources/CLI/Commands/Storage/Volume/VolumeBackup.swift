@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
+internal import FeatureAPI
 internal import Glibc
 internal import Model
 
@@ -30,6 +31,9 @@ struct VolumeBackup: AsyncParsableCommand {
             backup to a temporary location next to the volume, verifies the files and
             deletes them. --test-schedule does this regularly, and an alert fires if it
             fails.
+
+            The backups of deleted or replaced data never expire. `backup ls NAME` shows
+            their data IDs, and --delete-data ID deletes them from all targets.
 
             Examples:
               hivemind volume backup data --stop
@@ -59,6 +63,10 @@ struct VolumeBackup: AsyncParsableCommand {
     var force = false
     @Flag(help: "Test a backup by restoring it to a temporary location.")
     var test = false
+    @Option(help: ArgumentHelp("Delete all backups of deleted or replaced data.", valueName: "id"))
+    var deleteData: String?
+    @Flag(name: [.customShort("y"), .long], help: "Delete them without asking for confirmation.")
+    var yes = false
     @OptionGroup(title: "Targets and schedules") var regular: RegularBackup
     @OptionGroup(title: "Buckets") var bucket: BucketOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -69,6 +77,7 @@ struct VolumeBackup: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let name = try await VolumeName.resolve(given, client, output.terminal)
+        if let deleteData { return try await delete(deleteData, of: name, client, output) }
         if test { return try await prove(name, output) }
         if let request = try regular.request(bucket, freeze: freeze) {
             if case .once(let order) = request {
@@ -135,6 +144,19 @@ struct VolumeBackup: AsyncParsableCommand {
         let request = VolumeRestoreRequest(from: from, bucket: try bucket.access(to: from), test: true)
         try await BackupNow(volume: name, client: global.client(namespace: scope.namespace), output: output)
             .test(request)
+    }
+
+    private func delete(_ id: String, of name: String, _ client: Client, _ output: Output) async throws {
+        guard regular.isEmpty, bucket.isEmpty, file == nil, !stop, !force, !test, freeze == nil else {
+            throw CLIError.usage(
+                "--delete-data applies to all targets of the volume, and accepts no other backup options",
+                hint: "hivemind volume backup \(name) --delete-data \(id.printable)")
+        }
+        try output.terminal.confirm("delete all backups of data \(id.printable) of volume `\(name)`", yes: yes)
+        let answer = try await client.call(
+            ClusterBackupAPI.deleteVolumeData, name, query: [("data_id", id)], timeout: nil)
+        let paths: [String] = answer.value.items.map(\.path)
+        try output.show(json: answer.body, names: paths) { _ in paths.map { "deleted `\($0.printable)`\n" }.joined() }
     }
 
     typealias Copied = (bytes: Int64, consistency: CopyConsistency?)

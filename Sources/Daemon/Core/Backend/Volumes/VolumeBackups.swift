@@ -51,13 +51,12 @@ extension NodeBackend {
         }
         guard looks else { return view }
         view.faults = []
-        // Without a node of its own, a voter looks: it can open the credentials itself.
-        let voters = nodes.filter { $0.role == .voter && $0.liveness == .ready }
-        let home = nodes.first { $0.id == volume?.node && $0.liveness != .down }
-        guard let node = home ?? voters.first(where: { $0.id == identity.id }) ?? voters.first else { return view }
+        guard let node = targetNode(of: volume, among: nodes) else { return view }
         do {
             let seen = try await seenBackups(.look(key), on: node)
-            view.files = VolumeBackupPlan.present(known, seen: Self.byPlace(seen), on: node.name)
+            let (there, unreadable) = await confirmed(
+                known, of: key, besides: seen, on: node, among: nodes.filter { $0.liveness == .ready })
+            view.files = VolumeBackupPlan.present(there + unreadable, seen: Self.byPlace(seen), on: node.name)
             view.faults = seen.compactMap(\.fault)
         } catch {
             view.faults = [
@@ -65,6 +64,52 @@ extension NodeBackend {
             ]
         }
         return view
+    }
+
+    /// The node that opens a volume's targets. Without a node of its own it is a voter, which can decrypt the credentials.
+    private func targetNode(of volume: VolumeRow?, among nodes: [NodeRow]) -> NodeRow? {
+        let voters = nodes.filter { $0.role == .voter && $0.liveness == .ready }
+        return nodes.first { $0.id == volume?.node && $0.liveness != .down }
+            ?? voters.first { $0.id == identity.id } ?? voters.first
+    }
+
+    /// Deletes all backups of data that no volume has any more, from all known targets of a volume's name.
+    /// - Returns: the deleted backups.
+    package func deleteBackups(of data: DataID, named key: ObjectKey) async throws -> [VolumeBackupFile] {
+        try await core.require(.level7)
+        try await core.readBarrier()
+        func list() async throws -> [VolumeBackupFile] {
+            let view: VolumeBackupsView = try await volumeBackups(key, looks: true)
+            if let fault = view.faults?.first {
+                throw Problem(
+                    .conflict, "cannot list the backups of volume `\(key)`: \(fault.message)",
+                    hint: "repair that target, or remove it with --schedule off --forget --to TARGET")
+            }
+            return view.files.filter { $0.dataId == data }
+        }
+        let files: [VolumeBackupFile] = try await list()
+        let (volumes, nodes): ([VolumeRow], [NodeRow]) = try await state.read { (try $0.volumes(), try $0.nodes()) }
+        if let owner = volumes.first(where: { $0.data?.id == data && !$0.deleting }) {
+            throw Problem(
+                .conflict, "cannot delete the backups of data \(data): it is the data of volume `\(owner.key)`",
+                hint: "lower --keep of its schedule, or delete the volume first")
+        }
+        guard !files.isEmpty, let usual = targetNode(of: volumes.first { $0.key == key }, among: nodes) else {
+            throw Problem(
+                .notFound, "volume `\(key)` has no backups of data \(data)",
+                hint: "run `hivemind volume backup ls \(key.name)` to see the IDs")
+        }
+        for (name, files) in Dictionary(grouping: files, by: { $0.isRemote ? usual.name : $0.node }) {
+            // A directory of a node that is gone may be a share that other nodes have, too.
+            let node: NodeRow = nodes.first { $0.name == name && $0.liveness == .ready } ?? usual
+            _ = try await calls.ask(VolumeCall.backups(.delete(key, files)), ofAny: node, deadline: .seconds(3_600))
+        }
+        let left: [VolumeBackupFile] = try await list()
+        guard let first = left.first else { return files }
+        throw Problem(
+            .conflict,
+            "cannot delete \(left.count) of \(plural(files.count, "backup")): `\(first.path)` is on node `\(first.node)`",
+            hint: "start that node, and run the command again")
     }
 
     func seenBackups(_ call: VolumeBackupCall, on node: NodeRow) async throws -> [SeenBackups] {

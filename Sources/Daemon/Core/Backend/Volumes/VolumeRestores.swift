@@ -264,7 +264,7 @@ extension NodeBackend {
     /// Asks other nodes for the backups that the state places in their directories. A file may have been deleted, and a new node
     /// may have the name of the one that wrote it.
     /// - Returns: `files` without those that their node does not list, and those of them in a directory that it cannot read.
-    private func confirmed(
+    func confirmed(
         _ files: [VolumeBackupFile], of key: ObjectKey, besides seen: [SeenBackups], on node: NodeRow,
         among ready: [NodeRow]
     ) async -> (known: [VolumeBackupFile], unreadable: [VolumeBackupFile]) {

@@ -71,6 +71,16 @@ package struct ClusterBackupService: Sendable {
             },
             Route(ClusterBackupAPI.exclude) { try await setExclusion(true, of: try $0.key("volume")) },
             Route(ClusterBackupAPI.include) { try await setExclusion(false, of: try $0.key("volume")) },
+            Route(ClusterBackupAPI.deleteVolumeData, endsByItself: true) { request in
+                let data: DataID = DataID(request.query["data_id"] ?? "")
+                guard data.isValid else {
+                    throw Problem(
+                        .badRequest, "\(Validation.shown(data.raw)) is not a data ID",
+                        hint: "use the part before `.tar` in the name of a backup")
+                }
+                let files: [VolumeBackupFile] = try await backend.deleteBackups(of: data, named: request.key("volume"))
+                return try .json(ItemList(items: files, index: await backend.appliedIndex()))
+            },
         ]
     }
 
