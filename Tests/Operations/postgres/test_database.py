@@ -55,6 +55,14 @@ class Databases(NodeTest):
         self.one.cli("secret", "set", "mine.url", stdin="postgresql://example")
         self.assertIn("would overwrite", self.create("mine", code=7).stderr)
 
+    def test_an_operator_cannot_replace_the_tools_of_other_namespaces(self):
+        for flags in ([], ["--without", "secret"]):
+            made = self.one.json("auth", "token", "create", "--role", "operator", *flags)
+            login = ["--server", f"https://127.0.0.1:{self.one.api_port}", "--token", made["token"]]
+            login += ["--ca-digest", made["authority_digest"]]
+            done = self.one.cli("image", "tag", IMAGE, "hive.internal/postgres-tools:1", *login, code=5)
+            self.assertIn("reserved", done.stderr)
+
     def test_other_commands_cannot_damage_a_database(self):
         self.create("db")
         self.create("db", code=7)

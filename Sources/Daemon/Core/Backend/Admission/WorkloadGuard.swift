@@ -35,7 +35,15 @@ extension NodeBackend {
     /// Returns the check for an image name that the caller is about to import, tag or push. The next run of a workload
     /// that uses the name would start the caller's program.
     package func imageNameCheck(for caller: Caller) async throws -> @Sendable (String) throws -> Void {
-        guard !caller.without.isEmpty else { return { _ in } }
+        let checkReserved: @Sendable (String) throws -> Void = { image in
+            guard caller.role != .admin, Self.fullName(ScopedName(image).name).hasPrefix("hive.internal/") else {
+                return
+            }
+            throw Problem(
+                .forbidden, "image names in `hive.internal/` are reserved for the tools that all namespaces run",
+                hint: "choose another name")
+        }
+        guard !caller.without.isEmpty else { return checkReserved }
         var unbound = caller
         // Workloads that reach their node never take images from a namespace.
         unbound.namespace = nil
@@ -43,6 +51,7 @@ extension NodeBackend {
             try Workloads($0, namespace: caller.namespace, caller: unbound)
         }
         return { image in
+            try checkReserved(image)
             let name = Self.fullName(ScopedName(image).name)
             try workloads.judge("replace image `\(name)`") {
                 $0.spec.containers.contains { Self.fullName($0.image) == name }

@@ -16,8 +16,6 @@ internal import Store
 actor ToolsImage {
     private let directory: String
     private var running: Task<String?, any Error>?
-    /// The digest of the image that this process has assembled last.
-    private(set) var assembled: String?
 
     init(dataDirectory: String) { directory = "\(dataDirectory)/postgres-tools" }
 
@@ -38,22 +36,21 @@ actor ToolsImage {
     }
 
     /// Gives the cluster a tools image, which is this node's version once the cluster has finished its upgrade.
-    /// - Parameter isOwn: replaces an image that this process has not assembled.
     /// - Returns: the digest of `DatabaseService.toolsImage`; nil on a simulated node.
     @discardableResult
-    func ensure(_ backend: NodeBackend, isOwn: Bool = false) async throws -> String? {
+    func ensure(_ backend: NodeBackend) async throws -> String? {
         guard backend.effects.runtime is ContainerdRuntime else { return nil }
         if let running { return try await running.value }
         // Concurrent deploys share one run, which a cancelled request does not interrupt.
-        let task: Task<String?, any Error> = Task { try await update(backend, isOwn: isOwn) }
+        let task: Task<String?, any Error> = Task { try await update(backend) }
         running = task
         defer { running = nil }
         return try await task.value
     }
 
-    private func update(_ backend: NodeBackend, isOwn: Bool) async throws -> String? {
+    private func update(_ backend: NodeBackend) async throws -> String? {
         let present: String? = try await backend.effects.runtime.resolve(stored: DatabaseService.toolsImage)?.digest
-        if let present, !isOwn || present == assembled {
+        if let present {
             guard try await backend.state.read({ try Self.mayUpdate($0) }),
                 try await backend.effects.runtime.resolve(stored: Self.versioned)?.digest != present
             else { return present }
@@ -65,9 +62,8 @@ actor ToolsImage {
                 hint: "install Hivemind's package on every node; in a checkout, run: packaging/postgres-tools")
         }
         let imported = try await backend.importImages(archive: "\(directory)/image.tar", name: nil) { $0 }
-        assembled = imported.items.first?.digest
         _ = try await backend.tagImage(DatabaseService.toolsImage, as: Self.versioned)
-        return assembled
+        return imported.items.first?.digest
     }
 
     /// - Returns: the reason for a failure.

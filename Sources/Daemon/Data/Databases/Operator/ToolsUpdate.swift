@@ -45,11 +45,8 @@ struct ToolsUpdate: Controller {
             let pinned = database.service.spec.otherContainers[index].spec.imageDigest, pinned != wanted
         else { return .after(.seconds(60)) }
         if let memory, memory.digest == wanted, Clock.monotonic() < memory.until { return .after(.seconds(60)) }
-        // A token that may import images could choose the one under this name. That must not get it into every database.
-        if try await isDue(database, pinned: pinned), let own = try await tools.ensure(backend, isOwn: true),
-            await own == tools.assembled, own != pinned, try await deploy(database, container: index)
-        {
-            memory = (own, Clock.monotonic() + 3_600_000)
+        if try await isDue(database, pinned: pinned), try await deploy(database, container: index) {
+            memory = (wanted, Clock.monotonic() + 3_600_000)
         }
         return .after(.seconds(10))
     }
