@@ -217,12 +217,17 @@ import Testing
             group.plan.describe(in: &view)
             return view.problems.first?.hint ?? ""
         }
+        let first = group.replicas[0].task
         group.replicas[0].task = nil
         #expect(hint().contains("`db.\(standby)` takes over"))
         group.state.holder = nil
         #expect(hint().hasPrefix("wait for `db.\(standby)`"))
         group.replicas[standby - 1].task = nil
         #expect(hint().contains("--force"))
+        let failed = ReplicaHeartbeat(report: .init(epoch: 0, state: "failed", responsive: false, fault: "bad image"))
+        group.replicas[0].task = first
+        _ = group.keeper.step(&group.state, group.replicas, hearing: (1, failed), now: group.now)
+        #expect(hint().contains("deploy the previous image"))
     }
 
     @Test func `an asynchronous replica that was away is not promoted`() {

@@ -60,11 +60,12 @@ class AdministrationTest(NodeTest):
         self.cli("database", "create", name, "--image", image, *(flags or ("--replicas", "1")))
 
     def project(self, name, others=None, backups=None, **service):
-        """Its other services can use the secret `url`."""
+        """Its other services can use the secrets `url` and `root`."""
         service["x-hivemind"] = {"database": {"engine": "postgres", "replicas": 1}}
         service["x-hivemind"] |= {"backups": backups} if backups else {}
         project = {"name": name, "services": {"pg": service} | (others or {}), "volumes": {"data": {}}}
         project["secrets"] = {"url": {"external": True, "name": f"{name}-pg.app-url"}}
+        project["secrets"]["root"] = {"external": True, "name": f"{name}-pg.url"}
         (self.nodes.witness.directory / "compose.yaml").write_text(json.dumps(project))
 
     def connect(self, secret, text, code=0):
@@ -158,8 +159,9 @@ class OneNode(AdministrationTest):
         rule = {"to": "s3://backups/shop", "schedule": "@yearly", "credentials": "keys"}
         rule["endpoint"] = f"http://{host.address}:8333"
         create = 'until psql "$$url" -c "CREATE TABLE IF NOT EXISTS t AS SELECT 1 n"; do sleep 1; done'
-        script = f"trap exit TERM; read -r url </run/secrets/url; {create}; sleep 9999 & wait"
-        web = {"web": {"image": IMAGE, "secrets": ["url"], "command": ["sh", "-c", script]}}
+        login = 'read -r root </run/secrets/root; until psql "$$root" -c "TABLE pg_authid"; do sleep 1; done'
+        script = f"trap exit TERM; {login}; read -r url </run/secrets/url; {create}; sleep 9999 & wait"
+        web = {"web": {"image": IMAGE, "secrets": ["url", "root"], "command": ["sh", "-c", script]}}
 
         def up(image, **options):
             self.project("shop", web, rule, image=image, volumes=["data:/var/lib/postgresql/data"])
@@ -202,8 +204,6 @@ class OneNode(AdministrationTest):
             self.nodes.sql("CREATE TABLE t (s text PRIMARY KEY); INSERT INTO t VALUES ('a')", name=name)
             query = "SELECT s, datcollversion, pg_relation_filenode('t_pkey') FROM t, pg_database WHERE datname = user"
             before = self.nodes.sql(query, name=name)
-            # A deploy rolls back only to a release that has succeeded.
-            self.await_rollout(name)
             self.assertIn("has version 2.17 in this image", self.failure("app", "update", name, "--image", OTHER_LIBC))
             self.await_rollout(name)
             self.assertEqual(self.nodes.wait(name=name)["image"], NEW)

@@ -30,7 +30,24 @@ struct DatabaseAdmission: ServiceOperator {
                 try DatabaseSettings.check(service.command, present: present.first { $0.name == service.name }?.command)
             }
         }
-        if hasDatabase { try await tools.ensure(backend) }
+        guard hasDatabase else { return }
+        try await tools.ensure(backend)
+        try await awaitFirstRelease(of: spec.key, backend)
+    }
+
+    /// A database holds data some seconds before its first rollout succeeds. A bad deploy that replaced this rollout
+    /// would have no release to roll back to.
+    private func awaitFirstRelease(of app: ObjectKey, _ backend: NodeBackend) async throws {
+        for _ in 0..<80 {
+            let isNew: Bool = try await backend.state.read { view in
+                guard let rollout = try view.rollout(app: app), rollout.state == .running,
+                    rollout.previousRelease == nil
+                else { return false }
+                return try view.services(of: app).contains { try Database($0, view)?.stored?.state.timeline ?? 0 > 0 }
+            }
+            guard isNew else { return }
+            try await Task.sleep(for: .milliseconds(250))
+        }
     }
 
     func admit(_ operation: ChangeImpact.Operation, _ backend: NodeBackend) async throws {
@@ -97,11 +114,10 @@ struct DatabaseAdmission: ServiceOperator {
         }
     }
 
-    /// Lets the other services of a project use the URL for apps in the deploy that creates the database.
+    /// Lets the other services of a project use the URLs in the deploy that creates the database.
     func providedSecrets(for spec: AppSpec, in view: StateView) throws -> [ObjectKey] {
-        let names: [String] = spec.services.filter(DatabaseService.isDatabase).map {
-            DatabaseSecrets.appSecret(of: DatabaseService.name(app: spec.key.name, service: $0.name))
-        }
+        let names: [String] = spec.services.filter(DatabaseService.isDatabase).map { DatabaseView($0, of: spec.key) }
+            .flatMap { [$0.secret, DatabaseSecrets.appSecret(of: $0.name)] }
         guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }
         let used: [FileKey] = spec.services.flatMap(\.fileKeys)
         return try names.filter { used.contains(FileKey(.secret, $0)) }
@@ -308,8 +324,13 @@ struct DatabaseAdmission: ServiceOperator {
                 let sealed: String = try await backend.seal.seal(Secret(DatabaseSecrets.newPassword()))
                 records.append(try StoredState.records.put(volume, state, sealed: sealed, over: stored?.record))
             }
-            if let password, !hasPassword { passwords.append(try await put(password, DatabaseSecrets.newPassword())) }
-            // If a secret names the SQL database, the operator corrects the URL. This node may not have the key.
+            let new: String = DatabaseSecrets.newPassword()
+            if let password, !hasPassword { passwords.append(try await put(password, new)) }
+            // The operator corrects a URL that depends on a secret which this node cannot read, or which the deploy writes.
+            if let secret = provided.first(where: { $0.name == names.secret }) {
+                let url: String? = try? await DatabaseSecrets(backend: backend).url(of: spec, names, new: new)
+                passwords.append(try await put(secret, url ?? "postgresql://\(names.host)"))
+            }
             guard let appSecret else { continue }
             passwords.append(try await put(appSecret, DatabaseSecrets.appURL(of: names, database: names.database)))
         }

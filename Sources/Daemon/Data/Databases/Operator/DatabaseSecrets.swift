@@ -57,19 +57,25 @@ struct DatabaseSecrets: Sendable {
 
     /// Keeps the secret with the connection URL in step with the password.
     func publishURL(of database: Database) async throws {
-        var password: String? = try await variable("POSTGRES_PASSWORD", of: database)
-        if let name = database.view.passwordSecret {
-            password = try await text(database.key(name))
-            guard password != nil else {
-                _ = try await backend.putSecret(database.key(name), SecretBytes(Array(Self.newPassword().utf8)))
-                return
-            }
+        if let name = database.view.passwordSecret, try await text(database.key(name)) == nil {
+            _ = try await backend.putSecret(database.key(name), SecretBytes(Array(Self.newPassword().utf8)))
+            return
         }
-        let user: String = try await variable("POSTGRES_USER", of: database) ?? database.view.user
-        let name: String = try await variable("POSTGRES_DB", of: database) ?? user
-        let login: String = percentEncoded(user) + (password.map { ":\(percentEncoded($0))" } ?? "")
-        let url: String = "postgresql://\(login)@\(database.view.host):\(database.view.port)/\(percentEncoded(name))"
+        let url: String = try await url(of: database.service.spec, database.view)
         _ = try await backend.putSecret(database.key(database.view.secret), SecretBytes(Array(url.utf8)))
+    }
+
+    /// The URL of the superuser.
+    /// - Parameter new: the password, if its secret does not exist yet.
+    func url(of spec: ServiceSpec, _ view: DatabaseView, new: String? = nil) async throws -> String {
+        var password: String? = try await variable("POSTGRES_PASSWORD", of: spec, view)
+        if let name = view.passwordSecret {
+            password = try await text(ObjectKey(namespace: view.namespace, name: name)) ?? new
+        }
+        let user: String = try await variable("POSTGRES_USER", of: spec, view) ?? view.user
+        let name: String = try await variable("POSTGRES_DB", of: spec, view) ?? user
+        let login: String = percentEncoded(user) + (password.map { ":\(percentEncoded($0))" } ?? "")
+        return "postgresql://\(login)@\(view.host):\(view.port)/\(percentEncoded(name))"
     }
 
     static func appSecret(of database: String) -> String { "\(database).app-url" }
@@ -93,9 +99,10 @@ struct DatabaseSecrets: Sendable {
         do { password = try await appPassword(of: database) } catch {
             guard try await isUnreadable(key) else { throw error }
         }
-        let user: String = try await variable("POSTGRES_USER", of: database) ?? database.view.user
-        let name: String = try await variable("POSTGRES_DB", of: database) ?? user
-        let url: String = Self.appURL(of: database.view, database: name, password: password)
+        let (spec, view): (ServiceSpec, DatabaseView) = (database.service.spec, database.view)
+        let user: String = try await variable("POSTGRES_USER", of: spec, view) ?? view.user
+        let name: String = try await variable("POSTGRES_DB", of: spec, view) ?? user
+        let url: String = Self.appURL(of: view, database: name, password: password)
         _ = try await backend.putSecret(key, SecretBytes(Array(url.utf8)))
     }
 
@@ -132,12 +139,11 @@ struct DatabaseSecrets: Sendable {
     }
 
     /// Reads `NAME` or `NAME_FILE`, as the official image does.
-    private func variable(_ name: String, of database: Database) async throws -> String? {
-        let spec: ServiceSpec = database.service.spec
+    private func variable(_ name: String, of spec: ServiceSpec, _ view: DatabaseView) async throws -> String? {
         if let value = spec.environment[name], !value.isEmpty { return value }
         let path: String = spec.environment["\(name)_FILE"] ?? ""
         guard let file = spec[.secret].first(where: { $0.variable == name || $0.target == path }) else { return nil }
-        return try await text(database.key(file.name))
+        return try await text(ObjectKey(namespace: view.namespace, name: file.name))
     }
 
     private func text(_ key: ObjectKey) async throws -> String? {

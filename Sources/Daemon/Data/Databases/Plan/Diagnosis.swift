@@ -65,11 +65,17 @@ extension RolePlan {
                 hint: "wait for `\(successor)` to take over; if it does not, run `hivemind logs \(successor)`")
         }
         let names: [String] = [state.lastPrimary, state.standby].compactMap { $0 }.map { "`\(view.memberName($0))`" }
+        // A replica that fails with its data in place needs a repair. A forced switchover would lose commits for nothing.
+        let hasFailed: Bool = [state.lastPrimary, state.standby].compactMap(member).contains {
+            $0.replica.nodeState == .active && $0.replica.task != nil && $0.report?.hasData != false
+        }
         return Reason(
             .waiting,
             "there is no primary: only \(names.joined(separator: " or ")) is known to have every acknowledged commit",
-            hint: "bring that replica back; if its data is gone, accept the loss of commits with "
-                + "`hivemind database switchover \(view.name) --to REPLICA --force`")
+            hint: hasFailed
+                ? "fix the cause in `hivemind logs \(view.name)`; if it began with a deploy, deploy the previous image and settings"
+                : "bring that replica back; if its data is gone, accept the loss of commits with "
+                    + "`hivemind database switchover \(view.name) --to REPLICA --force`")
     }
 
     private func canTakeOver(_ number: Int?) -> Bool {
