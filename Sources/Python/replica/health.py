@@ -49,14 +49,15 @@ def archive(cursor: Any, command: str) -> Iterator[Json]:
 
 def connections(cursor: Any) -> Iterator[Json]:
     cursor.execute(
-        """SELECT count(*), mode() WITHIN GROUP (ORDER BY usename), current_setting('max_connections')::int,
-            current_setting('superuser_reserved_connections')::int
+        """SELECT count(*), mode() WITHIN GROUP (ORDER BY usename), mode() WITHIN GROUP (ORDER BY host(client_addr)),
+            current_setting('max_connections')::int, current_setting('superuser_reserved_connections')::int
                 + coalesce(current_setting('reserved_connections', true), '0')::int
         FROM pg_stat_activity WHERE backend_type = 'client backend'"""
     )
-    count, user, limit, reserved = cursor.fetchone()
+    count, user, address, limit, reserved = cursor.fetchone()
     if count >= limit - reserved:
-        yield finding("connections", f"{count} of max_connections={limit} are open, most of them by role {user}")
+        source = f" from {address}" if address else ""
+        yield finding("connections", f"{count} of {limit} connections are in use, most by role {user}{source}")
 
 
 def unapplied(cursor: Any, rejected: dict[str, str]) -> Iterator[Json]:

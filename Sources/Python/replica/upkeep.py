@@ -16,11 +16,6 @@ from .server import connect, session
 from .settings import RUN, now
 
 log = logging.getLogger(__name__)
-CONNECTIONS = """
-    SELECT count(*), current_setting('max_connections')::int, current_setting('superuser_reserved_connections')::int,
-        mode() WITHIN GROUP (ORDER BY usename), mode() WITHIN GROUP (ORDER BY host(client_addr))
-    FROM pg_stat_activity WHERE backend_type = 'client backend'
-"""
 
 
 class Upkeep:
@@ -63,10 +58,10 @@ class Upkeep:
         if not self.is_serving:
             self.link.report.pop("notices", None)
             return self.disconnect()
+        self.link.report["notices"] = self.notices()
         try:
             self.connection = self.connection or connect(application_name="hivemind")
             with self.connection.cursor() as cursor:
-                self.link.report["notices"] = self.notices(cursor)
                 if self.link.report["state"] == "primary":
                     self.roles.repair(cursor)
                     self.grant(cursor)
@@ -91,21 +86,11 @@ class Upkeep:
                     roles.grant_database(other)
                 self.granted = oid
 
-    def notices(self, cursor: Any) -> list[Json]:
-        found, name, replica = [], self.link.reply["name"], self.link.reply["replica"]
-        cursor.execute(CONNECTIONS)
-        count, limit, reserved, user, address = cursor.fetchone()
-        if count >= limit - reserved:
-            message = f"replica {replica} has too many clients: {count} of {limit} connections are in use"
-            message += f", most by role {user}" + (f" from {address}" if address else "")
-            hint = "close idle connections, use a pool, or raise max_connections"
-            if user != roles.APP:
-                hint += f"; apps with the secret {name}.app-url leave the reserved connections free"
-            found.append({"code": "waiting", "message": message, "hint": hint})
-        if self.outdated and self.link.report["state"] == "primary":
-            hint = f"rebuild them with `hivemind database upgrade {name} --image IMAGE` and the present image"
-            found.append({"code": "waiting", "message": f"text indexes may be corrupt: {self.outdated}", "hint": hint})
-        return found
+    def notices(self) -> list[Json]:
+        if not self.outdated or self.link.report["state"] != "primary":
+            return []
+        hint = f"rebuild them with `hivemind database upgrade {self.link.reply['name']} --image IMAGE` and the present image"
+        return [{"code": "waiting", "message": f"text indexes may be corrupt: {self.outdated}", "hint": hint}]
 
     def record_collations(self) -> None:
         if self.is_serving and now() > self.record_at:

@@ -41,7 +41,8 @@ extension RolePlan {
         reasons += findings(of: "connections", view).map {
             Reason(
                 .waiting, "the connections of \($0.replicas) are used up: \($0.text)",
-                hint: "find the app that holds them, use a connection pool, or raise max_connections")
+                hint: "use a connection pool, or raise max_connections; "
+                    + "apps with the secret \(view.name).app-url leave the reserved connections free")
         }
         return reasons
             + findings(of: "unknown", view).map {

@@ -26,7 +26,7 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
         package var version: Int?
         /// See `DatabaseView.Member.oldData`.
         package var oldData: [Int]?
-        /// Problems that do not affect replication, such as exhausted connections.
+        /// Problems that do not affect replication, such as outdated text indexes.
         package var notices: [Reason]?
         /// Patroni's member record, which only other replicas read.
         package var patroni: String?
