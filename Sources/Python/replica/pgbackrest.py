@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+import tempfile
 import threading
 from collections import defaultdict
 from pathlib import Path
@@ -17,6 +18,8 @@ from .link import Json
 from .settings import DATA, ROLE, RUN, TOOLS, Fault, write_atomically
 
 CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)
+# The directories of a stanza. Each has a catalog, PART.info, and a copy of it.
+PARTS = ("archive", "backup")
 
 
 def processes(most: int) -> str:
@@ -84,16 +87,43 @@ class PgBackRest:
         except subprocess.TimeoutExpired as error:
             raise Fault(f"pgBackRest did not finish within {seconds_max} seconds") from error
 
-    def has_stanza(self) -> bool:
-        try:
-            return bool(self.bucket.get(f"archive/{self.stanza}/archive.info"))
-        except Missing:
+    def lost_catalogs(self, stanza: str) -> dict[str, str]:
+        """By part, the catalogs that are missing together with their copies."""
+
+        def exists(name: str) -> bool:
+            with contextlib.suppress(Missing):
+                return bool(self.bucket.get(name))
             return False
+
+        names = {part: f"{part}/{stanza}/{part}.info" for part in PARTS}
+        return {part: name for part, name in names.items() if not exists(name) and not exists(f"{name}.copy")}
+
+    def has_stanza(self) -> bool:
+        return not self.lost_catalogs(self.stanza)
 
     def create(self) -> None:
         # pgBackRest fails instead of waiting for its own lock.
         with CREATING[self.file.stem]:
+            lost = self.lost_catalogs(self.stanza)
+            if lost and any(self.bucket.names(f"{part}/{self.stanza}") for part in PARTS):
+                self.repair(lost)
             self.execute(f"--stanza={self.stanza}", "stanza-create")
+            if "backup" in lost and self.bucket.names(f"backup/{self.stanza}/backup.history"):
+                # Without a retention, this only enters the existing backups in the catalog.
+                self.execute(f"--stanza={self.stanza}", "expire")
+
+    def repair(self, lost: dict[str, str]) -> None:
+        """Writes new catalogs. pgBackRest creates them only in an empty repository."""
+        for part, name in lost.items():
+            if self.bucket.password and self.bucket.names(f"{part}/{self.stanza}"):
+                raise Fault(
+                    f"the bucket lacks {self.bucket.prefix}/{name} and its copy, which hold the key of the backups; put one "
+                    "back, or give up these backups: move that directory out of the bucket, and a new backup follows"
+                )
+        with tempfile.TemporaryDirectory(dir=RUN) as empty:
+            self.execute(f"--stanza={self.stanza}", "--repo1-type=posix", f"--repo1-path={empty}", "stanza-create")
+            for name in lost.values():
+                self.bucket.put(name, Path(empty, name).read_bytes())
 
     def push(self, file: Path) -> None:
         self.execute(f"--stanza={self.stanza}", "archive-push", str(file))
@@ -110,7 +140,10 @@ class PgBackRest:
     def backups(self, needed: str = "") -> list[Json]:
         """The backups of all stanzas, oldest first. Fails if it cannot read a stanza whose name starts with `needed`."""
         found = [] if self.bucket.password else basebackups.backups(self.bucket)
+        empty = []
         for stanza in json.loads(self.execute("--output=json", "info")):
+            if not stanza["backup"] and stanza["name"].startswith(needed):
+                empty.append({"stanza": stanza["name"]})
             for status in (repository["status"] for repository in stanza["repo"]):
                 if status["code"] == 99 and stanza["name"].startswith((needed, "[invalid]")):
                     raise Fault(plain_cause(status["message"]))
@@ -119,6 +152,16 @@ class PgBackRest:
                 server = servers[backup["database"]["id"]]
                 facts = {"stanza": stanza["name"], "version": server["version"], "system_id": str(server["system-id"])}
                 found.append(backup | facts)
+        for one in empty:
+            # Older data must not take its place unnoticed. An interrupted expiry leaves an earlier epoch like this.
+            if any(data_id(other) == data_id(one) and epoch(other) > epoch(one) for other in found):
+                continue
+            lost = self.lost_catalogs(one["stanza"])
+            if lost and any(name.endswith("/backup.manifest") for name in self.bucket.names(f"backup/{one['stanza']}")):
+                raise Fault(
+                    f"the bucket lacks {self.bucket.prefix}/{min(lost.values())} and its copy; put one back, or wait for "
+                    "the running database to repair it; to restore older backups, move that stanza out of the bucket"
+                )
         return sorted(found, key=lambda backup: backup["timestamp"]["stop"])
 
     def incomplete(self, backups: list[Json]) -> list[Json]:

@@ -104,7 +104,7 @@ class Target:
         if self.queue.fault:
             repository.bucket.check()
         # The first file of a new epoch may come before the first check.
-        if self.own is None and not repository.has_stanza():
+        if (self.own is None or self.queue.fault) and not repository.has_stanza():
             repository.create()
         repository.push(file)
         return True

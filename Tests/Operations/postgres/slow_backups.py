@@ -231,6 +231,30 @@ class Restores(BackupTest):
         )
         eventually(lambda: "backup_test_failed" not in self.alerts(), "the end of the alert", within=150)
 
+    def test_deleted_catalogs_are_repaired_and_keep_the_backups(self):
+        sql, bucket = self.create("catalog"), self.bucket("default.catalog")
+        self.back_up("catalog")
+        self.archive(sql, bucket, "CREATE TABLE steps AS SELECT 1 AS n")
+        backups = self.nodes.info("catalog")["backups"]
+
+        def delete(part):
+            for name in bucket.names(part):
+                if f"/{part}.info" in name:
+                    bucket.delete(f"{part}/{name}")
+
+        delete("archive")
+        self.archive(sql, bucket, "INSERT INTO steps VALUES (2)")
+        self.cli("database", "backup", "catalog", "--off")
+        restore = ["database", "restore", "catalog", "--yes", "--from", "s3://backups", *self.access]
+        for part in ("backup", "archive"):
+            delete(part)
+            self.assertIn(f"/{part}.info and its copy", self.cli(*restore, code=1).stderr)
+        moment = sql("SELECT now()")
+        self.back_up("catalog")
+        self.assertEqual(self.nodes.info("catalog")["backups"][:1], backups)
+        self.assertIn(backups[0]["name"], self.cli(*restore, "--to-time", moment).stdout)
+        self.assertEqual(sql("TABLE steps"), "1\n2")
+
     def test_a_page_that_was_damaged_before_the_backup_fails_verify_but_not_a_restore(self):
         sql = self.create("page")
         sql("CREATE TABLE steps AS SELECT generate_series(1, 1000) AS n")
