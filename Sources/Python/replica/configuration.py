@@ -5,6 +5,7 @@ Patroni would replace some of the user's values with its defaults, so this modul
 """
 
 import hashlib
+import json
 import os
 import re
 from pathlib import Path
@@ -14,6 +15,8 @@ from .settings import DATA, MANAGED, RUN, TOOLS, Fault, wal_megabytes_max, write
 
 Values = dict[str, str]
 ALTERED, BASE = DATA / "postgresql.auto.conf", DATA / "postgresql.base.conf"
+# The settings from ALTER SYSTEM that the other replicas had too.
+SHARED = DATA / "hivemind.altered"
 LINE = re.compile(r"\s*([\w.$]+)\s*=?\s*(?:'((?:[^'\\]|\\.|'')*)'|([^\s#']+))")
 ON = {"on", "true", "yes", "1", "t", "y"}
 # `DatabaseSettings.swift` rejects a deploy by the same rules.
@@ -116,6 +119,15 @@ class Configuration:
 
     def altered(self) -> Values:
         return {name: value for name, value in read(ALTERED).items() if not self.is_override(name, value)}
+
+    def unshared(self) -> dict[str, str | None]:
+        """The changes by ALTER SYSTEM that only this replica has. A reset parameter has None."""
+        own, shared = self.altered(), json.loads(lines(SHARED)[0] if SHARED.exists() else "{}")
+        return {name: own.get(name) for name in own | shared if own.get(name) != shared.get(name)}
+
+    def mark_shared(self, values: Values) -> None:
+        if lines(SHARED) != [text := json.dumps(values, sort_keys=True)]:
+            write_atomically(SHARED, text)
 
     def overrides(self, remove: bool = False) -> set[str]:
         """The names of the overrides in the file of ALTER SYSTEM, which PostgreSQL reads after Patroni's file."""

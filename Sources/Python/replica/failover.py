@@ -109,7 +109,7 @@ class Loop(patroni.ha.Ha):
             patroni.postgresql.PgIsReadyStatus.REJECT if server.is_running() and is_starting() else is_ready()
         )
         server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica, success=0)
-        self._rewind.pg_rewind = data.rewriting(self._rewind.pg_rewind, success=True)
+        rewind = data.rewriting(self._rewind.pg_rewind, success=True)
         # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
         self._rewind.get_archive_command = self._rewind.cleanup_archive_status = lambda: None
         server.slots_handler.ignore_replication_slot = lambda _, name: not re.match(OWN_SLOT, name)
@@ -120,7 +120,11 @@ class Loop(patroni.ha.Ha):
             self.tuning.before_start()
             return start(*arguments, **options)
 
-        server.start = start_tuned
+        def rewind_tuned(*arguments: Any) -> Any:
+            self.tuning.before_replacement()
+            return rewind(*arguments)
+
+        server.start, self._rewind.pg_rewind = start_tuned, rewind_tuned
 
     def any_partner(self) -> str | None:
         """Strict mode. Patroni's own `*` would also count pg_basebackup and a standby on the same node."""

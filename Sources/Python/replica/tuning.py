@@ -35,7 +35,8 @@ class Tuning:
         # The parameters that were wanted when the server started.
         self.started: Values = {}
         self.undone: dict[str, tuple[str, float]] = {}
-        self.copied: str | None = None
+        # The unshared changes in a file that has been replaced with that of the primary.
+        self.replaced: dict[str, str | None] = {}
         self.copy_at = self.inspect_at = 0.0
         self.unapplied: list[Json] = []
 
@@ -47,7 +48,7 @@ class Tuning:
         keep_base()
         self.note_undone(self.configuration.overrides(remove=True))
         self.loaded = inputs = self.inputs()
-        self.started, self.copied, self.inspect_at, self.unapplied = inputs[0], None, 0, []
+        self.started, self.inspect_at, self.unapplied = inputs[0], 0, []
         self.server.config.setup_server_parameters()
 
     def step(self) -> None:
@@ -56,14 +57,27 @@ class Tuning:
             return
         if self.link.report["state"] == "streaming":
             self.copy_from_primary()
-        else:
-            self.copied = None
         _, base, altered = inputs = self.inputs()
         if inputs != self.loaded:
             self.server.reload_config(self.loop.patroni.config["postgresql"], sighup=True)
             self.loaded, self.inspect_at = inputs, 0
         self.loop.dcs.additions = {"altered": digest(altered), "base": digest(base)}
         self.lower_limits()
+        if self.link.report["state"] == "primary" and all(
+            self.record(peer["replica"]).get("altered") in (None, digest(altered))
+            for peer in self.link.reply["peers"]
+            if peer["replica"] != self.link.reply["replica"]
+        ):
+            self.configuration.mark_shared(altered)
+
+    def before_replacement(self) -> None:
+        self.replaced = self.configuration.unshared() | self.replaced
+
+    def after_replacement(self, altered: Values) -> None:
+        lost = {name for name, value in self.replaced.items() if altered.get(name) != value}
+        self.note_undone(lost, "it ran on a standby, or just before a failover; run it on the primary")
+        self.replaced = {}
+        self.configuration.mark_shared(altered)
 
     def note_undone(self, names: set[str], reason: str = "replication and backups depend on this parameter") -> None:
         for name in sorted(names):
@@ -102,8 +116,7 @@ class Tuning:
         """WAL does not carry ALTER SYSTEM. A primary of release 0.3.0 announces no digest, so it is asked regularly."""
         own = self.configuration.altered()
         if self.record(self.link.state.get("holder")).get("altered") == digest(own):
-            self.copied = digest(own)
-            return
+            return self.after_replacement(own)
         if now() < self.copy_at or not self.loop.has_primary():
             return
         self.copy_at = now() + 1
@@ -118,12 +131,10 @@ class Tuning:
             self.copy_at = now() + 5
             return
         if not ALTERED.exists() or content != ALTERED.read_bytes():
+            self.before_replacement()
             write_atomically(ALTERED, content)
             self.configuration.overrides(remove=True)
-        altered = self.configuration.altered()
-        if self.copied not in (None, digest(own)):
-            self.note_undone({name for name in own if own[name] != altered.get(name)}, "run it on the primary")
-        self.copied = digest(altered)
+        self.after_replacement(self.configuration.altered())
 
     def lacks_settings(self, replica: int | None) -> bool:
         """Whether a replica that copies this primary's ALTER SYSTEM settings has not done so yet."""

@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 
 from databases import IMAGE, DatabaseCluster, Writer, bucket_server, psycopg2
 from nodes import NodeTest, eventually
@@ -92,6 +93,19 @@ class Settings(NodeTest):
         self.nodes.why("run it on the primary", "named")
         self.assertIn("shared_buffers", self.node.cli("database", "info", "named").stdout)
         self.nodes.wait(name="named")
+
+    def test_alter_system_just_before_a_crash_is_reported_as_lost(self):
+        self.create("crash")
+        self.nodes.sql("ALTER SYSTEM SET work_mem = '6MB'", name="crash")
+        self.expect("crash", work_mem="6MB")
+        (file,) = self.node.data.glob("volumes/default/crash-data-1/data/pgdata/postgresql.auto.conf")
+        self.nodes.signal(self.node, "postgres -D", signal.SIGSTOP, name="crash")
+        with file.open("a") as settings:
+            settings.write("temp_buffers = '9MB'\n")
+        self.nodes.signal(self.node, "postgres -D", name="crash")
+        self.nodes.why("SET temp_buffers was rejected and undone", "crash")
+        self.assertNotIn("work_mem", self.node.cli("why", "crash").stdout)
+        self.expect("crash", work_mem="6MB", temp_buffers="8MB")
 
     def test_lossy_commits_used_up_connections_and_a_failing_archive_are_not_healthy(self):
         self.create("db", "--set", "max_connections=20")
