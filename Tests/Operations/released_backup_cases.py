@@ -9,7 +9,7 @@ from pathlib import Path
 from unittest import mock
 
 from postgres.backup_cases import SEGMENT, Objects, repository
-from replica import basebackups, data, pgbackrest
+from replica import basebackups, pgbackrest, server
 
 sys.path.append(str(Path(__file__).parents[1] / "Released"))
 from recordings import unpacked  # noqa: E402
@@ -31,7 +31,7 @@ class ReleasedBackups(unittest.TestCase):
         for folder in self.folders("pgbackrest"):
             # The machine's pgBackRest is the one that a replica gets. Here it reads a directory, not a bucket.
             def execute(_program, _configuration, *words, path=folder / "objects", **_):
-                return data.execute("pgbackrest", "--no-config", f"--repo1-path={path}", *words)
+                return server.execute("pgbackrest", "--no-config", f"--repo1-path={path}", *words)
 
             store = repository(Objects({name: bytes(size) for name, size in read(folder / "sizes.json").items()}))
             store.file = None

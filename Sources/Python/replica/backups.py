@@ -5,16 +5,16 @@ import logging
 import shutil
 import threading
 import time
-from collections.abc import Callable
 from datetime import datetime
 from pathlib import Path
 
-from . import archiver, collation, data, recovery
+from . import archiver, collation, data, recovery, roles
 from .bucket import Bucket
-from .link import Json, Link
+from .link import Json, Link, repeat
 from .pgbackrest import PgBackRest, data_id
 from .push import FIRST, await_archive
 from .recovery import Recovery
+from .server import private_server, session, system_id
 from .settings import DATA, ROLE, RUN, VOLUME, Fault, flush, now, write_atomically
 from .target import CLUSTER, OWN, Target, other_data, timestamp
 
@@ -71,15 +71,6 @@ class Backups:
         raise SystemExit
 
     def start(self) -> None:
-        def repeat(step: Callable[[], None]) -> None:
-            while True:
-                time.sleep(0.5)
-                try:
-                    step()
-                except Exception as error:
-                    log.warning("%s", error)
-                    time.sleep(2)
-
         for draft in (RESTORING, VERIFYING):
             recovery.remove(draft)
         self.configure()
@@ -88,7 +79,7 @@ class Backups:
             threading.Thread(target=target.queue.run, args=[lambda: self.is_primary], daemon=True).start()
         # A long backup must delay neither new credentials nor the other target.
         for step in (self.watch, self.work_on_own, self.work_on_cluster, self.verify):
-            threading.Thread(target=repeat, args=[step], daemon=True).start()
+            repeat(step, pause_after_failure=2)
 
     def configure(self) -> None:
         for target in self.targets.values():
@@ -122,7 +113,7 @@ class Backups:
         if abs(time.time() - self.looked_at) < 3 and not is_tested:
             return
         at = time.time()
-        with data.session() as cursor:
+        with session() as cursor:
             # The snapshot changes with each commit.
             cursor.execute("SELECT pg_current_snapshot()::text, pg_current_wal_lsn() - '0/1'")
             snapshot, last_byte = cursor.fetchone()
@@ -168,7 +159,7 @@ class Backups:
         try:
             if state["job"]["kind"] == "restore":
                 result = self.restore(job, order)
-                outcome = {"system_id": data.system_id(VOLUME / f"restored-{job}"), "results": [result]}
+                outcome = {"system_id": system_id(VOLUME / f"restored-{job}"), "results": [result]}
             else:
                 outcome = {"error": self.back_up_on_request(job, order)}
         except Exception as fault:
@@ -238,21 +229,21 @@ class Backups:
         """The volume holds the primary's files as after a power cut."""
         if not (DATA / "global/pg_control").exists() or data.REWRITING.exists():
             raise Fault("the volume of replica 1 has no copy of the primary's volume")
-        if self.link.state["system_id"] not in ("0", data.system_id(DATA)):
+        if self.link.state["system_id"] not in ("0", system_id(DATA)):
             raise Fault("the volume of replica 1 holds the data of another database")
         for name in ("postmaster.pid", "standby.signal"):
             (DATA / name).unlink(missing_ok=True)
         self.link.report["restore_progress"] = "replaying WAL"
         DATA.chmod(0o700)
-        with data.private_server(DATA, recovery.SETTINGS) as sockets:
+        with private_server(DATA, recovery.SETTINGS) as sockets:
             self.adapt(sockets, DATA)
 
     def adapt(self, sockets: str, directory: Path = RESTORING) -> None:
         """Checks that this image can run restored data, and gives it the passwords of this database."""
         collation.check_restored(sockets, directory)
-        with data.session(sockets) as cursor:
-            data.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
-            data.apply_password(cursor, self.link)
+        with session(sockets) as cursor:
+            roles.set_superuser(cursor, ROLE, self.link.reply["secrets"]["replication"])
+            roles.apply_password(cursor, self.link)
 
     def verify(self) -> None:
         test = self.link.state.get("verification", {})
@@ -309,7 +300,7 @@ def damaged_pages(backup: Json) -> str:
 
 def archive_all(target: str = FIRST) -> None:
     """Archives the WAL up to now, with a commit at its end: recovery stops only at a commit after its target."""
-    with data.session() as cursor:
+    with session() as cursor:
         cursor.execute("SELECT txid_current()")
         cursor.execute("SELECT pg_walfile_name(pg_switch_wal())")
         file = cursor.fetchone()[0]

@@ -12,20 +12,9 @@ from typing import Any
 from . import collation, initdb, upgrade
 from .link import Link
 from .roles import apply_password, set_superuser
-from .server import check, control_number, error_in, execute, major_version, private_server, session, system_id
+from .server import check, private_server, session, system_id
 from .settings import DATA, ROLE, RUN, VOLUME, Fault, flush, write_atomically
 
-__all__ = [
-    "apply_password",
-    "control_number",
-    "error_in",
-    "execute",
-    "major_version",
-    "private_server",
-    "session",
-    "set_superuser",
-    "system_id",
-]
 REWRITING = VOLUME / "rewriting"
 # Marks data from before a restore that also had backups. The next restore deletes only such data.
 ARCHIVED = "hivemind.archived"

@@ -26,6 +26,7 @@ from patroni.log import PatroniLogger
 from . import data, health
 from .configuration import Configuration, has_backups
 from .link import Json, Link, Unreachable
+from .server import session
 from .settings import DATA, ROLE, RUN, is_disk_full, now
 from .store import REPLY_AGE_MAX, Store, member_name
 from .tuning import Tuning
@@ -309,7 +310,7 @@ class Loop(patroni.ha.Ha):
         except OSError:
             self.progress_at = now()
             return False
-        with data.session(address, password) as cursor:
+        with session(address, password) as cursor:
             cursor.execute("SELECT min(substr(name, 9)) FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{24}$'")
             (oldest,) = cursor.fetchone()
             high, low = divmod((self.progress or 0) + 1, 1 << 32)

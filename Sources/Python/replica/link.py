@@ -43,6 +43,24 @@ def call(path: str, body: Json | None = None) -> Any:
     return reply
 
 
+def repeat(step: Callable[[], None], pause_after_failure: float = 0) -> None:
+    """Runs a step twice a second in a new thread. A failure that repeats is logged once."""
+
+    def run() -> None:
+        last = ""
+        while True:
+            try:
+                step()
+                last = ""
+            except Exception as error:
+                if last != (last := str(error)):
+                    log.warning("%s", error)
+                time.sleep(pause_after_failure)
+            time.sleep(0.5)
+
+    threading.Thread(target=run, daemon=True).start()
+
+
 class Link:
     def __init__(self, supervisor: int) -> None:
         self.supervisor = supervisor

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from . import basebackups, relay, wal
 from .bucket import Bucket, Missing
-from .data import execute
 from .link import Json
+from .server import execute
 from .settings import DATA, ROLE, RUN, TOOLS, Fault, write_atomically
 
 CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)

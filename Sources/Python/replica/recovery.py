@@ -17,9 +17,10 @@ from typing import Any
 
 import psycopg2
 
-from . import data, wal
+from . import wal
 from .link import Json
 from .pgbackrest import PgBackRest, data_id, epoch
+from .server import control_number, execute, major_version, private_server, session
 from .settings import DATA, ROLE, VOLUME, Fault, write_atomically
 from .target import timestamp
 
@@ -101,7 +102,7 @@ class Recovery:
         `tick` gets the progress, and returns False to cancel.
         """
         backup, size = self.backup, self.backup["info"]["size"]
-        self.require_version(backup.get("version", data.major_version()))
+        self.require_version(backup.get("version", major_version()))
         remove(self.draft)
         if shutil.disk_usage(VOLUME).free < size * 1.1 + self.reserve:
             raise Fault(f"the disk has no room for a second copy of {size >> 20} MiB")
@@ -117,9 +118,9 @@ class Recovery:
         }
 
     def require_version(self, version: str) -> None:
-        if version != data.major_version():
+        if version != major_version():
             raise Fault(
-                f"the backup {self.backup['label']} is of PostgreSQL {version}, but the image has {data.major_version()}; "
+                f"the backup {self.backup['label']} is of PostgreSQL {version}, but the image has {major_version()}; "
                 f"restore it into a database with an image of version {version}"
             )
 
@@ -127,7 +128,7 @@ class Recovery:
         """Returns the time of the last commit."""
         repository, backup, draft = self.repository, self.backup, self.draft
         self.unpack()
-        segment_bytes = data.control_number(draft, "Bytes per WAL segment")
+        segment_bytes = control_number(draft, "Bytes per WAL segment")
 
         def look() -> tuple[dict[str, str], wal.History]:
             archive = repository.archive(backup["stanza"])
@@ -142,7 +143,7 @@ class Recovery:
         settings["max_wal_size"] = f"{max(256 if self.is_test else 1024, segment_bytes >> 19)}MB"
         self.step = "replaying WAL"
         try:
-            with data.private_server(draft, settings) as sockets, data.session(sockets) as cursor:
+            with private_server(draft, settings) as sockets, session(sockets) as cursor:
                 cursor.execute("SELECT pg_last_xact_replay_timestamp(), pg_walfile_name(pg_current_wal_insert_lsn())")
                 row: tuple[datetime | None, str] = cursor.fetchone()
                 last_commit, file = row
@@ -207,7 +208,7 @@ class Recovery:
         @functools.lru_cache(2)
         def load(segment: int) -> bytes:
             command = fetch.replace("%f", history.file(segment)).replace("%p", "pg_wal/SEGMENT")
-            data.execute("/bin/sh", "-c", command, cwd=self.draft)
+            execute("/bin/sh", "-c", command, cwd=self.draft)
             return (self.draft / "pg_wal/SEGMENT").read_bytes()
 
         return load
@@ -257,7 +258,7 @@ def check_data(sockets: str) -> str:
     login = [f"--host={sockets}", f"--username={ROLE}"]
     environment = os.environ | {"PGOPTIONS": "-c statement_timeout=0 -c default_transaction_read_only=off"}
     try:
-        with data.session(sockets) as cursor:
+        with session(sockets) as cursor:
             cursor.execute("CREATE EXTENSION IF NOT EXISTS amcheck")
         has_amcheck = bool(shutil.which("pg_amcheck"))
     except psycopg2.Error:

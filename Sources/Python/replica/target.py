@@ -8,11 +8,12 @@ import time
 from datetime import UTC, datetime
 from pathlib import Path
 
-from . import basebackups, data
+from . import basebackups
 from .archiver import Queue
 from .bucket import Bucket
 from .link import Json, Link
 from .pgbackrest import PgBackRest, data_id, epoch
+from .server import control_number
 from .settings import DATA, Fault, now
 
 OWN, CLUSTER = "own", "cluster"
@@ -218,7 +219,7 @@ class Target:
         notes = [f"files of the backup {one['label']} are missing in the bucket" for one in incomplete[-3:]]
         gap = None
         if own:
-            size = data.control_number(DATA, "Bytes per WAL segment")
+            size = control_number(DATA, "Bytes per WAL segment")
             gap = repository.history(own[-1], archive, size).first_gap(own[-1]["archive"]["stop"])
             if earlier := repository.history(own[0], archive, size).first_gap():
                 notes.append(

@@ -8,10 +8,11 @@ from typing import Any
 import psycopg2
 from patroni.utils import parse_int
 
-from . import data, health
+from . import health
 from .backups import FAILED
 from .configuration import ALTERED, Configuration, Values, digest, keep_base
 from .link import Json
+from .server import session
 from .settings import now, write_atomically
 
 log = logging.getLogger(__name__)
@@ -121,7 +122,7 @@ class Tuning:
             return
         self.copy_at = now() + 1
         try:
-            with data.session(self.loop.primary()["address"], self.link.reply["secrets"]["replication"]) as cursor:
+            with session(self.loop.primary()["address"], self.link.reply["secrets"]["replication"]) as cursor:
                 cursor.execute(
                     "SET statement_timeout = 1000; SELECT pg_read_binary_file(%s, 0, 1 << 20, true)", [ALTERED.name]
                 )

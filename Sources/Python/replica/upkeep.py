@@ -2,20 +2,14 @@
 # mypy: disable-error-code="import-not-found,import-untyped"
 """The work beside a running server: the managed roles, the record of collations, notices, and upgrades."""
 
-import logging
 import os
 import signal
-import threading
-import time
-from collections.abc import Callable
 from typing import Any
 
 from . import collation, roles, upgrade
-from .link import Json, Link
+from .link import Json, Link, repeat
 from .server import connect, session
 from .settings import RUN, now
-
-log = logging.getLogger(__name__)
 
 
 class Upkeep:
@@ -29,19 +23,8 @@ class Upkeep:
         self.outdated: str | None = None
 
     def start(self) -> None:
-        def repeat(step: Callable[[], None]) -> None:
-            last = ""
-            while True:
-                try:
-                    step()
-                    last = ""
-                except Exception as error:
-                    if last != (last := str(error)):
-                        log.warning("%s", error)
-                time.sleep(0.5)
-
         for step in (self.step, self.record_collations, lambda: upgrade.attend(self.link)):
-            threading.Thread(target=repeat, args=[step], daemon=True).start()
+            repeat(step)
 
     @property
     def is_serving(self) -> bool:

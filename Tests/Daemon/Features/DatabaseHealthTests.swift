@@ -53,9 +53,9 @@ import Testing
     }
 
     @Test func `a replica that names no tools has the old ones`() {
-        #expect(!Self.plan([]).hasOldReplicas)
+        #expect(Self.view(Self.plan([])).members.allSatisfy { $0.hasOldTools == nil })
         let plan = Self.plan([], standbyTools: nil)
-        #expect(plan.hasOldReplicas && Self.view(plan).members.map(\.hasOldTools) == [nil, true])
+        #expect(Self.view(plan).members.map(\.hasOldTools) == [nil, true])
     }
 
     @Test(arguments: [

@@ -193,7 +193,7 @@ class Databases(NodeTest):
             "WARN: unable to check pg1: [VersionNotSupportedError] unexpected control version = 1800\n"
             "ERROR: [056]: unable to find primary cluster - cannot proceed\n"
         )
-        script = f"from replica.data import error_in; print(error_in({output!r}))"
+        script = f"from replica.server import error_in; print(error_in({output!r}))"
         done = run("/usr/bin/python3", "-Bc", script, cwd=CHECKOUT / "Sources/Python")
         self.assertIn("unexpected control version", done.stdout)
 

@@ -65,17 +65,21 @@ extension RolePlan {
                 hint: "wait for `\(successor)` to take over; if it does not, run `hivemind logs \(successor)`")
         }
         let names: [String] = [state.lastPrimary, state.standby].compactMap { $0 }.map { "`\(view.memberName($0))`" }
-        // A replica that fails with its data in place needs a repair. A forced switchover would lose commits for nothing.
         let hasFailed: Bool = [state.lastPrimary, state.standby].compactMap(member).contains {
             $0.replica.nodeState == .active && $0.replica.task != nil && $0.report?.hasData != false
+        }
+        var hint: String =
+            hasFailed
+            ? "see `hivemind logs \(view.name)`; if it fails since a deploy, deploy the previous image and settings"
+            : "bring that replica back"
+        if !hasFailed || members.contains(where: { canTakeOver($0.number) }) {
+            hint += "; if its data is gone, accept the loss of commits with "
+            hint += "`hivemind database switchover \(view.name) --to REPLICA --force`"
         }
         return Reason(
             .waiting,
             "there is no primary: only \(names.joined(separator: " or ")) is known to have every acknowledged commit",
-            hint: hasFailed
-                ? "fix the cause in `hivemind logs \(view.name)`; if it began with a deploy, deploy the previous image and settings"
-                : "bring that replica back; if its data is gone, accept the loss of commits with "
-                    + "`hivemind database switchover \(view.name) --to REPLICA --force`")
+            hint: hint)
     }
 
     private func canTakeOver(_ number: Int?) -> Bool {

@@ -19,9 +19,6 @@ extension Reason {
 }
 
 extension RolePlan {
-    /// Whether a replica may run the tools of release 0.3.0, which know only the orders of that release.
-    package var hasOldReplicas: Bool { members.contains(where: \.hasOldTools) }
-
     /// The promises that the database does not keep although its replicas run.
     func brokenPromises(_ view: DatabaseView) -> [Reason] {
         let logs: String = "check the logs: hivemind logs \(view.primary ?? view.name)"
