@@ -185,7 +185,9 @@ import Testing
         "AKID\nsecret", " AKID \r\n\r\n secret\r\n",
         "# mine\n[default]\naws_access_key_id = AKID\naws_secret_access_key=secret\n",
         "[other]\naws_access_key_id=x\naws_secret_access_key=y\n[default]\nregion=eu\naws_access_key_id=AKID\naws_secret_access_key = secret",
-        "AWS_ACCESS_KEY_ID=AKID\nAWS_SECRET_ACCESS_KEY=secret",
+        "AWS_ACCESS_KEY_ID=AKID\nAWS_SECRET_ACCESS_KEY=secret", "\u{FEFF}AKID\n'secret'",
+        "\u{FEFF}export AWS_ACCESS_KEY_ID=\"AKID\" \r\nexport AWS_SECRET_ACCESS_KEY=secret # prod\r\nAWS_SESSION_TOKEN=",
+        "\u{FEFF}Access key ID,Secret access key\r\nAKID,secret\r\n",
     ])
     func `keys are taken from what people have`(text: String) throws {
         let found = try BucketCredentials(SecretBytes(Array(text.utf8)), of: ObjectKey(name: "keys"))

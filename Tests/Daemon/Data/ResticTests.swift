@@ -19,7 +19,8 @@ import Testing
         let local = try ResticPlace("restic:/r")
         #expect(
             try Self.secret("a=b c\n").variables(for: local) == ["RESTIC_PASSWORD": "a=b c", "RESTIC_REPOSITORY": "/r"])
-        let file = "export RESTIC_PASSWORD='p=w'\nRESTIC_PASSWORD_COMMAND=id\nLD_PRELOAD=/x\nAWS_ACCESS_KEY_ID=k\n"
+        let file =
+            "export RESTIC_PASSWORD='p=w'\nRESTIC_PASSWORD_COMMAND=id\nLD_PRELOAD=/x\nAWS_ACCESS_KEY_ID = \"k\" \n"
         #expect(
             try Self.secret(file).variables(for: local) == [
                 "RESTIC_PASSWORD": "p=w", "AWS_ACCESS_KEY_ID": "k", "RESTIC_REPOSITORY": "/r",

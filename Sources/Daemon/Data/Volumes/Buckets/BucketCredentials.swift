@@ -15,14 +15,19 @@ package struct BucketCredentials: Hashable, Sendable {
         self.token = token
     }
 
-    /// A credentials file of Amazon's tools, of which `[default]` or else the first profile counts; or key id and secret key, a line
-    /// each.
+    /// A credentials file of Amazon's tools, of which `[default]` or else the first profile counts; the same names as variables; the
+    /// CSV file of Amazon's console; or key id and secret key, a line each.
     /// - Throws: `badRequest`, without a word of what is in it.
     package init(_ content: SecretBytes, of secret: ObjectKey) throws(Problem) {
-        let lines = String(decoding: content.bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
+        var lines = String(decoding: content.bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
             .map { Self.trimmed($0) }.filter { !$0.isEmpty && !$0.hasPrefix("#") && !$0.hasPrefix(";") }
-        let isFile = lines.contains { $0.hasPrefix("[") || $0.lowercased().hasPrefix("aws_") }
-        let found = isFile ? Self.profile(lines) : lines
+        if lines.count == 2, lines[0] == "Access key ID,Secret access key" {
+            lines = lines[1].split(separator: ",").map(String.init)
+        }
+        let isFile = lines.contains {
+            $0.hasPrefix("[") || Self.assignment($0)?.name.lowercased().hasPrefix("aws_") == true
+        }
+        let found = isFile ? Self.profile(lines) : lines.map { Self.value($0[...]) }
         guard (2...3).contains(found.count), found.allSatisfy({ !$0.isEmpty && Self.isPlain($0) }) else {
             throw Problem(
                 .badRequest, "secret `\(secret)` does not contain bucket access keys",
@@ -40,9 +45,8 @@ package struct BucketCredentials: Hashable, Sendable {
         for line in lines {
             if line.hasPrefix("[") {
                 profiles.append((trimmed(line.dropFirst().prefix { $0 != "]" }), [:]))
-            } else if let equals = line.firstIndex(of: "=") {
-                let name = trimmed(line[..<equals]).lowercased()
-                profiles[profiles.count - 1].fields[name] = trimmed(line[line.index(after: equals)...])
+            } else if let (name, value) = assignment(line), !value.isEmpty {
+                profiles[profiles.count - 1].fields[name.lowercased()] = value
             }
         }
         let full = profiles.filter { !$0.fields.isEmpty }
@@ -51,8 +55,24 @@ package struct BucketCredentials: Hashable, Sendable {
         return [id, key] + (fields["aws_session_token"].map { [$0] } ?? [])
     }
 
+    /// `NAME=VALUE` in an INI file, an environment file or a shell script.
+    static func assignment(_ line: String) -> (name: String, value: String)? {
+        guard let equals = line.firstIndex(of: "=") else { return nil }
+        let name: String = trimmed(trimmed(line[..<equals]).trimmingPrefix("export "))
+        return (name, value(line[line.index(after: equals)...]))
+    }
+
+    /// Without its quotes, and without a comment after it.
+    private static func value(_ text: Substring) -> String {
+        let text: String = trimmed(text)
+        if let quote = text.first, "'\"".contains(quote), let end = text.dropFirst().lastIndex(of: quote) {
+            return String(text[..<end].dropFirst())
+        }
+        return trimmed(text[..<(text.firstRange(of: " #")?.lowerBound ?? text.endIndex)])
+    }
+
     private static func trimmed(_ text: some StringProtocol) -> String {
-        let start = text.drop { $0.isWhitespace }
+        let start = text.drop { $0.isWhitespace || $0 == "\u{FEFF}" }
         return String(start.reversed().drop { $0.isWhitespace }.reversed())
     }
 

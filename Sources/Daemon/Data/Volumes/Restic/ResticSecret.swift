@@ -42,7 +42,17 @@ struct ResticSecret: Sendable {
         var values: [String: Secret] = [:]
         for line in lines(content) {
             let word = line.hasPrefix("export ") ? line.dropFirst(7) : line[...]
-            guard let equals = word.firstIndex(of: "="), Self.names.contains(String(word[..<equals])) else { continue }
+            // A password keeps its spaces and `#`: existing repositories were created with them.
+            guard let equals = word.firstIndex(of: "="), word[..<equals].hasSuffix("_PASSWORD"),
+                Self.names.contains(String(word[..<equals]))
+            else {
+                if let (name, value) = BucketCredentials.assignment(line), Self.names.contains(name),
+                    name != "RESTIC_PASSWORD"
+                {
+                    values[name] = Secret(value)
+                }
+                continue
+            }
             var value = word[word.index(after: equals)...]
             if let quote = value.first, "'\"".contains(quote), value.count > 1, value.last == quote {
                 value = value.dropFirst().dropLast()
