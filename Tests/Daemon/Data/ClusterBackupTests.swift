@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import FeatureAPI
 import Model
+import OfflineTools
+import Replication
 import Store
 import Testing
 
@@ -218,12 +220,13 @@ import Testing
         #expect(status(done) == .failed)
     }
 
-    @Test func `only older backups of the volume's present data expire`() {
-        let files = [(4, "new"), (3, "old"), (2, "new"), (1, "old")].map { (seconds: Int64, data: String) in
-            var file = VolumeBackupFile(at: Self.time(seconds), path: "\(seconds)", node: "", bytes: 0)
-            file.dataId = DataID(data)
-            return file
+    @Test(arguments: ["@", "\u{FEFF}@ \r\n", "\"@\"", "export CODE='@'", "# prod-2\nrecovery code: @\n@"])
+    func `a recovery code is found in what people store`(form: String) throws {
+        let codes = try [UInt8(1), 2].map { try #require(ClusterKey(Array(repeating: $0, count: 32))).recoveryCode }
+        let text = form.replacing("@", with: codes[0])
+        #expect(try ClusterKey.parse(recoveryCode: text).recoveryCode == codes[0])
+        for bad in [form.replacing("@", with: codes[0].dropLast(5)), "\(text)\n\(codes[1])"] {
+            #expect(throws: Problem.self) { try ClusterKey.parse(recoveryCode: bad) }
         }
-        #expect(VolumeExpiry.expired(files, of: "new", keep: 1).map(\.path) == ["2"])
     }
 }

@@ -24,7 +24,7 @@ struct ClusterAuthority {
         guard let issuing = rows.first(where: { $0.phase == .issuing }) else { return nil }
         let key: ClusterKey
         if let code {
-            key = try parse(code)
+            key = try ClusterKey.parse(recoveryCode: code)
         } else if let held = files?.clusterKey() {
             key = held
         } else {
@@ -51,15 +51,6 @@ struct ClusterAuthority {
             row: AuthorityRow(
                 id: Hexadecimal.text(authority.digest), certificate: try authority.certificateText,
                 sealedKey: try key.seal(try authority.keyText), createdAt: Clock.now()))
-    }
-
-    static func parse(_ code: String) throws(Problem) -> ClusterKey {
-        guard let key = Base32.bytes(code).flatMap({ ClusterKey($0) }) else {
-            throw Problem(
-                .badRequest, "the recovery code is mistyped or incomplete",
-                hint: "enter 13 groups of 4 letters and digits, as printed by `hivemind cluster init`")
-        }
-        return key
     }
 
     /// Certificate, key and what a voter holds, for a node as it is to be.

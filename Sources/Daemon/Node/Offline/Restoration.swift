@@ -103,7 +103,7 @@ public enum Restoration {
     private static func restore(
         _ source: Source, dataDirectory: String, _ options: RestorationOptions
     ) throws -> RestorationReport {
-        if let code = options.recoveryCode { _ = try ClusterAuthority.parse(code) }
+        if let code = options.recoveryCode { _ = try ClusterKey.parse(recoveryCode: code) }
         guard mkdir(dataDirectory, 0o700) == 0 || errno == EEXIST else {
             throw Problem(
                 .internal, "cannot create `\(dataDirectory)`: \(NodeDirectory.text(errno))",

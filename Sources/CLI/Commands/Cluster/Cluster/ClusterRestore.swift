@@ -170,6 +170,6 @@ struct ClusterRestore: AsyncParsableCommand {
         guard bytes.count <= inputBytesMax else {
             throw CLIError.usage("\(source.name) is too large for a recovery code or keys", hint: "check the path")
         }
-        return Secret(String(decoding: bytes, as: UTF8.self))
+        return Secret(try TextFile.text(bytes, name: source.name))
     }
 }

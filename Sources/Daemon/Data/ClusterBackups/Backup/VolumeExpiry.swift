@@ -4,6 +4,7 @@ internal import Control
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Model
+internal import Orchestrator
 internal import Replication
 internal import Store
 internal import VolumeData
@@ -40,11 +41,6 @@ struct VolumeExpiry: Controller {
     func subject(of key: String) -> ControllerSubject { .namespace(key) }
     func makeMemory() -> Memory { Memory() }
 
-    /// - Parameter files: those of one rule.
-    static func expired(_ files: [VolumeBackupFile], of data: DataID, keep: Int) -> [VolumeBackupFile] {
-        Array(files.filter { $0.dataId == data }.sorted { ($0.at, $0.path) > ($1.at, $1.path) }.dropFirst(keep))
-    }
-
     func reconcile(_ namespace: String, _ memory: inout Memory, as leader: Authority) async throws -> NextRun {
         guard let setup = try await backend.state.read(BackupSetup.init) else { return .done }
         let (place, soon): (String, Timestamp) = (setup.rule.target.volumesPlace(namespace), Clock.now() + 5_000)
@@ -59,7 +55,8 @@ struct VolumeExpiry: Controller {
                 else { continue }
                 isBusy = isBusy || row.nextAt ?? soon < soon
                 // After a failed or inconsistent backup, an older one may be the last good one.
-                let files = row.reason == nil ? Self.expired(row.files, of: data, keep: row.rule.keep) : []
+                guard row.reason == nil, let own = row.files.first(where: { $0.dataId == data }) else { continue }
+                let files: [VolumeBackupFile] = VolumeBackupPlan.sort(row.files, new: own, keep: row.rule.keep).go
                 if !files.isEmpty { expired[row.volume] = files }
             }
             return (expired, isBusy)

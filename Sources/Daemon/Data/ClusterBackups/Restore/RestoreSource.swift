@@ -5,6 +5,7 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
+internal import OfflineTools
 internal import Orchestrator
 internal import Replication
 internal import Secrets
@@ -19,7 +20,7 @@ struct RestoreSource: Codable, Sendable {
     /// A cache would keep a damaged object after the target has been repaired.
     func open() async throws -> ClusterRepository {
         try await ClusterRepository(
-            connection, key: try ClusterRepository.key(ofRecoveryCode: recoveryCode.text), usesCache: false)
+            connection, key: try ClusterKey.parse(recoveryCode: recoveryCode.text), usesCache: false)
     }
 
     func sealed(_ backend: NodeBackend) async throws -> String {

@@ -3,6 +3,7 @@ internal import Backend
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Model
+internal import OfflineTools
 internal import Replication
 internal import Store
 internal import VolumeData
@@ -88,7 +89,7 @@ struct RestoreStart: Sendable {
             backup: ClusterRestoreView.Backup(id: backup.id, at: backup.at), toTime: request.toTime, app: app,
             startedAt: Clock.now())
         let importer: StateImporter = StateImporter(
-            backend: backend, old: old, key: try ClusterRepository.key(ofRecoveryCode: manifest.recoveryCode.text),
+            backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
             scope: scope, id: record.id)
         let planned: ImportReport = try await importer.check()
         let (history, cluster): (RestoreInventory.History, OldCluster) = try await old.state.read {

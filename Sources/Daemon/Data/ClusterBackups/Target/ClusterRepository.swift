@@ -33,16 +33,6 @@ struct ClusterRepository: Sendable {
         }
     }
 
-    /// - Throws: `badRequest` for a text that is no recovery code.
-    static func key(ofRecoveryCode text: String) throws(Problem) -> ClusterKey {
-        guard let key = Base32.bytes(text).flatMap(ClusterKey.init) else {
-            throw Problem(
-                .badRequest, "the recovery code is incomplete or has a typing error",
-                hint: "it has 13 groups of four letters and digits")
-        }
-        return key
-    }
-
     mutating func refresh() async throws { snapshots = try await restic.snapshots() }
 
     var contents: RepositoryContents {
