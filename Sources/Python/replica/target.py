@@ -99,7 +99,8 @@ class Target:
 
     def push(self, file: Path) -> bool:
         # WAL is of no use without a backup, so a target that has never worked must not fill the disk.
-        if self.own is None and not self.entry.get("backups"):
+        # It has to fail first: a primary may have stopped between its first backup and the report of it.
+        if self.fault and self.own is None and not self.entry.get("backups"):
             return False
         repository = self.open()
         if self.queue.fault:
@@ -167,6 +168,15 @@ class Target:
                 with contextlib.suppress(Fault, FileNotFoundError):
                     repository.push(DATA / "pg_wal" / status.stem)
 
+    def archive_histories(self, repository: PgBackRest, archive: dict[str, str], start: str) -> bool:
+        """Sends the history files that earlier primaries have not sent. A recovery needs all after its backup's timeline."""
+        current = f"{self.link.report.get('timeline') or 0:08X}"
+        files = (DATA / "pg_wal").glob("????????.history")
+        missing = sorted(file for file in files if start[:8] < file.stem <= current and file.name not in archive)
+        for file in missing:
+            repository.push(file)
+        return bool(missing)
+
     def back_up(self, kind: str) -> None:
         repository, keep, before = self.open(), self.entry["rule"]["keep"], self.own or []
         repository.bucket.check()
@@ -219,6 +229,8 @@ class Target:
         notes = [f"files of the backup {one['label']} are missing in the bucket" for one in incomplete[-3:]]
         gap = None
         if own:
+            if self.archive_histories(repository, archive, own[0]["archive"]["start"]):
+                archive = repository.archive(repository.stanza)
             size = control_number(DATA, "Bytes per WAL segment")
             gap = repository.history(own[-1], archive, size).first_gap(own[-1]["archive"]["stop"])
             if earlier := repository.history(own[0], archive, size).first_gap():

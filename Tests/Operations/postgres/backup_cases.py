@@ -126,6 +126,14 @@ class Archive(unittest.TestCase):
             self.assertEqual((bad.wait(segment(1)), bad.has_hole), ("is full", False) if number < 3 else (None, True))
         self.assertEqual(sent, [segment(1), segment(2), segment(3)])
 
+    def test_a_target_without_a_reported_backup_gets_wal_until_it_fails(self):
+        one = target.Target(mock.Mock(state={"cluster_backup": {"backups": []}}), target.CLUSTER)
+        one.repository = mock.Mock()
+        self.assertTrue(one.push(DATA / segment(1)))
+        one.fault = "cannot connect"
+        self.assertFalse(one.push(DATA / segment(2)))
+        one.repository.push.assert_called_once_with(DATA / segment(1))
+
     def test_only_a_missing_file_ends_an_archive_of_the_old_format(self):
         (VOLUME / "bucket").write_text("{}")
         bucket = Objects({"wal/s/empty.gz": b"", "wal/s/short.gz": gzip.compress(b"rows")[:-1]})

@@ -75,6 +75,11 @@ class Failover(BackupTest):
         sql("INSERT INTO steps VALUES (3)")
         third = sql("SELECT now()")
         self.nodes.wait()
+        # As if that primary had been lost before it archived the file.
+        bucket = self.bucket("default.db")
+        history = eventually(lambda: [name for name in bucket.names("archive") if name.endswith(".history")])[-1]
+        bucket.delete(f"archive/{history}")
+        eventually(lambda: history in bucket.names("archive"), "the history file")
         self.assertIn("can be restored", self.cli("database", "verify", "db").stdout)
         view = self.nodes.info()
         self.assertNotEqual(f"db.{view['verification']['replica']}", view["primary"])
