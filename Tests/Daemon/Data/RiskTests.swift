@@ -51,6 +51,13 @@ import Testing
         #expect(data.risk(of: ["a", "b"], down: [])?.ifNodeDies.recovery == "restore")
     }
 
+    @Test func `the loss of several nodes names all of them, and the lost quorum`() {
+        #expect(volume().risk(of: ["a", "b"], down: [])?.risk.hasPrefix("if nodes `a` and `b` die, ") == true)
+        let voters = facts.nodes
+        #expect(facts.lostQuorum(of: voters, dying: ["a", "b"])?.message.hasPrefix("only 1 of 3 voters") == true)
+        #expect(facts.lostQuorum(of: voters, dying: ["a"]) == nil && facts.lostQuorum(of: voters, dying: voters) == nil)
+    }
+
     @Test func `a backup in a directory of the dying node is uncertain`() throws {
         let data = volume(.init(place: .directory("/mnt/backup", node: "a"), seconds: 60, label: "backup"))
         let risk = try #require(data.risk(of: [], down: []))

@@ -30,16 +30,18 @@ struct ClusterRisks: AsyncParsableCommand {
         let risks: [DataRisk] = answer.value.items + [answer.value.state].compactMap(\.self)
         try output.show(json: answer.body, names: answer.value.items.map(\.name)) { style in
             risks.isEmpty
-                ? "no data is at risk\n" : risks.map { Self.block($0).rendered(style) }.joined(separator: "\n")
+                ? "no data is at risk\n" : risks.map { block($0).rendered(style) }.joined(separator: "\n")
         }
     }
 
     /// Sentences do not fit into columns.
-    private static func block(_ risk: DataRisk) -> Block {
+    private func block(_ risk: DataRisk) -> Block {
         var block: Block = Block()
         block.add("data", risk.subject.printable)
+        let names: [Substring] = (node ?? "").printable.split(separator: ",")
+        let several: String? = names.count > 1 ? "if \(names.joined(separator: " and ")) die" : nil
         let losses: [(String?, DataRisk.Loss)] = [
-            (risk.node.map { "if \($0) dies" }, risk.ifNodeDies), ("if all nodes die", risk.ifAllDie),
+            (risk.node.map { several ?? "if \($0) dies" }, risk.ifNodeDies), ("if all nodes die", risk.ifAllDie),
         ]
         for case (let label?, let loss) in losses {
             block.add(label, "you lose \(loss.text)".printable, loss.amount == .everything ? .bad : .plain)

@@ -52,7 +52,7 @@ struct NodeRemove: AsyncParsableCommand {
                 let loss: DataRisk.Loss = risk.ifNodeDies
                 guard loss.amount != .nothing, let node = risk.node else { return nil }
                 let way: String = loss.recovery.map { "; afterwards, run: \($0)" } ?? ""
-                return "warning: of \(risk.subject) on node `\(node)`, you lose \(loss.text)\(way)"
+                return "warning: \(risk.subject) is on node `\(node)`: you lose \(loss.text)\(way)"
             }
         } catch let error as CLIError where error.exit == .notFound {
             // Nodes before 0.4.0 have no such route.

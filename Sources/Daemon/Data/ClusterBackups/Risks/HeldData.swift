@@ -60,7 +60,9 @@ struct HeldData: Sendable {
         var risk: DataRisk = DataRisk(kind, key, ifNodeDies: worst?.loss ?? all, ifAllDie: all)
         (risk.node, risk.volumes, risk.warning) = (worst?.node, volumes, warning?.message)
         risk.unprotected = needsBackup && exclusion == nil && rescue == nil && all.amount == .everything
-        let first: String? = risk.node.map { "if node `\($0)` dies, you lose \(risk.ifNodeDies.text)" }
+        let several: String? =
+            dying.count > 1 ? "nodes \(dying.sorted().map { "`\($0)`" }.joined(separator: " and ")) die" : nil
+        let first: String? = risk.node.map { "if \(several ?? "node `\($0)` dies"), you lose \(risk.ifNodeDies.text)" }
         risk.risk = [first, "if all nodes die, you lose \(all.text)", exclusion, warning?.message].compactMap(\.self)
             .joined(separator: "; ")
         if let hint = rescue ?? warning?.hint {

@@ -131,7 +131,8 @@ struct RiskFacts: Sendable {
     }
 
     func image(_ image: ClusterBackupImage, on holders: [String], namespace: String) -> HeldData {
-        var data: HeldData = HeldData(kind: .image, key: ObjectKey(namespace: namespace, name: image.name))
+        let name: String = ScopedName(image.name).name
+        var data: HeldData = HeldData(kind: .image, key: ObjectKey(namespace: namespace, name: name))
         data.copies = holders.map { HeldData.Copy(place: .node($0), seconds: 0, label: "copy on `\($0)`") }
         if status?.images.contains(where: { $0.digest == image.digest }) == true {
             data.copies += clusterCopy(seconds: 0, recovery: Self.clusterRestore)
@@ -147,6 +148,17 @@ struct RiskFacts: Sendable {
             copies: [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")],
             exclusion: "app `\(app.name)` writes to this path of its node, and backups include only volumes",
             backupCommand: "hivemind volume import NAME \(path)\(Self.scope(app))")
+    }
+
+    /// Nil if a majority of the voters, or no node at all, outlives the dying nodes.
+    func lostQuorum(of voters: [String], dying: [String]) -> Reason? {
+        let survivors: [String] = nodes.filter { !dying.contains($0) }
+        let left: Int = voters.count(where: survivors.contains)
+        guard !dying.isEmpty, !survivors.isEmpty, left * 2 <= voters.count else { return nil }
+        return Reason(
+            .nodeDown,
+            "only \(left) of \(voters.count) voters would remain: changes and the writes of databases stop until you run "
+                + "`hivemind cluster recover` on a remaining node")
     }
 
     func clusterState() -> HeldData {

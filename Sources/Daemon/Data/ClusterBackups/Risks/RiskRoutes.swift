@@ -65,9 +65,13 @@ package enum RiskRoutes {
                     first, $1.kind.rawValue, $1.namespace, $1.name
                 )
             }
+            var state: HeldData = facts.clusterState()
+            let voters: [String] = rows.filter { $0.role == .voter }.map(\.name)
+            let quorum: Reason? = facts.lostQuorum(of: voters, dying: dying)
+            state.warning = quorum ?? state.warning
             return RiskReport(
                 items: items,
-                state: namespace == nil && node == nil ? facts.clusterState().risk(of: [], down: []) : nil,
+                state: namespace == nil && (node == nil || quorum != nil) ? state.risk(of: Set(dying), down: []) : nil,
                 index: try view.meta().appliedIndex)
         }
     }
