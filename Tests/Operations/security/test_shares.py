@@ -27,7 +27,8 @@ class Backups(SharedNode):
     def test_hung_hooks_do_not_delay_the_backup_of_another_namespace(self):
         self.deploy("team", "-v", "a:/a", "-v", "b:/b", "-v", "c:/c")
         self.deploy("shop", "-v", "data:/data")
-        hung = [self.back_up("team", name, before=f"touch /a/{name}; sleep 600") for name in "abc"]
+        # Backups that share a snapshot would start together.
+        hung = [self.back_up("team", name, before=f"touch /a/{name}; sleep 600", freeze=False) for name in "abc"]
 
         def started_hooks():
             return len(self.one.cli("exec", "-n", "team", "web", "--", "ls", "/a").stdout.split())

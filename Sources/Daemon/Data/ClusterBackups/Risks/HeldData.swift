@@ -49,7 +49,9 @@ struct HeldData: Sendable {
     ///   - down: the nodes that are down or removed. Their copies do not count.
     /// - Returns: nil if none of `dying` has a copy.
     func risk(of dying: Set<String>, down: Set<String>) -> DataRisk? {
-        let holders: [String] = copies.compactMap(\.node).filter { dying.isEmpty || dying.contains($0) }
+        var holders: [String] = copies.compactMap(\.node).filter { dying.isEmpty || dying.contains($0) }
+        // A node that is down cannot die again.
+        if dying.isEmpty, !holders.allSatisfy(down.contains) { holders.removeAll(where: down.contains) }
         guard dying.isEmpty || !holders.isEmpty else { return nil }
         var worst: (node: String?, loss: DataRisk.Loss)?
         for candidate in holders {
@@ -58,7 +60,7 @@ struct HeldData: Sendable {
         }
         let all: DataRisk.Loss = loss { _ in true }
         var risk: DataRisk = DataRisk(kind, key, ifNodeDies: worst?.loss ?? all, ifAllDie: all)
-        (risk.node, risk.volumes, risk.warning) = (worst?.node, volumes, warning?.message)
+        (risk.node, risk.volumes, risk.warning) = (worst?.node, volumes, warning?.message ?? exclusion)
         risk.unprotected = needsBackup && exclusion == nil && rescue == nil && all.amount == .everything
         let several: String? =
             dying.count > 1 ? "nodes \(dying.sorted().map { "`\($0)`" }.joined(separator: " and ")) die" : nil

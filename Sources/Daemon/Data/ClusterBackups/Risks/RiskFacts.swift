@@ -77,12 +77,14 @@ struct RiskFacts: Sendable {
             isAdmin && exclusion == nil
             ? clusterCommand : VolumeRecovery.command("backup", key, "\(Self.bucket) --schedule @hourly")
         if standby == nil, nodes.count > 1 { data.copyCommand = VolumeRecovery.command("standby", key, "--every 1m") }
-        if lost != nil {
+        if let lost {
             let best: HeldData.Copy? = data.copies.filter { $0.recovery != nil }
                 .min { $0.seconds ?? 0 < $1.seconds ?? 0 }
-            data.rescue = best?.recovery ?? VolumeRecovery.command("restore", key, "FILE")
-        }
-        if let failed = schedules.first(where: { $0.reason != nil }), let reason = failed.reason {
+            data.rescue =
+                best?.recovery ?? VolumeRecovery.command("restore", key, exclusion == nil ? "FILE" : "--empty")
+            let cause: String = lost.isNodeDown ? "its node `\(node)` is down" : "its data is lost already"
+            data.warning = Reason(.volumeFailed, cause)
+        } else if let failed = schedules.first(where: { $0.reason != nil }), let reason = failed.reason {
             data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", hint: reason.hint)
         } else if backups.first?.isConsistent == false {
             data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")

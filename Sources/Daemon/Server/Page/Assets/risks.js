@@ -8,7 +8,7 @@ import { need } from './state.js';
 import { dot, prose } from './words.js';
 
 const tones = { nothing: 'good', recent: 'good', uncertain: 'warn', everything: 'bad' };
-const loss = ({ amount, text }) => [dot(tones[amount]), ' ', prose(text)];
+const loss = ({ amount, text }, warning) => h('span.wrap', dot(warning && tones[amount] === 'good' ? 'warn' : tones[amount]), ' ', prose(text));
 const subject = item => (item.kind === 'cluster' ? 'Cluster state' : [item.name, h('div.dim', [item.kind, item.namespace !== 'default' && item.namespace].filter(Boolean).join(', '))]);
 
 export function riskList() {
@@ -16,6 +16,6 @@ export function riskList() {
   const items = [...found.value?.items ?? [], found.value?.state].filter(Boolean);
   return [dataTabs('risks'), h('div.page', { 'data-test': 'risks' }, h('h1', 'What you lose if nodes die now'), refused(found.error), !found.value && !found.error && waiting(),
     found.value && (items.length ? small(['Data', 'If one node dies', 'If all nodes die', 'Fix'], items.map(item => ({ key: `${item.kind}/${item.namespace}/${item.name}/${item.node}`, cells: [
-      subject(item), [loss(item.if_node_dies), item.node && h('div.dim', `node ${item.node}`)], loss(item.if_all_die),
-      [item.warning && h('div', prose(item.warning)), item.hint && h('code', item.hint)]] })), { label: 'Risks' }) : empty('No data is at risk.')))];
+      subject(item), [loss(item.if_node_dies, item.warning), item.node && h('div.dim', `node ${item.node}`)], loss(item.if_all_die, item.warning),
+      h('span.wrap', item.warning && h('div', prose(item.warning)), item.hint && h('code', item.hint))] })), { label: 'Risks' }) : empty('No data is at risk.')))];
 }
