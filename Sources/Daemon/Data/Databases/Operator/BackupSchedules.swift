@@ -39,10 +39,13 @@ struct BackupSchedules: Sendable {
         guard let error = database.view.verification?.failure else { return nil }
         let (name, namespace): (String, String) = (database.view.name, database.view.namespace)
         let scope: String = namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(namespace)"
-        return Alert(
-            rule: AlertRule.backupTestFailed.rawValue, kind: "database", namespace: namespace, name: "database/\(name)",
+        var alert: Alert = Alert(
+            rule: AlertRule.backupTestFailed.rawValue, kind: "database", namespace: namespace, name: name,
             message: "the test restore of database `\(name)` failed: \(error)",
             hint: "hivemind database verify \(name)\(scope)")
+        // A volume may have the same name.
+        alert.id = "\(alert.rule)/\(namespace)/database/\(name)"
+        return alert
     }
 
     /// As for volumes, the declaration of the last successful release counts.
