@@ -121,7 +121,8 @@ class Recovery:
         if version != major_version():
             raise Fault(
                 f"the backup {self.backup['label']} is of PostgreSQL {version}, but the image has {major_version()}; "
-                f"restore it into a database with an image of version {version}"
+                f"restore it into a database with an image of version {version}; if this database is lost, give it that "
+                "image with `hivemind app update APP --service SERVICE --image IMAGE`, and restore again"
             )
 
     def recover(self, target: dict[str, str], finish: Callable[[str], None]) -> datetime | None:
