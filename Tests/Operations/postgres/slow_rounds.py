@@ -23,6 +23,7 @@ class Rounds(NodeTest):
             "container killed": lambda node: nodes.signal(node, None),
             "Patroni killed": lambda node: nodes.signal(node, "agent"),
         }
+        self.addCleanup(lambda: print(nodes.witness.cli("logs", "db", "--tail", "30", code=None).stdout))
         with Writer(nodes) as writer:
             for number in range(int(os.environ.get("ROUNDS", 50))):
                 name = list(faults)[number % len(faults)]

@@ -255,7 +255,8 @@ extension DatabaseState {
                 .conflict,
                 "image \(Validation.shown(image.name)) cannot run the data of database `\(name)`, "
                     + "which `database upgrade` has moved to another image",
-                hint: "use `image: \(fittingImage?.name ?? "")` in the Compose file or the deploy, also in place of a rollback; "
+                hint:
+                    "use `image: \(fittingImage?.name ?? "")` in the Compose file or the deploy, also in place of a rollback; "
                     + "`hivemind database upgrade \(name)` with --image or --undo changes the data")
         }
         guard !isKnown, let version, let other = DatabaseService.officialVersion(of: image.name), other != version
