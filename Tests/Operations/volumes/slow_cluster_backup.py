@@ -71,7 +71,8 @@ class Standalone(NodeTest):
             (note,) = [member for member in archive if member.name.endswith("note")]
             self.assertEqual(archive.extractfile(note).read(), b"the only copy")
 
-        self.assertIn("exclude", node.cli("volume", "backup", "shop-data", "--schedule", "off", code=7).stderr)
+        for flags in (["off"], ["off", "--forget"]):
+            self.assertIn("exclude", node.cli("volume", "backup", "shop-data", "--schedule", *flags, code=7).stderr)
         shop.up()
         self.assertEqual(list(shop.backups()), [f"restic:{volumes}"])
 

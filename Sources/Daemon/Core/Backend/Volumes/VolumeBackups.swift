@@ -196,7 +196,10 @@ extension NodeBackend {
         let ended = try await state.read { try $0.volumeBackups(of: key) }.map(\.rule).filter {
             place == nil || $0.directory == place
         }
-        if let rule = ended.first, rule.isOfCluster, place != nil || !forgets {
+        let hasOwnTarget: Bool = try await state.read {
+            try $0.backupPlaces(namespace: key.namespace, volume: key.name).contains { $0.bucket?.isOfCluster != true }
+        }
+        if let rule = ended.first, rule.isOfCluster, place != nil || !forgets || !hasOwnTarget {
             try await rejectClusterTarget(rule.directory, of: key)
         }
         try await permit(changingBackupsOf: key, to: place)
@@ -213,7 +216,7 @@ extension NodeBackend {
         guard targets.contains(where: { $0.part(at: place) != nil }) else { return }
         throw Problem(
             .conflict, "`hivemind cluster backup` manages the backups of volume `\(key)` to `\(place)`",
-            hint: "use another target, or leave the volume out: hivemind cluster backup exclude \(key.name)"
+            hint: "use another target; an admin can leave the volume out: hivemind cluster backup exclude \(key.name)"
                 + (key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"))
     }
 
