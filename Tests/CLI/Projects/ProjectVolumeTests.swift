@@ -34,6 +34,20 @@ import Testing
         plan.services.flatMap { $0.mounts.map(\.source) }
     }
 
+    @Test func `a volume can opt out of cluster backups, unless a managed database has it`() throws {
+        let plan = try Self.plan(
+            """
+            services:
+              web: {image: a, volumes: ["cache:/cache"]}
+              db: {image: postgres, volumes: ["rows:/var/lib/postgresql/data"], x-hivemind: {database: postgres}}
+            volumes:
+              cache: {x-hivemind: {cluster_backup: off}}
+              rows: {x-hivemind: {cluster_backup: false}}
+            """)
+        #expect(plan.services.compactMap { $0.automation?.noClusterBackup } == [["/cache"]])
+        #expect(plan.findings.contains { $0.verdict == .refused && $0.key == "volumes.rows.x-hivemind.cluster_backup" })
+    }
+
     @Test func `volumes with similar names keep the volumes that hold their data`() throws {
         let both = "name: p\nservices: {a: {image: a, volumes: ['a-b:/1', 'a_b:/2']}}\nvolumes: {a-b: {}, a_b: {}}\n"
         let alone = "name: p\nservices: {a: {image: a, volumes: ['a_b:/2']}}\nvolumes: {a_b: {}}\n"

@@ -156,6 +156,9 @@ struct AutomationMapping {
     private func exclude(_ mount: String?, of index: Int, _ all: inout ServiceAutomation) throws -> String {
         guard let mount else { throw CLIError.usage("expected the path at which the service mounts a volume") }
         try Validation.requireVolume(at: mount, of: services[index])
+        guard !DatabaseService.isDatabase(services[index]) else {
+            throw CLIError.usage("cluster backups always include a managed database", hint: "remove the key")
+        }
         all.noClusterBackup = (all.noClusterBackup ?? []) + [mount]
         return "cluster backups leave out the volume at `\(mount)`"
     }

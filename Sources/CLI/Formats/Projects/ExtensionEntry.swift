@@ -77,7 +77,7 @@ struct ExtensionEntry {
 
     func flag(_ key: String) throws -> Bool? {
         try word(key, expected: "true or false") {
-            ["yes": true, "no": false][$0.lowercased()] ?? Bool($0.lowercased())
+            ["yes": true, "on": true, "no": false, "off": false][$0.lowercased()] ?? Bool($0.lowercased())
         }
     }
 
