@@ -136,6 +136,7 @@ def restore(node: Any, command: list[str]) -> dict[str, float]:
 def measure(old: Any, server: Any) -> None:
     alone = ToolsAlone(server)
     alone.back_up(fill(old))
+    old.wait()
     old[0].cli("secret", "set", "keys", stdin=disasters.KEYS)
     flags = ["--credentials", "keys", "--endpoint", disasters.endpoint(server), "--schedule", RARELY, "--now"]
     old[0].cli("cluster", "backup", "--to", TARGET, *flags, timeout=LONG)

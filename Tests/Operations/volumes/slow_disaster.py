@@ -44,6 +44,7 @@ class Disaster(NodeTest):
         self.new = self.keep(successor(self.old, "north", "south"))
         self.restore = restore_command(self.new[1], TARGET, self.code, self.server)
         self.assertIn("still running", self.new[1].cli(*self.restore, code=7).stderr)
+        self.assertIn("still running", self.new[1].json(*self.restore, "--dry-run", timeout=LONG)["notes"][0])
         self.lose_every_machine()
 
         stored = self.objects.list()
@@ -118,6 +119,8 @@ class Disaster(NodeTest):
         self.assertIn("data_at", items(plan)["volume", "notes"])
         (node.directory / "wrong").write_text(recovery_code(self.new))
         self.assert_rejected("recovery code", "--recovery-code-file", "wrong")
+        (node.directory / "wrong").write_text("test\nwrong\n")
+        self.assert_rejected("rejected the given keys", "--credentials-file", "wrong")
         self.assert_rejected(self.server.address, "--endpoint", f"http://{self.server.address}:1")
         self.assert_rejected("s3://backups/other", "--from", "s3://backups/other")
         self.assert_rejected("no backup", "--to-time", "2020-01-01T00:00:00Z")

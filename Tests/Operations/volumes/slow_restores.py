@@ -134,6 +134,16 @@ class Directory(RestoreTest):
         second.cli("node", "label", "second", "disk=fast")
         eventually(lambda: second.cli("exec", "picky", "--", "true"), "the app on its labelled node")
 
+    def test_the_files_of_a_removed_database_come_back(self):
+        self.net = self.network()
+        first = self.first_machine(has_database=True)
+        first.cli("database", "rm", "db", "--yes", timeout=LONG)
+        note(first, volume="db-data-1").write_text("kept")
+        code = back_up(first, "--to", target := first.directory / "target")["recovery_code"]
+        second = self.replace([first], "second")
+        self.assertEqual(items(self.restore(second, target, code))["volume", "db-data-1"]["state"], "done")
+        self.assertEqual(note(second, volume="db-data-1").read_text(), "kept")
+
     def test_a_full_disk_fails_the_backup_and_keeps_the_earlier_one(self):
         self.net = self.network()
         node = self.first_machine(has_database=False)

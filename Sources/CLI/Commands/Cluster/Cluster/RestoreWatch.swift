@@ -55,7 +55,8 @@ extension ClusterRestoreView {
         let ended: [Item] = items.filter { $0.state != .waiting && $0.state != .running }
         let lines: [(key: String, text: String)] = (items.filter { $0.state == .running } + ended).map { item in
             let facts: [String?] = [
-                item.status, item.node.map { "on node `\($0)`" }, item.bytes.map(Format.bytes), item.reason?.message,
+                item.status, item.node.map { "on node `\($0)`" }, item.bytes.map(Format.bytes),
+                item.reason?.message == item.status ? nil : item.reason?.message,
             ]
             return (item.title, "  \(item.title): \(facts.compactMap(\.self).joined(separator: ", "))".printable)
         }

@@ -17,6 +17,8 @@ struct ImportPlan: Sendable {
     /// The old and the new namespace of a copy.
     private let move: (from: String, into: String)?
     private var reach: CopyReach?
+    /// See `ImportReport.Volume.isOfRemovedDatabase`.
+    private var keptVolumes: Set<ObjectKey> = []
 
     /// - Parameters:
     ///   - home: the node for standalone containers.
@@ -192,8 +194,12 @@ struct ImportPlan: Sendable {
                     $0.name == old.service && DatabaseService.volume(of: $0.spec) == volume.name
                 })
             else {
+                // The cluster has backed it up as an ordinary volume, which may be the only copy.
+                let kept: String = ReplicaVolumes.name(volume.name, of: old.holder ?? old.lastPrimary)
+                keptVolumes.insert(ObjectKey(namespace: volume.namespace, name: kept))
                 report.notes.append(
-                    "database `\(key)` had data but no app: deploy it, then run `hivemind database restore`")
+                    "database `\(key)` had data but no app: its files come back in volume `\(kept)`; to run it, deploy it, "
+                        + "then run `hivemind database restore \(key.name)\(RestoreFacts.scope(of: key))`")
                 continue
             }
             report.databases.append(
@@ -202,6 +208,7 @@ struct ImportPlan: Sendable {
                     sourceId: old.id, id: state.id))
         }
         try draft.change(items)
+        replicas.subtract(keptVolumes)
         try draft.forgetData(of: replicas.sorted())
         return replicas
     }
@@ -230,7 +237,8 @@ struct ImportPlan: Sendable {
             let node: String? = draft.findings.volumeNodes[source]
             report.volumes.append(
                 ImportReport.Volume(
-                    key: row.key, source: source, sourceData: row.data?.id, hasData: row.data != nil, oldNode: node))
+                    key: row.key, source: source, sourceData: row.data?.id, hasData: row.data != nil, oldNode: node,
+                    isOfRemovedDatabase: keptVolumes.contains(row.key)))
         }
     }
 

@@ -33,6 +33,8 @@ struct ImportReport: Hashable, Codable, Sendable {
         /// False if no task had used it yet, or if it holds a model, which is downloaded again.
         var hasData: Bool
         var oldNode: String?
+        /// It has the files of the last primary of a database whose app was removed.
+        var isOfRemovedDatabase: Bool = false
     }
 
     struct Database: Hashable, Codable, Sendable {

@@ -65,10 +65,18 @@ package enum ClusterRestoreRoutes {
     }
 
     private static func ask(_ call: RestoreCall, _ backend: NodeBackend) async throws -> ClusterRestoreView {
-        try await backend.readBarrier(.linearizable)
+        let noLeader: Problem = Problem(
+            .noLeader, "the cluster has no leader",
+            hint:
+                "start its stopped nodes, then run the same command again; a restore that has started continues with the next leader"
+        )
+        do { try await backend.readBarrier(.linearizable) } catch let problem as Problem where problem.code == .noLeader
+        {
+            throw noLeader
+        }
         let member: MemberID? = backend.core.consensus.status.leader
         guard let leader = try await backend.state.read({ try $0.nodes().first { $0.member == member } }) else {
-            throw Problem(.noLeader, "the cluster has no leader", hint: "try again in a moment")
+            throw noLeader
         }
         if leader.id == backend.identity.id {
             return try await backend.calls.ask(call, ofAny: leader, deadline: startLimit).view

@@ -166,7 +166,8 @@ package struct RestoreCopier: Controller {
             let request: VolumeRestoreRequest = VolumeRestoreRequest(
                 from: place, bucket: chosen == nil ? nil : .ofCluster, node: node.name)
             let file: VolumeBackupFile? = try await self.restore(part.key, request, chosen, reportingTo: key)?.file
-            (done.item.dataAt, done.item.bytes) = (file?.at, file?.bytes)
+            // Restic lists no sizes before version 0.17.
+            (done.item.dataAt, done.item.bytes) = (file?.at, file?.bytes == 0 ? nil : file?.bytes)
             return done
         }
         let prefersOwn: Bool = volume.isExcluded && volume.withoutBackup == .useOwnBackups
@@ -189,8 +190,8 @@ package struct RestoreCopier: Controller {
                 "it was restored from a backup target of its own"
                     + (restore.toTime == nil ? "" : ", where --to-time does not apply"))
             return try await run(from: VolumeRestoreRequest.latest)
-        case .startEmpty:
-            let reason: Reason = Reason(.completed, "it was excluded from the cluster's backups, and starts empty")
+        case .startEmpty, .rebuild:
+            let reason: Reason = Reason(.completed, volume.withoutBackup.text)
             return try await run(from: VolumeRestoreRequest.empty).with(.skipped, reason, at: Clock.now())
         }
     }
@@ -200,7 +201,8 @@ package struct RestoreCopier: Controller {
     }
 
     private func restore(
-        _ volume: ObjectKey, _ request: VolumeRestoreRequest, _ chosen: BackupSource?, reportingTo key: String
+        _ volume: ObjectKey, _ request: VolumeRestoreRequest, _ chosen: BackupSource?,
+        reportingTo key: String
     ) async throws
         -> VolumeRestoreOutcome?
     {

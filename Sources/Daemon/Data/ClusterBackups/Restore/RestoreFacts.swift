@@ -69,7 +69,9 @@ struct RestoreFacts {
             if !serves, let label = try await backend.state.read({ try Self.missingLabel(of: key, $0) }) {
                 return .unlabeled(label)
             }
-            return serves ? .incomplete(cause) : .unavailable(cause)
+            guard serves else { return .unavailable(cause) }
+            return .incomplete(
+                Reason(cause.code, "not all of its replicas are ready: \(cause.message)", hint: cause.hint))
         case .running:
             let routes: [WebRouteView] = try await backend.webRoutes(leadingTo: key)
             guard let route = routes.first(where: { $0.state != .ready }) else { return .ready }

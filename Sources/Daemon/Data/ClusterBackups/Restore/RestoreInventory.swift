@@ -123,6 +123,8 @@ struct RestoreInventory: Sendable {
                 facts.withoutBackup = isCopy ? .stayLost : .useOwnBackups
             } else if facts.isExcluded {
                 facts.withoutBackup = .startEmpty
+            } else if volume.isOfRemovedDatabase {
+                facts.withoutBackup = .rebuild
             }
             part.volume = facts
             return part

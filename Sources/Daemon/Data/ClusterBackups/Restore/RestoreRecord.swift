@@ -44,6 +44,8 @@ struct RestorePart: Hashable, Codable, Sendable {
             case stayLost, startEmpty, useOwnBackups
             /// It is the copy of a database that also has a bucket of its own.
             case skip
+            /// It belongs to a database without an app, and starts empty. That database stays lost.
+            case rebuild
         }
 
         /// Its namespace in the backup.

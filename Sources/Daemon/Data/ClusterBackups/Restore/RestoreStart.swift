@@ -91,14 +91,17 @@ struct RestoreStart: Sendable {
         let importer: StateImporter = StateImporter(
             backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
             scope: scope, id: record.id)
-        let planned: ImportReport = try await importer.check()
+        var planned: ImportReport = try await importer.check()
         let (history, cluster): (RestoreInventory.History, OldCluster) = try await old.state.read {
             (try RestoreInventory.History($0, target: record.target), try OldCluster($0))
         }
-        if needsDeadOwner, cluster.id != own, let node = await cluster.runningNode() {
-            throw Self.stillRunning("its node `\(node.name)` answers at \(node.apiAddress)")
+        let node: NodeRow? = needsDeadOwner && cluster.id != own ? await cluster.runningNode() : nil
+        var evidence: String? = node.map { "its node `\($0.name)` answers at \($0.apiAddress)" }
+        if evidence == nil, let sign = try await owner { evidence = "it wrote to `\(record.target)` at \(sign.at)" }
+        if let problem = evidence.map(Self.stillRunning) {
+            guard request.dryRun == true else { throw problem }
+            planned.notes.insert("a restore would be rejected now, because \(problem.detail)", at: 0)
         }
-        if let sign = try await owner { throw Self.stillRunning("it wrote to `\(record.target)` at \(sign.at)") }
         let inventory: RestoreInventory = RestoreInventory(
             history: history, images: manifest.images,
             presentImages: try await LocalImages(backend).images.map(\.image),
@@ -238,11 +241,12 @@ extension RestorePart {
 }
 
 extension RestorePart.Volume.Fallback {
-    fileprivate var text: String {
+    var text: String {
         switch self {
         case .stayLost: "the target has no backup of it, so it stays lost"
         case .startEmpty: "it was excluded from the cluster's backups, so it starts empty"
         case .useOwnBackups: "it is restored from its own backups"
+        case .rebuild: "the target has no copy of it, so only the backups of its database have its data"
         case .skip: "the target has no copy of this database, so it is restored from its own bucket"
         }
     }

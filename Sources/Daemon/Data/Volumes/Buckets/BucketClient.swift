@@ -19,8 +19,8 @@ struct BucketClient: Sendable {
     let host: BucketHost
     let region: String
     let credentials: BucketCredentials
-    /// Name of their secret, for people.
-    let secret: String
+    /// Name of their secret, for people; nil for keys from a file.
+    var secret: String?
     /// The requests count against its share.
     var namespace: String = ""
     private var http: HTTPClient { Self.http.counted(in: namespace) }

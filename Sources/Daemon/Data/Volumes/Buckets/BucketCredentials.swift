@@ -18,7 +18,7 @@ package struct BucketCredentials: Hashable, Sendable {
     /// A credentials file of Amazon's tools, of which `[default]` or else the first profile counts; the same names as variables; the
     /// CSV file of Amazon's console; or key id and secret key, a line each.
     /// - Throws: `badRequest`, without a word of what is in it.
-    package init(_ content: SecretBytes, of secret: ObjectKey) throws(Problem) {
+    package init(_ content: SecretBytes, of secret: ObjectKey?) throws(Problem) {
         var lines = String(decoding: content.bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
             .map { Self.trimmed($0) }.filter { !$0.isEmpty && !$0.hasPrefix("#") && !$0.hasPrefix(";") }
         if lines.count == 2, lines[0] == "Access key ID,Secret access key" {
@@ -29,12 +29,11 @@ package struct BucketCredentials: Hashable, Sendable {
         }
         let found = isFile ? Self.profile(lines) : lines.map { Self.value($0[...]) }
         guard (2...3).contains(found.count), found.allSatisfy({ !$0.isEmpty && Self.isPlain($0) }) else {
+            let source: String = secret.map { "secret `\($0)`" } ?? "the file with the keys"
             throw Problem(
-                .badRequest, "secret `\(secret)` does not contain bucket access keys",
-                hint:
-                    "store an AWS credentials file, or the key id and secret key on separate lines: hivemind secret "
-                    + "set \(secret.name)"
-            )
+                .badRequest, "\(source) does not contain bucket access keys",
+                hint: "store an AWS credentials file, or the key id and secret key on separate lines"
+                    + (secret.map { ": hivemind secret set \($0.name)" } ?? ""))
         }
         self.init(id: found[0], key: Secret(found[1]), token: found.count > 2 ? Secret(found[2]) : nil)
     }

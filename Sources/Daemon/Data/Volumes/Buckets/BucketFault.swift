@@ -53,19 +53,21 @@ struct BucketFault: Error, Hashable, Sendable {
     ///   - what: was asked for, `s3://bucket/prefix/name`.
     ///   - host: that answered.
     ///   - now: by the clock of this node.
-    func problem(_ what: String, _ host: String, _ credentials: String, now: Timestamp) -> Problem {
+    func problem(_ what: String, _ host: String, _ credentials: String?, now: Timestamp) -> Problem {
+        let keys: String = credentials.map { "the keys in secret `\($0)`" } ?? "the given keys"
         func make(_ problem: Problem.Code, _ text: String, _ hint: String) -> Problem {
             Problem(problem, "\(text) (\(code)\(message.isEmpty ? "" : ": \(message)"))", hint: hint)
         }
         switch code {
         case "AccessDenied", "AllAccessDisabled", "AccountProblem", "Forbidden":
             return make(
-                .forbidden, "`\(host)` denied access to `\(what)` with the keys in secret `\(credentials)`",
+                .forbidden, "`\(host)` denied access to `\(what)` with \(keys)",
                 "allow these keys to read, write, list and delete objects there")
         case "InvalidAccessKeyId", "SignatureDoesNotMatch", "InvalidToken", "ExpiredToken":
             return make(
-                .forbidden, "`\(host)` rejected the keys in secret `\(credentials)`",
-                "set the keys again: hivemind secret set \(credentials)")
+                .forbidden, "`\(host)` rejected \(keys)",
+                credentials.map { "set the keys again: hivemind secret set \($0)" }
+                    ?? "check the file of --credentials-file, or name a secret with --credentials")
         case "NoSuchBucket":
             return make(
                 .notFound, "`\(host)` has no bucket for `\(what)`", "create the bucket first, or specify another bucket"

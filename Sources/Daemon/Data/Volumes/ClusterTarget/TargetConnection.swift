@@ -13,8 +13,6 @@ package struct TargetConnection: Codable, Sendable {
         (self.target, self.credentials, self.secret) = (target, credentials, secret)
     }
 
-    private var secretKey: ObjectKey { secret ?? ObjectKey(name: "NAME") }
-
     /// - Throws: `badRequest` if the credentials are missing or are not those of a bucket.
     package func bucketKeys() throws(Problem) -> BucketCredentials {
         guard let credentials else {
@@ -22,15 +20,17 @@ package struct TargetConnection: Codable, Sendable {
                 .badRequest, "no credentials are configured for `\(target)`",
                 hint: "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
         }
-        return try BucketCredentials(credentials, of: secretKey)
+        return try BucketCredentials(credentials, of: secret)
     }
 
     func bucket() throws(Problem) -> BucketClient {
-        try BucketClient(try BucketPlace(target.url), access, try bucketKeys())
+        var client: BucketClient = try BucketClient(try BucketPlace(target.url), access, try bucketKeys())
+        client.secret = secret?.name
+        return client
     }
 
     private var access: BucketAccess {
-        BucketAccess(credentials: secretKey.name, endpoint: target.endpoint, region: target.region)
+        BucketAccess(credentials: secret?.name ?? "", endpoint: target.endpoint, region: target.region)
     }
 
     /// - Parameter path: below the target, such as `volumes/shop`.
