@@ -2,9 +2,7 @@
 """`cluster restore` onto a standalone node: each kind of target, an earlier time, and a second disaster."""
 
 import contextlib
-import json
 import os
-import signal
 import subprocess
 import time
 from datetime import UTC, datetime
@@ -198,22 +196,15 @@ class Bucket(RestoreTest):
         self.assertEqual((note(third).read_text(), sql(third, "TABLE steps")), ("first", "1\n2"))
 
     def test_the_keys_of_the_restore_replace_those_of_the_old_cluster(self):
-        def accept(*names):
-            keys = [{"accessKey": name, "secretKey": "sesame"} for name in names]
-            users = [{"name": "test", "credentials": keys, "actions": ["Admin"]}]
-            (self.server.directory / "users").write_text(json.dumps({"identities": users}))
-            self.server.process.send_signal(signal.SIGHUP)
-
         first, target = self.first_machine(has_database=False), "s3://backups/prod"
-        accept("test", "new")
         code = back_up(first, "--to", target, *self.access, "--schedule", RARELY, "--now")["recovery_code"]
-        second = self.replace([first], "second")
-        (second.directory / "new-keys").write_text("new\nsesame\n")
-        self.restore(second, target, code, "--credentials-file", "new-keys", server=self.server)
-        back_up(second, "--now")
-        accept("new")
-        eventually(lambda: not Objects(self.server).is_readable(), "the end of the old keys")
-        back_up(second, "--now")
+        second, change = self.replace([first], "second"), "backups now use the credentials in the secret"
+        (second.directory / "spare").write_text("spare\nsesame\n")
+        self.restore(second, target, code, "--credentials-file", "spare", server=self.server)
+        back_up(second, "--schedule", RARELY, "--now")
+        self.assertNotIn(change, second.log)
+        second.cli("secret", "set", "keys", stdin=f"# Rotated.\n{KEYS}")
+        eventually(lambda: change in second.log, "the keys that were set after the restore")
 
     def test_a_single_backup_waits_for_room_in_the_bucket(self):
         first, target = self.first_machine(has_database=True), "s3://backups/prod"
