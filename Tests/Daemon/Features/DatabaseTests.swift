@@ -211,7 +211,7 @@ import Testing
     @Test func `a forced switchover is suggested only if no replica can take over`() throws {
         var group = Group(["a", "b", "c"], seed: 1)
         let standby = try #require(group.state.standby)
-        func hint() -> String {
+        func hint(_ group: Group) -> String {
             var view = DatabaseView(
                 ServiceSpec(name: "db", image: "postgres"), of: ObjectKey(namespace: "default", name: "db"))
             group.plan.describe(in: &view)
@@ -219,15 +219,15 @@ import Testing
         }
         let first = group.replicas[0].task
         group.replicas[0].task = nil
-        #expect(hint().contains("`db.\(standby)` takes over"))
+        #expect(hint(group).contains("`db.\(standby)` takes over"))
         group.state.holder = nil
-        #expect(hint().hasPrefix("wait for `db.\(standby)`"))
+        #expect(hint(group).hasPrefix("wait for `db.\(standby)`"))
         group.replicas[standby - 1].task = nil
-        #expect(hint().contains("--force"))
+        #expect(hint(group).contains("--force"))
         let failed = ReplicaHeartbeat(report: .init(epoch: 0, state: "failed", responsive: false, fault: "bad image"))
         group.replicas[0].task = first
         _ = group.keeper.step(&group.state, group.replicas, hearing: (1, failed), now: group.now)
-        #expect(hint().contains("deploy the previous image"))
+        #expect(hint(group).contains("deploy the previous image"))
     }
 
     @Test func `an asynchronous replica that was away is not promoted`() {
