@@ -176,6 +176,9 @@ class DatabaseCluster(Cluster):
         )
         if self.disks:
             run("umount", "--lazy", node.data, code=None)
+            # Another mount namespace may hold the old device, which would write its cached blocks over the new ones.
+            run("cp", "--sparse=always", node.directory / "disk", node.directory / "disk.new")
+            (node.directory / "disk.new").replace(node.directory / "disk")
             self.mount(node)
 
     def bring_back(self, *nodes):
