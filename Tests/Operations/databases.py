@@ -267,7 +267,7 @@ class Writer:
 def bucket_server(network, gigabytes=2):
     """SeaweedFS with the bucket `backups` and the keys test and sesame, on port 8333 and with TLS on port 8443."""
     host = network.node()
-    keys = [{"accessKey": "test", "secretKey": "sesame"}]
+    keys = [{"accessKey": name, "secretKey": "sesame"} for name in ("test", "spare")]
     (host.directory / "users").write_text(
         json.dumps({"identities": [{"name": "test", "credentials": keys, "actions": ["Admin"]}]})
     )

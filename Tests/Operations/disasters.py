@@ -90,14 +90,9 @@ class Objects:
     def __init__(self, server):
         self.server = server
 
-    def request(self, path, *flags, **options):
+    def request(self, path, *flags):
         sign = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "test:sesame", "--noproxy", "*"]
-        return self.server.run(
-            "curl", "-sSf", "-m", "30", *sign, *flags, f"{endpoint(self.server)}/backups{path}", **options
-        )
-
-    def is_readable(self):
-        return self.request("/probe", code=None).returncode == 0
+        return self.server.run("curl", "-sSf", "-m", "30", *sign, *flags, f"{endpoint(self.server)}/backups{path}")
 
     def list(self):
         """The ETag of each object."""

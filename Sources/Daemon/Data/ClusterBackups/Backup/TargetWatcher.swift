@@ -98,6 +98,8 @@ struct TargetWatcher: Controller {
         let item: ChangeRecords.Item = try StoredTarget.records.put(
             setup.stored.key, setup.stored.value, sealed: sealed, over: setup.stored)
         try await backend.write(.changeRecords(ChangeRecords([item])))
+        backend.log.notice(
+            "the cluster's backups now use the credentials in the secret", metadata: ["secret": "\(secret)"])
         return true
     }
 }
