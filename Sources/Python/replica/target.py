@@ -5,6 +5,7 @@ import contextlib
 import logging
 import threading
 import time
+from collections.abc import Iterable
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -144,7 +145,7 @@ class Target:
         entry, timeline = self.entry, self.link.report.get("timeline") or 0
         fulls = [one["timestamp"]["stop"] for one in own if one["type"] == "full" and not basebackups.is_tar(one)]
         if is_new_primary := bool(own) and int(own[-1]["archive"]["stop"][:8], 16) < timeline:
-            self.archive_inherited(own[-1]["archive"]["stop"])
+            self.check(self.open())
         if not fulls or is_requested or is_due(entry, fulls[-1]):
             self.back_up("full")
         elif any(label > own[-1]["label"] for label in self.incomplete):
@@ -157,25 +158,24 @@ class Target:
             raise Fault(f"the WAL file {self.gap} is missing in the bucket")
         self.fault = None
 
-    def archive_inherited(self, after: str) -> None:
-        """The previous primary may have been lost before it archived its last segments."""
-        repository, current = self.open(), f"{self.link.report['timeline']:08X}"
-        repository.bucket.check()
-        archived = repository.archive(repository.stanza)
-        for status in sorted((DATA / "pg_wal/archive_status").glob("?" * 24 + ".done")):
-            if after < status.stem < current and status.stem not in archived:
-                # A segment that is recycled by now is no fault.
-                with contextlib.suppress(Fault, FileNotFoundError):
-                    repository.push(DATA / "pg_wal" / status.stem)
+    def complete_archive(self, repository: PgBackRest, first: Json, size: int) -> dict[str, str]:
+        """Sends the files that the archive lacks and pg_wal still has, and returns the archive.
 
-    def archive_histories(self, repository: PgBackRest, archive: dict[str, str], start: str) -> bool:
-        """Sends the history files that earlier primaries have not sent. A recovery needs all after its backup's timeline."""
-        current = f"{self.link.report.get('timeline') or 0:08X}"
-        files = (DATA / "pg_wal").glob("????????.history")
-        missing = sorted(file for file in files if start[:8] < file.stem <= current and file.name not in archive)
-        for file in missing:
-            repository.push(file)
-        return bool(missing)
+        A primary may be lost before it has archived its last files, and PostgreSQL does not offer them on the next one.
+        """
+        archive, current = repository.archive(repository.stanza), f"{self.link.report.get('timeline') or 0:08X}"
+
+        def send(files: Iterable[Path]) -> dict[str, str]:
+            missing = [file for file in files if file.name not in archive]
+            for file in missing:
+                # A segment may have been recycled by now. The gap is then reported, and a backup bridges it.
+                with contextlib.suppress(Fault):
+                    repository.push(file)
+            return repository.archive(repository.stanza) if missing else archive
+
+        histories = sorted((DATA / "pg_wal").glob("????????.history"))
+        archive = send(file for file in histories if first["archive"]["start"][:8] < file.stem <= current)
+        return send(repository.history(first, archive, size).missing_in(DATA / "pg_wal"))
 
     def back_up(self, kind: str) -> None:
         repository, keep, before = self.open(), self.entry["rule"]["keep"], self.own or []
@@ -221,17 +221,21 @@ class Target:
         if not self.own or not repository.has_stanza():
             repository.create()
         found = repository.backups(repository.stanza)
-        archive = repository.archive(repository.stanza)
         listed = [one for one in found if data_id(one) == identity]
         incomplete = repository.incomplete(listed)
         complete = [one for one in listed if one not in incomplete]
         own = [one for one in complete if one["stanza"] == repository.stanza]
         notes = [f"files of the backup {one['label']} are missing in the bucket" for one in incomplete[-3:]]
-        gap = None
+        gap, archive = None, {}
         if own:
-            if self.archive_histories(repository, archive, own[0]["archive"]["start"]):
-                archive = repository.archive(repository.stanza)
             size = control_number(DATA, "Bytes per WAL segment")
+            archive = self.complete_archive(repository, own[0], size)
+            # The list is in the order of time.
+            if others := [one for one in listed[listed.index(own[0]) :] if epoch(one) < epoch(own[0])]:
+                notes.append(
+                    f"the backup {others[-1]['label']} is from a cluster that still runs the data from before the last "
+                    "restore; stop that cluster, or turn off its backups"
+                )
             gap = repository.history(own[-1], archive, size).first_gap(own[-1]["archive"]["stop"])
             if earlier := repository.history(own[0], archive, size).first_gap():
                 notes.append(

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads a WAL archive: the files that a recovery needs, its gaps, and its records."""
 
+import contextlib
 import re
 import struct
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
 # The sizes of a page, of its header, of the first page's header in a segment, and of a record's header.
 PAGE, PAGE_HEADER, FIRST_PAGE_HEADER, RECORD_HEADER = 8192, 24, 40, 24
@@ -40,6 +42,15 @@ class History:
         # The segment in which a timeline ends is read from the next one.
         timeline = next((one for one, end in self.ends if segment < end // self.segment_bytes), self.timeline)
         return f"{timeline:08X}{segment // self.per_group:08X}{segment % self.per_group:08X}"
+
+    def missing_in(self, directory: Path) -> Iterator[Path]:
+        """The complete segments in a server's pg_wal that a recovery needs and the archive lacks."""
+        for segment in range(self.first, max([self.last, *(end // self.segment_bytes for _, end in self.ends)])):
+            if (name := self.file(segment)) not in self.names:
+                with contextlib.suppress(FileNotFoundError), (directory / name).open("rb") as file:
+                    # A recycled file has the position of its earlier content.
+                    if file.read(16)[8:] == struct.pack("=Q", segment * self.segment_bytes):
+                        yield directory / name
 
     def first_gap(self, stop: str | None = None) -> str | None:
         """The first file that the archive lacks, if it has later WAL or the backup needs the segments up to `stop`."""

@@ -166,6 +166,13 @@ class Archive(unittest.TestCase):
         # A backup needs its own WAL, also at the end of the archive.
         self.assertEqual(wal.History({first[0]}, history.get, first[0], SEGMENT).first_gap(first[1]), first[1])
 
+    def test_a_new_primary_finds_the_last_segment_of_the_old_timeline_without_a_status_file(self):
+        history = wal.History({segment(1), "00000002.history"}, lambda _: "1 0/4000000", segment(1), SEGMENT)
+        # Segment 2 is a recycled file, and segment 4 belongs to the next timeline.
+        for number, position in [(1, 1), (2, 0), (3, 3), (4, 4)]:
+            (DATA / "pg_wal" / segment(number)).write_bytes(struct.pack("=8xQ", position * SEGMENT))
+        self.assertEqual([file.name for file in history.missing_in(DATA / "pg_wal")], [segment(3)])
+
     def test_an_archive_that_changes_its_format_has_no_gap(self):
         objects = Objects(
             {f"wal/s/{segment(1)}.gz": b"", "wal/s/00000002.history.gz": gzip.compress(b"1\t0/2000100\t")}

@@ -150,8 +150,11 @@ class Restores(BackupTest):
         file, name = self.archive(sql, bucket, "INSERT INTO steps VALUES (3)")
         self.archive(sql, bucket, "INSERT INTO steps VALUES (4)")
         late = sql("SELECT now()")
+        bucket.delete(name)
+        eventually(lambda: name.removeprefix("archive/") in bucket.names("archive"), "the file from pg_wal")
         # Otherwise the primary would find the gap, and bridge it with a new backup.
         self.cli("database", "backup", "gap", "--off")
+        next(self.nodes[0].data.glob(f"volumes/default/gap-data-1/data/pgdata/pg_wal/{file}")).unlink()
         bucket.delete(name)
         restore = ["database", "restore", "gap", "--yes"]
         for flags in ([], ["--to-time", late]):
