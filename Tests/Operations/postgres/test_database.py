@@ -6,7 +6,7 @@ import json
 import tempfile
 from pathlib import Path
 
-from nodes import CHECKOUT, Node, NodeTest, eventually, run
+from nodes import CHECKOUT, Cluster, Node, NodeTest, eventually, run
 
 IMAGE = "databases.test/postgres:1"
 
@@ -56,11 +56,13 @@ class Databases(NodeTest):
         self.assertIn("would overwrite", self.create("mine", code=7).stderr)
 
     def test_an_operator_cannot_replace_the_tools_of_other_namespaces(self):
+        # Only a cluster accepts tokens.
+        node = self.enterContext(Cluster(1))[0]
         for flags in ([], ["--without", "secret"]):
-            made = self.one.json("auth", "token", "create", "--role", "operator", *flags)
-            login = ["--server", f"https://127.0.0.1:{self.one.api_port}", "--token", made["token"]]
+            made = node.json("auth", "token", "create", "--role", "operator", *flags)
+            login = ["--server", f"https://127.0.0.1:{node.api_port}", "--token", made["token"]]
             login += ["--ca-digest", made["authority_digest"]]
-            done = self.one.cli("image", "tag", IMAGE, "hive.internal/postgres-tools:1", *login, code=5)
+            done = node.cli("image", "tag", IMAGE, "hive.internal/postgres-tools:1", *login, code=5)
             self.assertIn("reserved", done.stderr)
 
     def test_other_commands_cannot_damage_a_database(self):
