@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CUnpack
 internal import Crypto
+internal import FoundationEssentials
 internal import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -24,8 +25,23 @@ struct PageFile: Sendable {
     /// Nil where it would be no smaller.
     private let packed: Form?
 
-    static let all = Dictionary(
+    private static let all = Dictionary(
         uniqueKeysWithValues: PageEdition.current.files.map { name, bytes in (name, PageFile(name, bytes)) })
+
+    /// People who work on the UI set this, so that a reload shows their edits without a build.
+    private static let folder: String? = ProcessInfo.processInfo.environment["HIVEMIND_PAGE_DIR"]
+
+    /// - Parameter edition: that in the path; nil for a path that has none.
+    static func reply(_ name: String, edition: String?, to headers: HTTPFields) -> APIReply? {
+        guard let folder, !folder.isEmpty else { return all[name]?.reply(to: headers, edition: edition) }
+        let isAsset: Bool = !name.utf8.contains(0) && [".html", ".css", ".js", ".svg"].contains(where: name.hasSuffix)
+        guard isAsset, !name.utf8.contains(UInt8(ascii: "/")),
+            let data = FileManager.default.contents(atPath: "\(folder)/\(name)")
+        else {
+            return all[name]?.reply(to: headers)
+        }
+        return PageFile(name, Array(data)).reply(to: headers)
+    }
 
     private init(_ name: String, _ bytes: [UInt8]) {
         type = Self.type(of: name)
@@ -53,8 +69,7 @@ struct PageFile: Sendable {
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; "
         + "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
 
-    /// - Parameter edition: that in the path; nil for a path that has none.
-    func reply(to headers: HTTPFields, edition: String? = nil) -> APIReply {
+    private func reply(to headers: HTTPFields, edition: String? = nil) -> APIReply {
         let packed = Self.takesGzip(headers[.acceptEncoding]) ? packed : nil
         let form = packed ?? plain
         let isKnown = headers[.ifNoneMatch] == form.tag

@@ -62,10 +62,10 @@ package enum PageRoutes {
     /// - Parameter path: `main.js`, or with its edition, `5c009c9830e0feef/main.js`.
     private static func file(_ path: String, _ request: APIRequest) throws(Problem) -> APIReply {
         let parts = path.split(separator: "/").map(String.init)
-        guard parts.count <= 2, let file = parts.last.flatMap({ PageFile.all[$0] }) else {
-            throw Problem(.notFound, "the web UI has no file \(Validation.shown(path))")
-        }
-        return file.reply(to: request.headers, edition: parts.count == 2 ? parts[0] : nil)
+        guard parts.count <= 2, let name = parts.last,
+            let reply = PageFile.reply(name, edition: parts.count == 2 ? parts[0] : nil, to: request.headers)
+        else { throw Problem(.notFound, "the web UI has no file \(Validation.shown(path))") }
+        return reply
     }
 }
 
