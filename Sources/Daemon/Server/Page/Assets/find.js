@@ -8,7 +8,7 @@ import { cronLink, jobLink, run, trigger } from './jobs.js';
 import { modelLink, modelState, served } from './models.js';
 import { activate, addNode, drain, nodeLink } from './nodes.js';
 import { focused, giveBack, isOpen } from './parts.js';
-import { images } from './places.js';
+import { images } from './images.js';
 import { logIn } from './registries.js';
 import { add as addRoute, nameOf, read as readRoutes, routeLink, routeState } from './routes.js';
 import { link, newConfig, newSecret, read } from './secrets.js';
