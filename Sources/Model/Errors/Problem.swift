@@ -69,6 +69,8 @@ public struct Problem: Error, Hashable, Codable, Sendable, CustomStringConvertib
     public var subject: Subject?
     /// Of a conflict: the object that already has the subject. It is hidden from callers of other namespaces.
     public var owner: Subject?
+    /// The fields of the request that are at fault.
+    public var fields: [Field]?
 
     public init(_ code: Code, _ detail: String, hint: String? = nil) {
         self.code = code

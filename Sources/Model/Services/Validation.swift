@@ -65,7 +65,7 @@ public enum Validation {
     /// 0...1000.
     public static func replicas(_ count: Int) throws(Problem) {
         guard !(0...replicasMax).contains(count) else { return }
-        throw Problem(.invalidSpec, "replicas: \(count) is not between 0 and \(replicasMax)")
+        throw Problem(.invalidSpec, "replicas: \(count) is not between 0 and \(replicasMax)").at("replicas")
     }
 
     /// The spec with its spellings made one (capabilities `CAP_…`, signals `SIG…`, no trailing slashes), services
@@ -168,5 +168,6 @@ struct SpecFaults {
         let told = all.prefix(20).map { "\($0.field): \($0.fault)" }.joined(separator: "; ")
         let rest = all.count > 20 ? "; and \(all.count - 20) more" : ""
         throw Problem(.invalidSpec, "\(object) is not valid: \(told)\(rest)", hint: hint)
+            .at(all.prefix(20).map { Problem.Field(path: $0.field, detail: $0.fault) })
     }
 }
