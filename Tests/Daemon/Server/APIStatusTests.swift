@@ -29,6 +29,7 @@ import Testing
                 ("POST", "/v1/apps/web/scale", #"{"replicas":3}"#, 202), ("POST", "/v1/apps/web/restart", "", 202),
                 ("POST", "/v1/apps/web/stop?service=db", "", 202), ("POST", "/v1/apps/web/stop?service=D%20B", "", 400),
                 ("POST", "/v1/apps/web/stop", "", 202), ("POST", "/v1/apps/web/start", "", 202),
+                ("GET", "/v1/apps/web/job-spec", "", 200), ("GET", "/v1/apps/web/job-spec?service=none", "", 400),
                 ("GET", "/v1/apps/web/releases", "", 200), ("DELETE", "/v1/apps/web", "", 202),
             ])
         }

@@ -5,7 +5,11 @@ public import Model
 
 /// `PUT /v1/secrets/{name}`
 public struct PutSecretRequest: Hashable, Codable, Sendable {
-    public enum Encoding: String, Hashable, Codable, Sendable, CaseIterable { case text, base64 }
+    public enum Encoding: String, Hashable, Codable, Sendable, CaseIterable {
+        case text, base64
+        /// Lines of `NAME:PASSWORD`. The daemon stores them as `NAME:HASH`, for the basic authentication of routes.
+        case passwords
+    }
 
     public var data: Secret
     /// What `data` is; nil for text.

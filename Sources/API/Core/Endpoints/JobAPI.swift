@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import Model
 
 /// The endpoints for jobs.
 public enum JobAPI {
@@ -7,6 +8,9 @@ public enum JobAPI {
         query: ["name", "state", "limit", "installations"])
     public static let create = Endpoint<JobRequest, JobView>(
         .post, "/v1/jobs", access: .write(.job), group: .jobs, summary: "Run a job", statuses: [201])
+    public static let specOfApp = Endpoint<NoBody, JobSpec>(
+        .get, "/v1/apps/{name}/job-spec", access: .read(.app), group: .jobs,
+        summary: "Show a job with the settings of an app's service", query: ["service"])
     public static let get = Endpoint<NoBody, JobView>(
         .get, "/v1/jobs/{name}", access: .read(.job), group: .jobs, summary: "Show a job")
     public static let results = Endpoint<NoBody, JobResults>(

@@ -37,6 +37,8 @@ public struct WebRouteView: Hashable, Sendable {
     public var traceState: TraceState?
     /// True if the route is part of its app's release; nil for a route that was created manually.
     public var declared: Bool?
+    /// Settings that are allowed but rarely intended. Only a response about one route has them.
+    public var warnings: [String]?
     public var createdAt: Timestamp
     public var version: UInt64
 
@@ -65,7 +67,7 @@ public struct WebRouteView: Hashable, Sendable {
 extension WebRouteView: Codable {
     private enum Key: String, CodingKey {
         case domain, path, match, namespace, url, state, reason, certificateSource, certificateEndsAt
-        case certificateReason, traceState, declared, createdAt, version
+        case certificateReason, traceState, declared, warnings, createdAt, version
     }
 
     public init(from decoder: any Decoder) throws {
@@ -83,6 +85,7 @@ extension WebRouteView: Codable {
         certificateReason = try values.decodeIfPresent(Reason.self, forKey: .certificateReason)
         traceState = try values.decodeIfPresent(TraceState.self, forKey: .traceState)
         declared = try values.decodeIfPresent(Bool.self, forKey: .declared)
+        warnings = try values.decodeIfPresent([String].self, forKey: .warnings)
         createdAt = try values.decode(Timestamp.self, forKey: .createdAt)
         version = try values.decode(UInt64.self, forKey: .version)
     }
@@ -102,6 +105,7 @@ extension WebRouteView: Codable {
         try values.encodeIfPresent(certificateReason, forKey: .certificateReason)
         try values.encodeIfPresent(traceState, forKey: .traceState)
         try values.encodeIfPresent(declared, forKey: .declared)
+        try values.encodeIfPresent(warnings, forKey: .warnings)
         try values.encode(createdAt, forKey: .createdAt)
         try values.encode(version, forKey: .version)
     }

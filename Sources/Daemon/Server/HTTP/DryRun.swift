@@ -9,17 +9,35 @@ package struct DryRun: Sendable {
     package struct Ended: Error {
         var changes: [DryRunView.Item]
         /// Set by a rollback.
-        package var losses: [DeployLoss]?
+        package var rollback: RollbackPreview?
 
         package init(changes: [DryRunView.Item]) {
             self.changes = changes
         }
     }
 
-    /// A `DryRunView` with the losses.
+    /// What a rollback would do to an app.
+    package struct RollbackPreview: Sendable {
+        /// The release that it restores.
+        var release: Int
+        var losses: [DeployLoss]
+        /// Values of environment variables are hidden.
+        var changes: [SpecChange]
+        /// What it does not restore, and secrets that get an earlier value.
+        var warnings: [Reason]
+
+        package init(release: Int, losses: [DeployLoss], changes: [SpecChange], warnings: [Reason]) {
+            (self.release, self.losses, self.changes, self.warnings) = (release, losses, changes, warnings)
+        }
+    }
+
+    /// A `DryRunView`, with the preview of a rollback.
     private struct Reply: Encodable {
         let dryRun: Bool = true
+        var release: Int?
         var losses: [DeployLoss]?
+        var specChanges: [SpecChange]?
+        var warnings: [Reason]?
         var changes: [DryRunView.Item] = []
     }
 
@@ -75,7 +93,10 @@ package struct DryRun: Sendable {
             // One that comes to its end found nothing to write.
             _ = try await Self.$current.withValue(self) { try await route.handler(request) }
         } catch let ended as Ended {
-            reply.losses = ended.losses
+            if let rollback = ended.rollback {
+                (reply.release, reply.losses) = (rollback.release, rollback.losses)
+                (reply.specChanges, reply.warnings) = (rollback.changes, rollback.warnings)
+            }
             reply.changes = ended.changes.filter { item in item.namespace.map { request.isVisible($0) } ?? true }
         }
         return try .json(reply)

@@ -60,10 +60,13 @@ struct CronCreate: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
             .checkingNetworks(client)
+        var spec: ServiceSpec = try await options.service(flags, name: name, command: command, client)
+        // Each run resolves the tag again, also with --from.
+        spec.forgetImageDigests()
         let request = CronRequest(
             schedule: schedule, zone: zone, overlap: overlap,
             windowMilliseconds: try window.map { try DurationParser.milliseconds($0, flag: "--window") },
-            spec: try options.spec(try JobService.spec(flags, name: name, command: command, terminal: terminal)))
+            spec: try options.spec(spec))
         if !replace, try await Self.isThere(name, client) {
             throw CLIError(
                 .conflict, "schedule `\(name)` already exists",

@@ -22,6 +22,7 @@ struct JobRun: AsyncParsableCommand {
 
             Examples:
               hivemind job run migrate --image shop:1.4 -- ./manage.py migrate
+              hivemind job run cleanup --from shop/web -- ./manage.py clearsessions
               hivemind job run import --image loader:2 --replicas 20 --parallel 4 --retries 3 --deadline 2h
               hivemind job run report --image report:1 --after import-512 --no-wait
             """)
@@ -56,7 +57,7 @@ struct JobRun: AsyncParsableCommand {
         let flags = try await ServiceFlags(options: service, docker: docker, health: health, container: container)
             .checkingNetworks(client)
         let spec = try options.spec(
-            try JobService.spec(flags, name: name, command: command, terminal: terminal), after: after)
+            try await options.service(flags, name: name, command: command, client), after: after)
         let limit = try timeout.map { Duration.milliseconds(try DurationParser.milliseconds($0, flag: "--timeout")) }
         let made: Answer<JobView>
         do {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
@@ -8,6 +9,11 @@ internal import Parse
 
 /// What a job has beside what runs.
 struct JobOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Copy the image, environment variables, secrets, volumes and networks of this app. Other flags change "
+                + "the copy, as in `app update`.", valueName: "app[/service]"), completion: .custom(completeAppNames))
+    var from: String?
     @Option(help: ArgumentHelp("Number of times to retry a failed job, 0 to 100.", valueName: "n"))
     var retries: Int = 0
     @Option(
@@ -31,6 +37,27 @@ struct JobOptions: ParsableArguments {
     var progressFile: String?
     @OptionGroup var parameters: ParameterOption
 
+    /// The service that the flags describe, alone or as a change to the service of `--from`.
+    func service(_ flags: ServiceFlags, name: String, command: [String], _ client: Client) async throws -> ServiceSpec {
+        let terminal: Terminal = Terminal.current
+        if let restart = flags.restart, restart != .no {
+            throw CLIError.usage(
+                "cannot use --restart \(restart.rawValue) with a job, which runs to completion",
+                hint: "to retry a failed job, use --retries 3")
+        }
+        guard let from else { return try flags.spec(name: name, command: command, terminal: terminal) }
+        let names: [String] = from.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
+        guard names.count <= 2, !names.contains("") else {
+            throw CLIError.usage("invalid --from `\(from)`", hint: "use APP or APP/SERVICE")
+        }
+        let change: ServiceChange = try ServiceChange(flags, command: command, terminal: terminal)
+        let copy: Answer<JobSpec> = try await client.call(
+            JobAPI.specOfApp, names[0], query: [("service", names.dropFirst().first)])
+        var service: ServiceSpec = change.applied(to: copy.value.service)
+        service.name = name
+        return service
+    }
+
     func spec(_ service: ServiceSpec, after: [String] = []) throws -> JobSpec {
         var spec = JobSpec(
             service: service, parallel: parallel, retries: retries, priority: priority,
@@ -41,19 +68,5 @@ struct JobOptions: ParsableArguments {
         spec.deadlineMilliseconds = try deadline.map { try DurationParser.milliseconds($0, flag: "--deadline") }
         try parameters.add(to: &spec.service, Terminal.current)
         return spec
-    }
-}
-
-/// The service of a job: an app's, but for what only an app can have.
-enum JobService {
-    static func spec(
-        _ flags: ServiceFlags, name: String, command: [String], terminal: Terminal
-    ) throws -> ServiceSpec {
-        if let restart = flags.restart, restart != .no {
-            throw CLIError.usage(
-                "cannot use --restart \(restart.rawValue) with a job, which runs to completion",
-                hint: "to retry a failed job, use --retries 3")
-        }
-        return try flags.spec(name: name, command: command, terminal: terminal)
     }
 }

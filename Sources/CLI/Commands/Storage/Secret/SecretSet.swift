@@ -41,6 +41,9 @@ struct SecretSet: AsyncParsableCommand {
             "Use the output of a shell command as the value. The command runs on this machine and must finish "
                 + "within a minute.", valueName: "command"))
     var fromCommand: String?
+
+    @Flag(help: "Read lines of NAME:PASSWORD, and store them with hashed passwords for `route add --users`.")
+    var hashPasswords: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -63,7 +66,11 @@ struct SecretSet: AsyncParsableCommand {
         let content = SecretBytes(try read(name, output.terminal))
         do throws(Problem) { try Validation.secretData(content) } catch { throw CLIError(error) }
         if content.bytes.isEmpty, file == nil || file == "-" { try await confirmEmpty(name, client, output) }
-        let answer = try await client.call(SecretAPI.put, name, body: PutSecretRequest(content))
+        var body: PutSecretRequest = PutSecretRequest(content)
+        if hashPasswords {
+            body = PutSecretRequest(data: Secret(String(decoding: content.bytes, as: UTF8.self)), encoding: .passwords)
+        }
+        let answer = try await client.call(SecretAPI.put, name, body: body)
         let apps = answer.value.versions.first?.usedBy ?? []
         if answer.value.unchanged == true {
             output.note("the secret already has this value: nothing was changed")

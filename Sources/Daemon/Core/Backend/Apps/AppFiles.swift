@@ -102,23 +102,4 @@ extension NodeBackend {
         if let newest, newest != current, try await isContent(data, of: newest) { return nil }
         return isPlan ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await seal.seal(data.base64)
     }
-
-    /// Warns about objects that a rollback to `target` did not restore, and about restored secrets, which may have been rotated.
-    /// - Parameter releases: as they were before the rollback.
-    func rollbackWarnings(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey) async throws
-        -> [Reason]
-    {
-        // Only routes outside the release are reported. They were written after one release and before the next.
-        let next = releases.filter { $0.number > target.number }.compactMap { $0.rollout?.deployIndex }.min()
-        let (present, own, routes) = try await state.read { view in
-            (
-                try view.services(of: key).filter { !$0.removed }.map(\.spec), try view.ownFiles(of: key),
-                try view.webRoutes(to: key).filter {
-                    try $0.version > next ?? .max && view.routeOwners($0.address).isEmpty
-                }
-            )
-        }
-        return RollbackGaps.reasons(wanted: target.services, got: present, own: own, routes: routes.map(\.address))
-            + RollbackGaps.restoredSecrets(from: releases.first?.inForce ?? [], to: present)
-    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import DaemonSupport
 internal import HTTPAPI
 internal import Logs
 package import Model
@@ -101,19 +102,40 @@ extension NodeBackend {
         // Clients print these warnings before the changes of a dry run.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
         try await checkRoutes(restoring: AppSpec(key: key, services: target.services))
+        let change: Change = .rollBackApp(RollBackApp(app: key, release: target.number))
         var result: Written<AppView>
         do {
-            let (index, effect) = try await write(
-                .rollBackApp(RollBackApp(app: key, release: target.number)), idempotencyKey: idempotencyKey)
+            let (index, effect) = try await write(change, idempotencyKey: idempotencyKey)
             result = try await written(key, index, effect)
         } catch var ended as DryRun.Ended {
-            ended.losses = losses
+            let (changes, warnings) = try await preview(change, to: target, among: releases, of: key)
+            ended.rollback = DryRun.RollbackPreview(
+                release: target.number, losses: losses, changes: changes, warnings: warnings)
             throw ended
         }
         result.value.losses = losses
-        let gaps = try await rollbackWarnings(target, among: releases, of: key)
+        let gaps: [Reason] = try await state.read { try RollbackGaps.all(target, among: releases, of: key, in: $0) }
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
         return result
+    }
+
+    /// Applies a rollback in a transaction that is discarded, so that the preview and the rollback cannot differ.
+    private func preview(_ rollback: Change, to target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey)
+        async throws -> (changes: [SpecChange], warnings: [Reason])
+    {
+        let result: Result<([SpecChange], [Reason]), any Error> = await Thread.value { [state = state] in
+            Result {
+                func services(_ view: StateView) throws -> [ServiceSpec] {
+                    try view.services(of: key).filter { !$0.removed }.map(\.deployed)
+                }
+                let (before, (after, warnings)) = try state.preview([rollback], now: Clock.now(), before: services) {
+                    (try services($0), try RollbackGaps.all(target, among: releases, of: key, in: $0))
+                }
+                let changes: [SpecChange] = try SpecChange.ofDeploy(from: before, to: after)
+                return (changes.map(PlannedServices.masked) + RollbackGaps.contents(from: before, to: after), warnings)
+            }
+        }
+        return try result.get()
     }
 
     /// With an operation where something goes on.

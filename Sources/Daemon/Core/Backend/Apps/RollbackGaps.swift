@@ -1,8 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
+internal import Store
 
 /// The parts of a release that a rollback did not restore.
 enum RollbackGaps {
+    /// Warns about objects that a rollback to `target` did not restore, and about restored secrets, which may have been rotated.
+    /// - Parameters:
+    ///   - releases: as they were before the rollback.
+    ///   - view: the state after the rollback.
+    static func all(_ target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey, in view: StateView) throws
+        -> [Reason]
+    {
+        // Only routes outside the release are reported. They were written after one release and before the next.
+        let next: UInt64? = releases.filter { $0.number > target.number }.compactMap { $0.rollout?.deployIndex }.min()
+        let present: [ServiceSpec] = try view.services(of: key).filter { !$0.removed }.map(\.spec)
+        let routes: [WebAddress] = try view.webRoutes(to: key).filter {
+            try $0.version > next ?? .max && view.routeOwners($0.address).isEmpty
+        }.map(\.address)
+        return reasons(wanted: target.services, got: present, own: try view.ownFiles(of: key), routes: routes)
+            + restoredSecrets(from: releases.first?.inForce ?? [], to: present)
+    }
+
+    /// The secrets and configs of which a service gets another version.
+    static func contents(from old: [ServiceSpec], to new: [ServiceSpec]) -> [SpecChange] {
+        let files: [FileKey] = new.flatMap { (service: ServiceSpec) -> [FileKey] in
+            let before: ServiceSpec? = old.first { $0.name == service.name }
+            return service.fileKeys.filter { ![nil, service.version(of: $0)].contains(before?.version(of: $0)) }
+        }
+        return Set(files).sorted().map {
+            SpecChange(service: "-", field: "\($0.kind.rawValue) \($0.name)", from: nil, to: "earlier content")
+        }
+    }
+
     /// - Parameters:
     ///   - own: the files that a rollback restores.
     ///   - routes: those that were added or changed after the release.

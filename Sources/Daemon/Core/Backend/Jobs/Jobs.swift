@@ -44,6 +44,28 @@ extension NodeBackend {
         return view
     }
 
+    /// A job with the image, variables, secrets, volumes and networks of a service, as for a declared schedule.
+    /// - Parameter service: nil for the only one, or the one with the app's name.
+    package func jobSpec(of app: ObjectKey, service: String?) async throws -> JobSpec {
+        let rows: [ServiceRow] = try await state.read { try $0.services(of: app).filter { !$0.removed } }
+        guard !rows.isEmpty else { throw Self.unknownApp(app) }
+        guard let row = WebPlan.service(named: service, of: app.name, rows) else {
+            throw Problem(
+                .badRequest,
+                service.map { "app `\(app)` has no service \(Validation.shown($0))" }
+                    ?? "app `\(app)` has more than one service",
+                hint: "specify one of its services: \(rows.map(\.name).joined(separator: ", "))")
+        }
+        guard row.spec.operatorName == nil else {
+            throw Problem(
+                .conflict, "service `\(row.name)` is a database: a job with its settings would open its data files",
+                hint: "use the settings of a service that connects to the database")
+        }
+        var job: JobSpec = DeclaredSchedule(name: row.name, schedule: "").job(of: row.deployed, in: app.name)
+        job.service.labels[DeclaredSchedule.label] = nil
+        return job
+    }
+
     package static func view(_ row: JobRow, _ state: StateView) throws -> JobView {
         let tasks = row.startedAt == nil ? [] : try state.tasks(app: row.key)
         let wanted = tasks.filter { $0.goal == .run }

@@ -44,9 +44,16 @@ extension NodeBackend {
             guard let row = try view.webRoute(address), row.namespace == namespace else { return [] }
             return [row]
         }.items.first
-        guard let route else {
+        guard var route else {
             throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
         }
+        let others: [DeclaredRoute] = try await state.read { view in
+            try view.webRoutes(namespace: namespace).filter { $0.address.domain == address.domain }
+                .map { DeclaredRoute(address: $0.address.description, spec: $0.spec) }
+        }
+        let warnings: [String] = RouteWarnings.all(
+            of: [DeclaredRoute(address: address.description, spec: route.spec)], among: others)
+        route.warnings = warnings.isEmpty ? nil : warnings
         return route
     }
 

@@ -52,6 +52,12 @@ package enum JobRoutes {
                 return try created(
                     try await backend.runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
             },
+            Route(JobAPI.specOfApp, reads: .linearizable) { request in
+                let index: UInt64 = await backend.appliedIndex()
+                let spec: JobSpec = try await backend.jobSpec(
+                    of: try request.key("app"), service: request.query["service"])
+                return try .json(spec, index: index)
+            },
             Route(JobAPI.get, reads: .linearizable) { request in
                 let index = await backend.appliedIndex()
                 if let model = try InstallationRequest(request, backend).named() {

@@ -21,7 +21,9 @@ package enum SecretRoutes {
             },
             Route(SecretAPI.put, dryRun: .supported) { request in
                 let key = try request.secretKey()
-                let data = try request.json(for: SecretAPI.put).content()
+                let body: PutSecretRequest = try request.json(for: SecretAPI.put)
+                var data: SecretBytes = try body.content()
+                if body.encoding == .passwords { data = try await PasswordHashes.file(of: data) }
                 let written = try await backend.putSecret(key, data)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
