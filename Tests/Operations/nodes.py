@@ -123,6 +123,7 @@ class Node:
         self.flags += ["--listen", f"127.0.0.1:{self.api_port}"] if tls else []
         self.env = {"PATH": os.environ["PATH"], "HOME": str(self.directory), "HIVEMIND_SOCKET": str(self.socket)}
         self.env |= {"NO_COLOR": "1", "SWIFT_BACKTRACE": "enable=no", **(env or {})}
+        self.env |= {name: value for name, value in os.environ.items() if name == "HIVEMIND_PAGE_DIR"}
         self.config.write_text("{}\n")
         atexit.register(self.remove)
 

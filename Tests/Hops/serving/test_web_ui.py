@@ -6,8 +6,10 @@ import os
 import random
 from pathlib import Path
 
-from browser import Browser
 from support import HopsTest, wait_until
+
+# isort: split
+from browser import Browser
 
 HOSTILE = "<img src=x onerror=window.hit=1><script>window.hit=1</script>"
 KEY = "read-key-0123456789"

@@ -7,7 +7,6 @@ Set HIVEMIND_SCREENSHOTS=DIR to save a picture of each view.
 import base64
 import json
 import os
-import sys
 import threading
 from pathlib import Path
 from unittest import mock
@@ -16,8 +15,8 @@ from hubs import ControlPlane, connect
 from model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 from nodes import CHECKOUT, Cluster, NodeTest, eventually
 
-sys.path.append(str(CHECKOUT / "Tests/Hops"))
-from browser import Browser  # noqa: E402
+# isort: split
+from browser import Browser
 
 ACCESSIBILITY_RULES = (CHECKOUT / "Tests/Support/PageRules.swift").read_text().split('#"""')[1].split('"""#')[0]
 MARKUP = "<img src=x onerror=alert(1)>"

@@ -6,11 +6,10 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import time
 from pathlib import Path
 
-from nodes import CHECKOUT, PROGRAMS, NodeTest, eventually, run
+from nodes import PROGRAMS, NodeTest, eventually, run
 from standbys import (
     beats,
     check_stores,
@@ -29,8 +28,8 @@ from standbys import (
     wait_writing,
 )
 
-sys.path.append(str(CHECKOUT / "Tests/Hops"))
-from browser import Browser  # noqa: E402
+# isort: split
+from browser import Browser
 
 MIB = 1 << 20
 LEASE = 15

@@ -39,4 +39,4 @@ export function early(path) {
 }
 
 // Who is not logged in is asked for a token, and gets no lists.
-begin('/v1/whoami').then(answer => { if (answer.ok) Object.values(lists).forEach(begin); }, () => {});
+begin('/v1/whoami?endpoints=true').then(answer => { if (answer.ok) Object.values(lists).forEach(begin); }, () => {});

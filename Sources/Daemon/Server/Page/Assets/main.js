@@ -14,7 +14,7 @@ import { libraryList, libraryView } from './library.js';
 import { modelList, modelView } from './models.js';
 import { nodeList, nodeView } from './nodes.js';
 import { logPage, overview } from './overview.js';
-import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tell, waiting } from './parts.js';
+import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell, waiting } from './parts.js';
 import { network, volumeList, volumeView } from './places.js';
 import { registryList } from './registries.js';
 import { routeList, routeView } from './routes.js';
@@ -44,6 +44,8 @@ function onDemand(file, name, wrap = body => body) {
 
 const main = document.getElementById('main'), side = document.getElementById('side'), over = document.getElementById('over'), nav = document.getElementById('nav');
 
+const modelTabs = here => tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library');
+
 /** The list behind, and what is open of it. */
 const views = {
   '': { nav: 'overview', title: 'Overview', list: overview },
@@ -52,6 +54,10 @@ const views = {
   logs: { nav: 'overview', title: 'Logs', list: logPage },
   apps: { title: 'Apps', list: appList, detail: appView, size: 2 },
   compose: { nav: 'apps', title: 'Compose file', list: composePage },
+  new: { nav: 'apps', title: 'New app', list: onDemand('./deploy.js', 'newAppPage') },
+  templates: { title: 'Templates', list: onDemand('./templates.js', 'templatePage') },
+  databases: { title: 'Databases', list: onDemand('./databases.js', 'databaseList'), detail: onDemand('./databases.js', 'databaseView', inDrawer), size: 2 },
+  cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('./cluster.js', 'clusterPage') },
   helm: { nav: 'apps', title: 'Helm releases', list: onDemand('./helm.js', 'releaseList'), detail: onDemand('./helm.js', 'releaseView', inDrawer), size: 2 },
   jobs: { title: 'Jobs', list: jobList, detail: jobView, size: 2 },
   schedules: { nav: 'jobs', title: 'Schedules', list: cronList, detail: cronView, size: 2 },
@@ -61,9 +67,9 @@ const views = {
   resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
   risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
   images: { title: 'Images', list: imageList },
-  models: { title: 'Models', list: modelList, detail: modelView, size: 2 },
-  weights: { title: 'Weights', list: weightsList, detail: weightsView, size: 2 },
-  library: { title: 'Library', list: libraryList, detail: libraryView, size: 1 },
+  models: { title: 'Models', list: () => [modelTabs('models'), modelList()], detail: modelView, size: 2 },
+  weights: { nav: 'models', title: 'Weights', list: () => [modelTabs('weights'), weightsList()], detail: weightsView, size: 2 },
+  library: { nav: 'models', title: 'Library', list: () => [modelTabs('library'), libraryList()], detail: libraryView, size: 1 },
   registries: { nav: 'images', title: 'Registries', list: registryList },
   scans: { nav: 'images', title: 'Scans', list: onDemand('./scans.js', 'scanList') },
   network: { title: 'Network', list: network },
@@ -113,13 +119,13 @@ function drawer(view, here) {
     return null;
   }
   const key = `${here.name}/${here.rest.slice(0, view.size).join('/')}`;
-  const { title, label, head, tools, tabs, body, isFull } = view.detail(...here.rest);
+  const { title, label, head, tools, tabs: bar, body, isFull } = view.detail(...here.rest);
   if (opened !== key) {
     if (!opened) back = [document.body, main].includes(document.activeElement) ? null : document.activeElement;
     opened = key;
   }
   return h('aside', { key, 'aria-label': label ?? title, 'data-test': 'drawer', class: isFull ? 'full' : '' }, h('header', h('div.title', h('h2', { tabindex: '-1', made: node => node.focus({ preventScroll: true }) }, title), head),
-    h('div.tools', tools), button('Close', { icon: 'close', bare: true, kind: 'quiet', 'data-test': 'close', onclick: leave })), tabs, h('div.content', { key: here.rest[view.size] ?? '', ...(tabs ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
+    h('div.tools', tools), button('Close', { icon: 'close', bare: true, kind: 'quiet', 'data-test': 'close', onclick: leave })), bar, h('div.content', { key: here.rest[view.size] ?? '', ...(bar ? { role: 'tabpanel', 'aria-label': label ?? title } : {}) }, body));
 }
 
 function leave() {

@@ -27,7 +27,7 @@ export const overtaken = name => new Error(`Cannot undo: \`${name}\` has been ch
 
 export const button = (label, { icon: name, kind = '', busy, bare, ...rest } = {}) => {
   const isBusy = busy !== undefined && pending.has(busy);
-  return h('button', { type: 'button', class: kind, disabled: isBusy, 'aria-busy': isBusy, ...(bare ? { 'aria-label': label, title: label } : {}), ...rest },
+  return h('button', { type: 'button', class: kind, disabled: isBusy, 'aria-busy': isBusy && 'true', ...(bare ? { 'aria-label': label, title: label } : {}), ...rest },
     name && icon(name), !bare && h('span', label));
 };
 
@@ -157,8 +157,11 @@ let question = null;
 export function open(asked) {
   question = { form: {}, id: number += 1, back: focused(), ...asked };
   draw();
+  return question.id;
 }
-export function close() {
+/** With the id that `open` returned, it closes only that dialog. */
+export function close(id) {
+  if (typeof id === 'number' && question?.id !== id) return;
   const back = question?.back;
   question = null;
   draw();
@@ -204,7 +207,7 @@ export function questions() {
     h('header', h('h2', { id: 'question' }, title), button('Close', { icon: 'close', bare: true, kind: 'quiet', onclick: close })),
     h('div.body', result ? result() : body(form), refused(error)),
     h('footer', !result && button('Cancel', { onclick: close }), tools?.(),
-      (result || question.submit) && h('button', { type: 'submit', class: kind, disabled: isBusy || !isReady, 'aria-busy': Boolean(isBusy), 'data-test': 'confirm' }, result ? 'Done' : action))));
+      (result || question.submit) && h('button', { type: 'submit', class: kind, disabled: !isReady, 'aria-busy': isBusy && 'true', 'data-test': 'confirm' }, result ? 'Done' : typeof action === 'function' ? action() : action))));
 }
 
 /** For what cannot be had back: its name is to be typed. */

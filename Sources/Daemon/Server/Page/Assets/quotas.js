@@ -1,41 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
-// How much each namespace may have, and what of it is taken.
-import { ask, at, get, refuseKnown } from './api.js';
+// The resource limits of each namespace, and their usage.
+import { action, coresText, flags, sizeText } from './action.js';
 import { h } from './dom.js';
-import { askFirst, button, empty, field, input, open, refused, small, waiting } from './parts.js';
-import { may, need, renew } from './state.js';
+import { section } from './views.js';
 import { bytes, cores, count } from './words.js';
 
-const GIB = 1 << 30;
-const parts = [['cpu_millis', 'CPU (cores)', 1000, cores], ['memory_bytes', 'Memory (GiB)', GIB, bytes], ['apps', 'Apps', 1, count], ['tasks', 'Replicas', 1, count], ['volumes', 'Volumes', 1, count]];
+const limits = [['cpu_millis', 'CPU', cores], ['memory_bytes', 'Memory', bytes], ['apps', 'Apps', count], ['tasks', 'Replicas', count], ['volumes', 'Volumes', count]];
+const limitFields = Object.fromEntries(limits.map(([name, label]) => [name, { label, placeholder: 'no limit' }]));
 
-const change = quota => open({
-  title: quota ? `Quota of ${quota.namespace}` : 'New quota', test: 'quota-form', ready: form => form.namespace.trim(),
-  form: { namespace: quota?.namespace ?? '', ...Object.fromEntries(parts.map(([name, , size]) => [name, quota?.limits?.[name] === undefined ? '' : String(+(quota.limits[name] / size).toFixed(3))])) },
-  body: form => [!quota && field('Namespace', input(form, 'namespace', { autofocus: true, placeholder: 'shop', 'data-test': 'namespace' })),
-    h('div.fields', parts.map(([name, label]) => field(label, input(form, name, { inputmode: 'decimal', placeholder: 'no limit', 'data-test': name })))), h('p.dim', 'Running apps are not affected. With a CPU or memory limit, apps must specify their reservations.')],
-  submit: async form => {
-    const limits = { ...quota?.limits };
-    for (const [name, label, size] of parts) {
-      const text = form[name].trim(), value = Number(text);
-      delete limits[name];
-      if (!text) continue;
-      if (!(value >= 0)) throw new Error(`${label} must be a number, or empty for no limit.`);
-      limits[name] = Math.round(value * size);
-    }
-    const namespace = form.namespace.trim();
-    // It answers for a namespace without a quota, too.
-    if (!quota) await refuseKnown('quota for', namespace, async () => (await get(at('quotas', namespace))).limits, 'Edit the existing quota.');
-    await ask('PUT', at('quotas', namespace), { body: limits });
-    renew('quotas');
-  },
+const quotaForm = {
+  endpoint: 'PUT /v1/quotas/{name}', formTest: 'quota-form', renew: '/v1/quotas',
+  text: 'Running apps are not affected. With a CPU or memory limit, apps must specify their reservations.',
+  command: values => ['quota', 'set', values.name,
+    flags({ cpus: coresText(values.cpu_millis), memory: sizeText(values.memory_bytes), apps: values.apps, tasks: values.tasks, volumes: values.volumes })],
+};
+
+const newQuota = action({ ...quotaForm, label: 'New quota', icon: 'plus', kind: 'primary', test: 'new-quota', creates: true,
+  fields: { name: { label: 'Namespace', pick: 'namespace', test: 'namespace' }, ...limitFields } });
+
+const editQuota = action({ ...quotaForm, label: 'Edit', title: quota => `Quota of ${quota.namespace}`, test: 'edit-quota', fields: limitFields,
+  edits: quota => `/v1/quotas/${quota.namespace}`, values: (quota, current) => ({ name: quota.namespace, ...current?.limits }) });
+
+const deleteQuota = action({
+  label: 'Delete', title: quota => `Delete the quota of ${quota.namespace}?`, test: 'delete-quota', endpoint: 'DELETE /v1/quotas/{name}', renew: '/v1/quotas',
+  when: quota => quota.limits, path: (_, quota) => ({ name: quota.namespace }), command: (_, quota) => ['quota', 'delete', quota.namespace],
+  loses: 'The limits are deleted. Only the capacity of the nodes will limit the namespace\'s apps.',
 });
 
-export function quotas() {
-  const found = need('quotas', () => get('/v1/quotas'), { every: 15_000, isLive: true });
-  return [h('header.split', h('p.dim', 'A quota limits the resources that a namespace can use.'), may('admin') && button('New quota', { icon: 'plus', kind: 'primary', 'data-test': 'new-quota', onclick: () => change() })),
-    refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Namespace', ...parts.map(([, label]) => label.split(',')[0]), ''], found.value.items.map(quota => ({ key: quota.namespace, cells: [h('b', quota.namespace),
-      ...parts.map(([name, , , say]) => { const limit = quota.limits?.[name]; return h('span', { class: limit !== undefined && quota.used[name] >= limit ? 'short-of' : '' }, `${say(quota.used[name])}${limit === undefined ? '' : ` of ${say(limit)}`}`); }),
-      may('admin') && h('span.tools', button('Edit', { kind: 'quiet', onclick: () => change(quota) }), quota.limits && button('Delete', { kind: 'quiet', onclick: () => askFirst({ title: `Delete the quota of ${quota.namespace}?`, action: 'Delete', kind: 'danger', text: 'The namespace\'s apps will be limited only by the capacity of the nodes.', run: async () => { await ask('DELETE', at('quotas', quota.namespace)); renew('quotas'); } }) }))] })), { label: 'Quotas' })
-      : empty('No quotas.'))];
+function usage(quota, name, format) {
+  const limit = quota.limits?.[name], used = quota.used[name];
+  return h('span', { class: used >= limit ? 'short-of' : '' }, format(used), limit !== undefined && ` of ${format(limit)}`);
 }
+
+export const quotas = () => section({
+  label: 'Quotas', text: 'A quota limits the resources that a namespace can use.', path: '/v1/quotas', key: quota => quota.namespace,
+  actions: [newQuota], rowActions: [editQuota, deleteQuota],
+  columns: [['Namespace', quota => h('b', quota.namespace)], ...limits.map(([name, label, format]) => [label, quota => usage(quota, name, format)])],
+});

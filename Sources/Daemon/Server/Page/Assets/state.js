@@ -18,6 +18,9 @@ export const may = role => roles.indexOf(known.me?.role) >= roles.indexOf(role);
 /** For what is in no namespace, as nodes and images are: a token that is bound to one is refused it. */
 export const mayAll = role => may(role) && !known.me.namespace;
 
+/** Whether the caller may use an endpoint, such as `PUT /v1/quotas/{name}`. */
+export const can = endpoint => known.me?.endpoints?.includes(endpoint) ?? may('operator');
+
 export const keyOf = object => (object.namespace ? `${object.namespace}/${object.name}` : object.name);
 
 const shelves = {
@@ -257,7 +260,7 @@ function stop() {
 
 export async function begin() {
   try {
-    known.me = await get('/v1/whoami');
+    known.me = await get('/v1/whoami', { endpoints: true });
     stop();
     position = undefined;
     run();

@@ -8,8 +8,7 @@ import os
 import select
 import signal
 import subprocess
-
-from support import wait_until
+import time
 
 OPTIONS = [
     *("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run"),
@@ -80,7 +79,7 @@ class Browser:
         self.call("Page.navigate", url=url)
 
     def run(self, script):
-        result = self.call("Runtime.evaluate", expression=script, returnByValue=True)
+        result = self.call("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         assert "exceptionDetails" not in result, f"{script}: {result}"
         return result["result"].get("value")
 
@@ -93,7 +92,10 @@ class Browser:
 
     def wait_for(self, heading):
         """Waits until the page with this heading has loaded all its parts, and returns its text."""
-        wait_until(lambda: self.texts("h1") == [heading] and not self.texts("[aria-busy]"), f"`{heading}` appears", 120)
+        deadline = time.monotonic() + 120
+        while self.texts("h1") != [heading] or self.texts("[aria-busy]"):
+            assert time.monotonic() < deadline, f"timed out waiting until `{heading}` appears"
+            time.sleep(0.05)
         return self.texts("main")[0]
 
     def screenshot(self, path):
