@@ -5,7 +5,7 @@ import { commandText } from './command.js';
 import { draw, h } from './dom.js';
 import { fieldsView, focusForm } from './form.js';
 import { attempt, button, close, copyable, note, open, refused, tell, waiting } from './parts.js';
-import { draftOfAll, fieldsOf, operation, readAll } from './schema.js';
+import { draftOfAll, fieldsOf, operation, readAll, valueAt } from './schema.js';
 import { can, renew } from './state.js';
 import { prose } from './words.js';
 
@@ -26,6 +26,7 @@ let forms = 0;
  * @param {object} description
  * - `label`, `icon`, `kind`, `test`: the button. `title`, `submit`, `wide`, `formTest`: the dialog.
  * - `endpoint`: such as `PUT /v1/quotas/{name}`. `also` lists other endpoints that `run` writes to. The caller must be allowed all of them.
+ *   `sometimes` lists endpoints that `run` needs only for some inputs.
  * - `when(subject)`: whether the action applies.
  * - `fields`: by property of the body (`a.b` for a nested one) or by parameter; may be a function of the subject and `current`. A field is a
  *   label, or has `label`, `hint`, `placeholder`, `value`, `required`, `advanced`, `short`, `mono`, `test`, `when(values, subject)`,
@@ -43,7 +44,8 @@ let forms = 0;
  *   and path parameters and the namespace fall back to the subject's.
  * - `run(values, subject, request, current)`: replaces the single request. `request({ endpoint, path, query, body, headers, stream })` sends one.
  *   An error with a `field` appears at that field.
- * - `preview(reply, values, subject)`: draws the reply of a dry run, which the user then applies.
+ * - `preview(reply, values, subject)`: draws the reply of a dry run, which the user then applies; `run` then finds it in `request.plan`.
+ *   Without fields, the dry run starts when the dialog opens.
  * - `done(reply, values, subject)`: may return a message. `result(reply, values, subject)` draws a reply that the user must read.
  * - `renew`: the key prefixes of `need` that the action outdates.
  * - `command(values, subject, current)`: the words after `hivemind`. `example` has the `subject` and `values` with which a test parses it.
@@ -76,6 +78,8 @@ export function action(description) {
       }
       return inlineView(inlined.get(key), reset);
     },
+    /** Returns the reply and throws a refusal, for a query that uses POST. */
+    call: async (subject, preset) => perform(await load(newForm(description, subject, preset))),
     /** A form with its fields loaded, but not shown. */
     load: (subject, preset, current) => load(newForm(description, subject, preset), current),
   };
@@ -112,7 +116,7 @@ function bodyOf({ description, values, subject, current, operation: { body, quer
 
 async function request(form, isDryRun, options = {}) {
   const { description, values, subject, current } = form, { endpoint = description.endpoint } = options, isMain = endpoint === description.endpoint;
-  if (!isMain && !description.also?.includes(endpoint)) throw new Error(`The action does not declare \`${endpoint}\`.`);
+  if (!isMain && ![description.also, description.sometimes].flat().includes(endpoint)) throw new Error(`The action does not declare \`${endpoint}\`.`);
   const [method] = endpoint.split(' '), target = await operation(endpoint);
   const condition = form.etag ? { 'If-Match': form.etag } : valueOf(description.creates, subject) || form.isAbsent ? { 'If-None-Match': '*' } : {};
   const answer = await send(method, pathOf(form, endpoint, options.path), {
@@ -125,7 +129,7 @@ async function request(form, isDryRun, options = {}) {
 }
 
 function perform(form, isDryRun = false) {
-  const { description: { run }, values, subject, current } = form, ask = Object.assign(options => request(form, isDryRun, options), { isDryRun });
+  const { description: { run }, values, subject, current } = form, ask = Object.assign(options => request(form, isDryRun, options), { isDryRun, plan: form.plan?.reply });
   return run ? run(values, subject, ask, current) : ask();
 }
 
@@ -172,7 +176,15 @@ function readForm(form) {
   return context.errors;
 }
 
-const differs = (field, a, b) => JSON.stringify(field.key.split('.').reduce((part, name) => part?.[name], a)) !== JSON.stringify(field.key.split('.').reduce((part, name) => part?.[name], b));
+const differs = (field, a, b) => JSON.stringify(valueAt(a, field.key)) !== JSON.stringify(valueAt(b, field.key));
+
+/** Merges a map by name, so that two people can change different environment variables. */
+function mergeRows(form, { key }, rows, before, mine) {
+  const theirs = valueAt(form.initialValues, key) ?? {}, isChanged = (map, name) => JSON.stringify(map[name]) !== JSON.stringify(before[name]);
+  const both = Object.keys({ ...before, ...mine }).filter(name => isChanged(mine, name) && isChanged(theirs, name));
+  form.draft.parts[key] = [...form.draft.parts[key].filter(row => !isChanged(mine, row.name)), ...rows.filter(row => isChanged(mine, row.name.trim()))];
+  if (both.length) form.errors.set(key, `Someone else changed \`${both.join('`, `')}\` too. Saving replaces their change.`);
+}
 
 /** After a conflict: loads the current object, keeps the fields that the user changed, and marks those that both changed. */
 async function merge(form) {
@@ -180,6 +192,10 @@ async function merge(form) {
   Object.assign(form, { error: null, isConflict: false, plan: null });
   await prepare(form);
   for (const field of fields.filter(one => differs(one, values, initialValues))) {
+    if (field.widget === 'map') {
+      mergeRows(form, field, draft.parts[field.key], valueAt(initialValues, field.key) ?? {}, valueAt(values, field.key) ?? {});
+      continue;
+    }
     const theirs = form.draft.parts[field.key], isPlain = typeof theirs === 'string' && theirs.length < 80 && field.widget !== 'secret' && !field.secret;
     if (differs(field, form.initialValues, initialValues)) form.errors.set(field.key, `Someone else changed this too${isPlain ? `, to \`${theirs}\`` : ''}. Saving replaces their change.`);
     form.draft.parts[field.key] = draft.parts[field.key];
@@ -241,8 +257,9 @@ function commandView(form) {
     text ? copyable(text, 'command') : h('p.dim', 'Complete the form to see the command.'));
 }
 
-const isReady = form => Boolean(form.fields) && (valueOf(form.description.confirm, form.subject) ?? form.typed) === form.typed.trim();
-const submitLabel = ({ description: { preview, submit: label, label: name, fields }, subject, plan }) => (preview && !plan ? 'Review' : valueOf(label ?? (fields && !preview ? 'Save' : preview ? 'Apply' : name), subject));
+const previewsAtOnce = form => form.description.preview && form.fields?.length === 0;
+const isReady = form => Boolean(form.fields) && !(previewsAtOnce(form) && !form.plan && !form.error) && (valueOf(form.description.confirm, form.subject) ?? form.typed) === form.typed.trim();
+const submitLabel = ({ description: { preview, submit: label, label: name, fields }, subject, plan }) => (preview && fields && !plan ? 'Review' : valueOf(label ?? (fields && !preview ? 'Save' : preview ? 'Apply' : name), subject));
 
 function formView(form) {
   const { description, subject, plan } = form;
@@ -262,7 +279,7 @@ function formView(form) {
     description.command && commandView(form));
 }
 
-const backButton = form => form.plan && button('Back', { 'data-test': 'back', onclick: () => { form.plan = null; draw(); focusForm(form); } });
+const backButton = form => form.plan && !previewsAtOnce(form) && button('Back', { 'data-test': 'back', onclick: () => { form.plan = null; draw(); focusForm(form); } });
 
 function openDialog(form) {
   const { description, subject } = form, { label, title = label, loses, confirm, fields, rest, test, result } = description;
@@ -277,7 +294,7 @@ function openDialog(form) {
       finish(form, outcome.reply);
       return result && (() => result(outcome.reply, form.values, subject));
     } });
-  prepare(form).then(() => focusForm(form));
+  prepare(form).then(() => previewsAtOnce(form) && submit(form)).then(() => focusForm(form));
 }
 
 function inlineView(form, reset) {
@@ -295,5 +312,5 @@ function inlineView(form, reset) {
     finish(form, done.reply);
   };
   return h('form.form', { key: `form-${form.id}`, novalidate: true, onsubmit, 'data-test': description.formTest ?? `${description.test}-form`, made: node => { form.node = node; } }, formView(form),
-    h('footer.tools', backButton(form), h('button.primary', { type: 'submit', disabled: !isReady(form), 'aria-busy': form.isBusy && 'true', 'data-test': description.test ?? 'confirm' }, submitLabel(form))));
+    h('footer.tools', backButton(form), h('button.primary', { type: 'submit', disabled: !isReady(form), 'aria-busy': form.isBusy && 'true', 'data-test': description.preview ? (form.plan ? 'apply' : 'review') : description.test ?? 'confirm' }, submitLabel(form))));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Draws the fields that schema.js describes.
 import { get } from './api.js';
-import { draw, h } from './dom.js';
+import { draw, h, hides } from './dom.js';
 import { button, copy } from './parts.js';
 import { draftOf, rowOf } from './schema.js';
 import { all, known, need } from './state.js';
@@ -89,17 +89,27 @@ function rows(field, drafts, set, form, path) {
     set([...drafts, rowOf(field)]);
     focusLater(() => [...group.querySelectorAll(':scope > .entry')].at(-1)?.querySelector('input, select, textarea, button'));
   };
+  // The lines of a .env file become one row each.
+  const paste = row => event => {
+    const lines = [...event.clipboardData.getData('text').matchAll(/^[ \t]*(?:export +)?([A-Za-z_][\w.-]*)=(.*)$/gm)];
+    if (!lines.length) return;
+    event.preventDefault();
+    set([...drafts.filter(other => (other !== row || row.name) && !lines.some(([, key]) => key === other.name)),
+      ...lines.map(([, key, value]) => rowOf(field, value.replace(/^(["'])(.*)\1$/, '$2'), key))]);
+  };
+  const marked = isMap ? drafts.map(row => `${row.name}=${row.draft ?? ''}`).filter(hides) : [];
   return [drafts.map((row, at) => {
     const change = part => set(drafts.map(other => (other === row ? Object.assign(row, part) : other))), label = `${field.label} ${at + 1}`;
     return h('div.entry', { key: row.id, class: element.widget === 'object' ? 'boxed' : '' },
-      isMap && textInput(row.name, text => change({ name: text }), { 'aria-label': `${label}: name`, placeholder: field.keyLabel ?? 'Name', class: 'mono', 'data-test': `${name}.${at}.key` }),
+      isMap && textInput(row.name, text => change({ name: text }), { 'aria-label': `${label}: name`, placeholder: field.keyLabel ?? 'Name', class: 'mono', 'data-test': `${name}.${at}.key`, onpaste: paste(row) }),
       element.widget === 'object' ? h('div.form', { role: 'group', 'aria-label': label }, fieldsView(element.parts, row.draft, form, `${path}.${at}.`))
         : fieldView(element, row.draft, draft => change({ draft }), form, `${path}.${at}`, { 'aria-label': label, 'data-test': `${name}.${at}`, ...isMap && { placeholder: element.placeholder ?? 'Value' } }),
       button(`Remove ${label}`, { icon: 'close', bare: true, kind: 'quiet', 'data-test': `${name}.${at}-remove`, onclick: event => {
         event.currentTarget.closest('fieldset').querySelector(':scope > button').focus();
         set(drafts.filter(other => other !== row));
       } }));
-  }), button(field.add ?? 'Add', { icon: 'plus', 'data-test': `${name}-add`, onclick: add })];
+  }), marked.map(text => h('small.marks', { 'data-test': 'marks' }, 'With hidden characters shown: ', h('code', text))),
+  button(field.add ?? 'Add', { icon: 'plus', 'data-test': `${name}-add`, onclick: add })];
 }
 
 function group(field, draft, set, form, path) {

@@ -135,7 +135,7 @@ export function fieldsOf(schema = {}, declared, rest, parameters = {}) {
 // A draft holds what a user has typed into a field, whether it is valid or not.
 
 const isNothing = value => value === undefined || value === null;
-const valueAt = (object, key) => key.split('.').reduce((part, name) => part?.[name], object);
+export const valueAt = (object, key) => key.split('.').reduce((part, name) => part?.[name], object);
 
 function withValue(object, [name, ...rest], value) {
   const { [name]: old, ...others } = object ?? {}, inner = rest.length ? withValue(old, rest, value) : value;
