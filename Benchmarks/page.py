@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the web page and the history behind it, each on a node of its own. Started by `Benchmarks/run`.
 
-  page      loading and scrolling in Chromium, with APPS apps (1,000)
+  page      loading and scrolling in Chromium, with APPS apps (2,000)
   pages     what PAGES open pages (500) cost the daemon over SECONDS_WATCHED (60)
   metrics   what the history of TASKS containers (200) costs in processor time and on the disk, over as long
 """
@@ -20,7 +20,7 @@ import urllib.parse
 
 from measuring import DIRECTORY, IMAGE, ROUNDS, begin_table, eventually, row, single_node
 
-APPS = int(os.environ.get("APPS", "1000"))
+APPS = int(os.environ.get("APPS", "2000"))
 PAGES, TASKS = int(os.environ.get("PAGES", "500")), int(os.environ.get("TASKS", "200"))
 SECONDS = int(os.environ.get("SECONDS_WATCHED", "60"))
 # A node measures at whole tens of seconds of the wall clock.
@@ -102,7 +102,7 @@ class OpenPage:
         fields = await self.get(self.link.path)
         cookie, proof = fields["set-cookie"].partition(";")[0], fields["location"].partition("#login=")[2]
         self.login = f"Cookie: {cookie}\r\nX-Hivemind-Page: {proof}\r\n"
-        await self.get("/v1/whoami")
+        await self.get("/v1/whoami?endpoints=true")
         kinds = ["apps", "tasks", "nodes", "volumes", "jobs?installations=true", "crons"]
         lists = [await self.get(f"/v1/{kind}") for kind in kinds]
         position = min(int(fields["hivemind-index"]) for fields in lists)
@@ -212,7 +212,7 @@ def loads(browser, url, what):
     warm = [browser.reload() for _ in range(ROUNDS)]
     for key, unit, name, aim in [
         ("first", "ms", "first paint", "< 300"), ("content", "ms", "first contentful paint", "< 300"),
-        ("shown", "ms", "its data stands there", ""), ("early", "", "requests before the first contentful paint", ""),
+        ("shown", "ms", "its data stands there", "< 1000"), ("early", "", "requests before the first contentful paint", ""),
         ("requests", "", "requests until its data stands there", ""), ("bytes", "KB", "sent for it", "")]:
         row(f"{what}: {name}", unit, [load[key] / (1000 if key == "bytes" else 1) for load in warm], aim=aim)
 

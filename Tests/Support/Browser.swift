@@ -70,7 +70,8 @@ public actor Browser {
     public func click(_ mark: String) async throws {
         try await eventually("`\(mark)` can be clicked") {
             try await run(
-                "(e => e && !e.disabled ? (e.click(), true) : false)(document.querySelector('[data-test=\"\(mark)\"]'))"
+                "(e => e && !e.disabled && e.ariaBusy !== 'true' ? (e.click(), true) : false)"
+                    + "(document.querySelector('[data-test=\"\(mark)\"]'))"
             )
             .bool == true
         }

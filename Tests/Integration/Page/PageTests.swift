@@ -122,7 +122,7 @@ extension BlackBox {
                 try await browser.fill("apps", "5")
                 try await browser.click("confirm")
                 if isKnown {
-                    try await shows("quota-form", "A quota for shop already exists")
+                    try await shows("quota-form", "This name is already in use")
                 } else {
                     try await eventually("it is kept") {
                         try await browser.run("document.querySelector('dialog') === null").bool == true

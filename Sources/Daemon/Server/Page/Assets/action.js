@@ -48,11 +48,14 @@ let forms = 0;
  *   Without fields, the dry run starts when the dialog opens.
  * - `done(reply, values, subject)`: may return a message. `result(reply, values, subject)` draws a reply that the user must read.
  * - `renew`: the key prefixes of `need` that the action outdates.
- * - `command(values, subject, current)`: the words after `hivemind`. `example` has the `subject` and `values` with which a test parses it.
+ * - `command(values, subject, current)`: the words after `hivemind`. `example` has the `subject`, `values` and `current` with which a test parses it.
+ *   `noCommand` says why there is none.
  */
 export function action(description) {
   const { endpoint, also = [], fields, rest, loses, text, view, preview, result } = description;
   const asks = Boolean(fields || rest || loses || text || view || preview || result), inlined = new Map();
+  // The schemas are large, so they are loaded only when a user approaches a button. The form reports a failure.
+  const prefetch = () => { operation(endpoint).catch(() => {}); };
   const self = {
     description,
     allowed: subject => [endpoint, ...also].every(can) && (!description.when || Boolean(description.when(subject))),
@@ -62,12 +65,16 @@ export function action(description) {
     run: (subject, preset) => attempt(busyKey(description, subject), async () => {
       const form = newForm(description, subject, preset);
       await load(form);
-      finish(form, await perform(form));
+      finish(form, await perform(form), true);
     }),
     /** Null if the action is not allowed. */
     button: (subject, { label = description.label, preset, ...props } = {}) => (self.allowed(subject) ? button(valueOf(label, subject), {
       icon: description.icon, kind: description.kind, 'data-test': description.test, 'data-endpoint': endpoint, busy: busyKey(description, subject),
-      onclick: () => self.open(subject, preset), ...props }) : null),
+      'aria-haspopup': asks && 'dialog', onpointerenter: prefetch, onfocus: prefetch, onclick: () => self.open(subject, preset),
+      oncontextmenu: asks || !description.command ? undefined : event => {
+        event.preventDefault();
+        attempt('command', async () => showCommand(await self.load(subject, preset)));
+      }, ...props }) : null),
     /** The form as part of a page. It keeps its input while it is on the page. */
     inline(subject, preset) {
       if (!self.allowed(subject)) return null;
@@ -133,10 +140,12 @@ function perform(form, isDryRun = false) {
   return run ? run(values, subject, ask, current) : ask();
 }
 
-function finish({ description, values, subject }, reply) {
+/** An action that ran without a form offers its command in the message. */
+function finish(form, reply, offersCommand) {
+  const { description, values, subject } = form, onCommand = offersCommand && description.command && (() => showCommand(form));
   for (const prefix of [description.renew ?? []].flat()) renew(prefix);
-  const message = valueOf(description.done, reply, values, subject);
-  if (typeof message === 'string' || message?.text) tell(message);
+  const message = valueOf(description.done ?? (onCommand && 'Done.'), reply, values, subject);
+  if (typeof message === 'string' || message?.text) tell(message, { onCommand });
 }
 
 /** The object as it is now, with its tag. An object without a GET of its own is found by name in its list. */
@@ -246,9 +255,12 @@ async function submit(form) {
 
 /** The shell command for the form's present values. */
 export function commandOf(form) {
+  readForm(form);
   const words = form.description.command(form.values, form.subject, form.current);
   return words && commandText(words, form.secrets);
 }
+
+const showCommand = form => open({ title: 'Equivalent command', test: 'command-view', body: () => copyable(commandOf(form), 'command') });
 
 function commandView(form) {
   // A command may read values that are still missing.

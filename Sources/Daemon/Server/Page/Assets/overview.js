@@ -2,15 +2,15 @@
 // How everything is, in one sentence and at one look.
 import { alertItems, isOpenAlert, overviewTabs, subject } from './alerts.js';
 import { timeline } from './app.js';
-import { appLink, deploy } from './apps.js';
+import { appLink } from './apps.js';
 import { h } from './dom.js';
 import { jobLink } from './jobs.js';
 import { hubCache } from './library.js';
 import { allLogs } from './logs.js';
 import { modelLink, modelState, served } from './models.js';
 import { load, nodeLink } from './nodes.js';
-import { button, empty, note, waiting } from './parts.js';
-import { all, isRead, keyOf, known, may, one, tasks } from './state.js';
+import { button, note, waiting } from './parts.js';
+import { all, can, isRead, keyOf, known, one, tasks } from './state.js';
 import { ago, appState, count, dot, expected, needsLook, nodeState, plural, prose, taskState } from './words.js';
 
 const names = list => {
@@ -91,13 +91,16 @@ function lately() {
   return h('section.lately', { 'aria-label': 'Recent events' }, h('h2', 'Recent events'), known.timeline ? known.timeline.length ? timeline(known.timeline) : h('p.dim', 'No events yet.') : waiting());
 }
 
+const welcome = () => can('PUT /v1/apps/{name}') && h('section.welcome', h('h2', 'Deploy your first app'),
+  h('p.dim', 'Start from a git repository, a Compose file, an image or a template.'),
+  button('New app', { kind: 'primary', icon: 'plus', 'data-test': 'first-app', onclick: () => { location.hash = '#/new'; } }));
+
 export const logPage = () => [overviewTabs('logs'), h('h1.unseen', 'Logs'), allLogs()];
 
 export function overview() {
   if (!isRead('app') || !isRead('node')) return waiting();
   const [tone, text] = sentence();
-  return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), tiles(),
-    all('app').length === 0 && may('operator') && empty('Deploy your first app from an image or a Compose file.', h('div.tools', button('Deploy an app', { kind: 'primary', icon: 'plus', onclick: deploy }), button('Compose file', { onclick: () => { location.hash = '#/compose'; } }))),
+  return [overviewTabs('overview'), h('div.page.overview', h('h1.health', { 'data-test': 'health' }, dot(tone), h('span', text)), all('app').length === 0 && welcome(), tiles(),
     h('div.two', h('div', alerts(), map()), lately()),
     known.status?.obstacles?.length > 0 && known.status.obstacles.map(reason => note('warn', h('p', prose(reason.message)), reason.hint && h('p.dim', prose(reason.hint)))))];
 }

@@ -47,8 +47,8 @@ export const giveBack = to => requestAnimationFrame(() => {
 let messages = [], number = 0;
 
 /** @param {string|{text: string, action: string, run: Function}} what */
-export function tell(what, { tone = 'good', hint } = {}) {
-  const message = { id: number += 1, tone, hint, ...(typeof what === 'string' ? { text: what } : what) };
+export function tell(what, { tone = 'good', hint, onCommand } = {}) {
+  const message = { id: number += 1, tone, hint, onCommand, ...(typeof what === 'string' ? { text: what } : what) };
   messages = [...messages.filter(other => other.text !== message.text).slice(-2), message];
   const leave = () => {
     messages = messages.filter(other => other !== message);
@@ -69,6 +69,7 @@ function drawMessages() {
     h('i.dot', { class: message.tone, 'aria-hidden': 'true' }),
     h('p', prose(message.text), message.hint && h('small', prose(message.hint))),
     message.action && button(message.action, { 'data-test': 'undo', onclick: () => { message.leave(); message.run(); } }),
+    message.onCommand && button('Show the command', { icon: 'shell', bare: true, kind: 'quiet', 'data-test': 'toast-command', onclick: () => { message.leave(); message.onCommand(); } }),
     button('Close', { icon: 'close', bare: true, kind: 'quiet', onclick: message.leave }))));
 }
 
@@ -99,6 +100,9 @@ export function save(blob, name) {
 /** Something to be copied as it is. */
 export const copyable = (text, test) => h('div.copyable', h('code', { 'data-test': test }, text),
   button('Copy', { icon: 'copy', kind: 'quiet', bare: true, onclick: () => copy(text) }));
+
+/** A link to an address that a user wrote. Anything but HTTP and HTTPS stays text. */
+export const link = (url, text = url) => (/^https?:\/\//i.test(url ?? '') ? h('a', { href: url, target: '_blank', rel: 'noopener noreferrer' }, text) : text);
 
 export const note = (tone, ...kids) => h('div.note', { class: tone, role: tone === 'bad' ? 'alert' : undefined }, h('i.dot', { class: tone, 'aria-hidden': 'true' }), h('div', kids));
 
@@ -206,7 +210,7 @@ export function questions() {
   h('form', { onsubmit: submit, novalidate: true },
     h('header', h('h2', { id: 'question' }, title), button('Close', { icon: 'close', bare: true, kind: 'quiet', onclick: close })),
     h('div.body', result ? result() : body(form), refused(error)),
-    h('footer', !result && button('Cancel', { onclick: close }), tools?.(),
+    h('footer', !result && button(question.submit ? 'Cancel' : 'Close', { onclick: close }), tools?.(),
       (result || question.submit) && h('button', { type: 'submit', class: kind, disabled: !isReady, 'aria-busy': isBusy && 'true', 'data-test': 'confirm' }, result ? 'Done' : typeof action === 'function' ? action() : action))));
 }
 
