@@ -109,6 +109,8 @@ struct Services {
     func run() async throws -> Bool {
         try await assemble { node in
             ProxyExceptions.keep(node.network)
+            PageHandover.restore(node.backend, from: configuration.dataDirectory)
+            defer { if restart.isRequested { PageHandover.save(node.backend, in: configuration.dataDirectory) } }
             try await serve(node.runnable())
         }
         return restart.isRequested
@@ -268,7 +270,7 @@ struct Services {
             MemoryTrimmer(log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
-            upgrades,
+            upgrades, upgrades.coordinator,
             VolumeMover(
                 node: identity.id, core: core, state: state,
                 stream: VolumeStream(local: volumes),

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIModel
 import Glibc
 import Model
+import Store
 import TestSupport
 import Testing
 
@@ -28,6 +30,53 @@ import Testing
                 let view = try await folder.list(path)
                 #expect(view.items.map(\.name) == ["f"] && view.items[0].sizeBytes == 5, "\(path): \(view)")
             }
+        }
+    }
+
+    private func edit(_ path: String, _ folder: VolumeFolder) throws -> VolumeEdit {
+        try VolumeEdit(root: folder.root, volume: folder.volume, path: path)
+    }
+
+    private func put(_ text: String, _ edit: VolumeEdit, if condition: Precondition = .none) async throws {
+        let session = try await edit.replace(if: condition) {}
+        _ = try await session.write(Array(text.utf8), within: .seconds(1))
+        try await session.endInput()
+        #expect(try await session.read() == .ended(code: 0))
+        await session.close()
+    }
+
+    @Test func `a file is replaced only in the version that was read, and keeps its mode`() async throws {
+        try await makeVolume { folder, directory in
+            let file = try edit("a/f", folder)
+            chmod(directory.file("data/a/f"), 0o4750)
+            let first = try await file.read()
+            try await put("new", file, if: .version(first.version))
+            for condition in [Precondition.version(first.version), .absent] {
+                let problem = await #expect(throws: Problem.self) { try await put("lost", file, if: condition) }
+                #expect(problem?.code == .preconditionFailed)
+            }
+            var info = stat()
+            #expect(stat(directory.file("data/a/f"), &info) == 0 && info.st_mode & 0o7777 == 0o750)
+            #expect(try await file.read().data == "bmV3")
+        }
+    }
+
+    @Test func `an upload that is broken off changes nothing`() async throws {
+        try await makeVolume { folder, _ in
+            let session = try await edit("a/f", folder).replace(if: .none) {}
+            _ = try await session.write([1], within: .seconds(1))
+            await session.close()
+            #expect(try await folder.list("a").items.map(\.sizeBytes) == [5])
+            try await put("", try edit("b/c/empty", folder), if: .absent)
+            #expect(try await folder.list("b/c").items.map(\.name) == ["empty"])
+        }
+    }
+
+    @Test(arguments: ["up/key", "../outside/key", "file", "a", "/"])
+    func `only a regular file inside the volume is read or replaced`(path: String) async throws {
+        try await makeVolume { folder, _ in
+            await #expect(throws: Problem.self) { try await edit(path, folder).read() }
+            await #expect(throws: Problem.self) { try await put("x", try edit(path, folder)) }
         }
     }
 

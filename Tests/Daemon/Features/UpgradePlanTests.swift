@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import FeatureAPI
 import Model
+import Synchronization
 import Testing
 
 @Suite struct UpgradePlanTests {
@@ -42,6 +43,49 @@ import Testing
             (.done, { Self.upgradeAll(&$0, newestLevel: 6) }),
         ]
         for (step, change) in cases { #expect(UpgradePlan.next(Self.cluster(change), targets: Self.targets) == step) }
+    }
+
+    /// A cluster whose nodes install a package at once. The restart of `b` ends the process that runs the sequence.
+    private final class Steps: UpgradeSteps {
+        struct Restart: Error {}
+
+        let state = Mutex<(view: UpgradeView, started: [String], saved: UpgradeSequence.Checkpoint?)>(
+            (UpgradePlanTests.cluster(), [], nil))
+        private let package = UpgradePackage(sha256: "new", format: .archive, version: "0.4.0", architecture: nil)
+
+        func status() -> UpgradeView { state.withLock { $0.view } }
+        func begin() {}
+        func renew() {}
+        func end(isInterrupted: Bool) {}
+        func storePackages() -> [UpgradePackage] { [package] }
+        func prepare(_ node: String, sha256: String) -> UpgradePackage { package }
+        func saveSnapshot() -> String { "snapshot" }
+        func transientReason(of error: any Error) -> String? { nil }
+        func note(_ text: String) {}
+        func save(_ checkpoint: UpgradeSequence.Checkpoint) { state.withLock { $0.saved = checkpoint } }
+
+        func start(_ node: String, sha256: String) throws {
+            state.withLock { state in
+                state.started.append(node)
+                for index in state.view.nodes.indices where state.view.nodes[index].name == node {
+                    state.view.nodes[index].report?.installed = sha256
+                }
+            }
+            if node == "b" { throw Restart() }
+        }
+    }
+
+    @Test func `an upgrade continues from its checkpoint after the restart of the node that runs it`() async throws {
+        let (steps, lock) = (Steps(), UpgradeLock(id: "a", timeoutMilliseconds: 1_000))
+        let planned = try await UpgradeSequence(steps: steps, lock: lock, isDryRun: true).perform()
+        #expect(planned.nodes.allSatisfy { $0.status == .planned } && steps.state.withLock { $0.started.isEmpty })
+        let sequence = UpgradeSequence(steps: steps, lock: lock, isDryRun: false)
+        await #expect(throws: Steps.Restart.self) { try await sequence.perform() }
+        let stored = try JSON.encode(steps.state.withLock { $0.saved })
+        let result = try await sequence.resume(try JSON.decode(UpgradeSequence.Checkpoint.self, from: stored))
+        #expect(steps.state.withLock { $0.started } == ["d", "b", "c", "a"])
+        #expect(result.nodes.map(\.name) == ["d", "b", "c", "a"] && result.snapshot == "snapshot")
+        #expect(result.nodes.allSatisfy { $0.status == .upgraded && $0.version == "0.4.0" })
     }
 
     @Test func `each node is upgraded once and the leader last, wherever leadership moves`() {

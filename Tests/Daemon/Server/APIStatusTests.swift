@@ -161,7 +161,10 @@ import Testing
                 ("POST", "/v1/cluster/upgrade/begin", lock, 204), ("POST", "/v1/cluster/upgrade/renew", lock, 204),
                 ("POST", "/v1/cluster/upgrade/upload?lock=a&sha256=0", "text", 400),
                 ("POST", "/v1/nodes/n1/prepare-upgrade", step, 404), ("POST", "/v1/nodes/n1/upgrade", step, 409),
-                ("POST", "/v1/cluster/upgrade/end", lock, 204),
+                ("POST", "/v1/cluster/upgrade/end", lock, 204), ("DELETE", "/v1/cluster/upgrade", "", 409),
+                ("POST", "/v1/cluster/upgrade/packages?sha256=0", "text", 400),
+                ("POST", "/v1/cluster/upgrade/packages", "text", 201),
+                ("POST", "/v1/cluster/upgrade", #"{"packages":["../lock.json"]}"#, 400),
             ])
         }
     }
@@ -175,6 +178,10 @@ import Testing
                 ("POST", "/v1/volumes/data/files?to=here", "", 400),
                 ("POST", "/v1/volumes/none/files?to=write", "", 404),
                 ("GET", "/v1/volumes/data/files?path=a", "", 200), ("GET", "/v1/volumes/data/files?path=%00", "", 400),
+                ("PUT", "/v1/volumes/data/file?path=a/b", "text", 204),
+                ("GET", "/v1/volumes/data/file?path=a/b", "", 200),
+                ("DELETE", "/v1/volumes/data/file?path=a", "", 409),
+                ("DELETE", "/v1/volumes/data/file?path=a/b", "", 204),
                 ("POST", "/v1/volumes/data/clone", #"{"name":"copy"}"#, 201),
                 ("POST", "/v1/volumes/data/clone", #"{"name":"A copy"}"#, 400),
                 ("PUT", "/v1/volumes/new", "", 201), ("PUT", "/v1/volumes/new", "", 200),
@@ -194,6 +201,9 @@ import Testing
             // The request reaches the runtime, and only a real one copies files.
             let files = try await server.request("POST", "/v1/volumes/data/files?to=read")
             #expect(files.status == 409 && files.problem?.detail == "a simulated node cannot copy files")
+            // A restore that fails leaves no app stopped.
+            #expect(try await server.request("POST", "/v1/volumes/data/files?to=write&stop=true").status == 409)
+            #expect(try await server.node.backend.app(ObjectKey(name: "web")).status != .stopped)
         }
     }
 

@@ -13,6 +13,22 @@ import Testing
 @Suite struct PageTests {
     private static let now = Timestamp(milliseconds: 1_700_000_000_000)
 
+    @Test func `the logins of the socket and of tokens survive a restart of the node`() throws {
+        let (before, after) = (PageSessions(), PageSessions())
+        #expect(before.saved(now: Self.now) == nil)
+        let callers: [Caller] = [
+            .root, Caller(kind: .token, name: "ci", token: "t1", role: .admin),
+            Caller(kind: .certificate, name: "beta", role: .admin), Caller(kind: .socket, name: "root", role: .viewer),
+        ]
+        let logins = callers.map { before.begin($0, now: Self.now) }
+        after.restore(
+            try JSON.decode(PageSessions.Saved.self, from: JSON.encode(before.saved(now: Self.now))), now: Self.now)
+        let found = logins.map { after.caller($0.cookie, proof: $0.proof, now: Self.now) }
+        #expect(found.map { $0?.kind } == [.socket, .token, nil, nil] && found[1]?.token == "t1")
+        #expect(after.cookieName == before.cookieName)
+        #expect(after.caller(logins[0].cookie, proof: logins[0].proof, now: logins[0].until) == nil)
+    }
+
     @Test func `a link logs in once, for two minutes, and a login ends`() throws {
         let sessions = PageSessions()
         let code = sessions.invite(.root, now: Self.now).code

@@ -54,6 +54,7 @@ import Testing
                 ("PUT", "/v1/crons/spy", #"{"schedule":"@daily","spec":{"service":\#(mounting)}}"#),
                 ("PUT", "/v1/apps/db/autoscale", #"{"min":1,"max":2,"command":["env"],"per_replica":1}"#),
                 ("POST", "/v1/volumes/data/files?to=read", nil), ("POST", "/v1/volumes/data/files?to=write", nil),
+                ("GET", "/v1/volumes/data/file?path=a", nil), ("DELETE", "/v1/volumes/data/file?path=a", nil),
                 ("POST", "/v1/volumes/other/clone", #"{"name":"data"}"#), ("DELETE", "/v1/volumes/data", nil),
                 ("POST", "/v1/volumes/data/clone", #"{"name":"copy"}"#),
                 ("POST", "/v1/volumes/data/restore", #"{"from":"latest"}"#), ("DELETE", "/v1/apps/db", nil),

@@ -47,6 +47,17 @@ public enum VolumeAPI {
         query: ["path"])
     public static let transferFiles = Endpoint<NoBody, SessionView>(
         .post, "/v1/volumes/{name}/files", access: .write(.volume), group: .data,
-        summary: "Read or replace all files of a volume", query: ["to", "freeze"], requiredQuery: ["to"],
+        summary: "Read or replace all files of a volume", query: ["to", "freeze", "stop"], requiredQuery: ["to"],
         statuses: [201])
+    public static let readFile = Endpoint<NoBody, VolumeFileContent>(
+        .get, "/v1/volumes/{name}/file", access: .read(.volume), group: .data,
+        summary: "Read a small file of a volume", query: ["path"], requiredQuery: ["path"])
+    public static let putFile = Endpoint<RawBody, NoBody>(
+        .put, "/v1/volumes/{name}/file", access: .write(.volume), group: .data,
+        summary: "Create or replace one file of a volume", query: ["path"], requiredQuery: ["path"],
+        bodyType: "application/octet-stream", statuses: [204])
+    public static let deleteFile = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/volumes/{name}/file", access: .write(.volume), group: .data,
+        summary: "Delete one file or empty directory of a volume", query: ["path"], requiredQuery: ["path"],
+        statuses: [204])
 }

@@ -47,6 +47,8 @@ public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     public var test: Bool?
     /// The node for a volume that is lost or does not exist. Nil lets the cluster choose.
     public var node: String?
+    /// Stops the services that use the volume, and starts them again when the restore ends for any reason.
+    public var stop: Bool?
 
     /// Whether `from` is a path or URL.
     public var namesPlace: Bool { ![Self.latest, Self.input, Self.empty].contains(from) }

@@ -33,3 +33,27 @@ public struct VolumeFileView: Hashable, Codable, Sendable {
         self.modifiedAt = modifiedAt
     }
 }
+
+/// A file that is small enough for an editor.
+public struct VolumeFileContent: Hashable, Codable, Sendable {
+    public static let bytesMax: Int = 1 << 20
+
+    /// Base64.
+    public var data: String
+    /// Changes with the content. It is also the `ETag`.
+    public var version: UInt64
+
+    public init(data: String, version: UInt64) { (self.data, self.version) = (data, version) }
+}
+
+extension AppView {
+    /// The services that must stop before the files of a volume are replaced. Nil stands for the whole app.
+    public func runningServices(mounting volume: String) -> [String?] {
+        let isGone: Bool = status == .deleting && replicas.running == 0
+        guard status != .stopped, status != .completed, !isGone else { return [] }
+        let users = services.filter { $0.spec.volumes(of: 1...max(1, $0.spec.replicas)).contains(volume) }
+        guard !users.isEmpty, users.count < services.count else { return [nil] }
+        // A service that runs once and has ended would run again at its start.
+        return users.filter { $0.stopped != true && ($0.spec.restart != .no || $0.replicas.running > 0) }.map(\.name)
+    }
+}

@@ -1,8 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 
-/// The steps of a rolling upgrade. The client calls them in the order of `UpgradePlan`.
+/// The endpoints of a rolling upgrade. A client asks a node to `run` it, or calls the steps in the order of `UpgradeSequence`.
 package enum UpgradeAPI {
+    package static let addPackage = Endpoint<RawBody, UpgradeUpload>(
+        .post, "/v1/cluster/upgrade/packages", access: .write(.membership), group: .cluster,
+        summary: "Upload a package for an upgrade that this node will run", query: ["sha256"],
+        bodyType: "application/x-tar", statuses: [201])
+    package static let run = Endpoint<UpgradeRequest, UpgradeProgress>(
+        .post, "/v1/cluster/upgrade", access: .write(.membership), group: .cluster,
+        summary: "Upgrade all nodes with the uploaded packages", statuses: [202])
+    package static let cancel = Endpoint<NoBody, NoBody>(
+        .delete, "/v1/cluster/upgrade", access: .write(.membership), group: .cluster,
+        summary: "Stop the upgrade that a node runs", statuses: [204])
     package static let status = Endpoint<NoBody, UpgradeView>(
         .get, "/v1/cluster/upgrade", access: .read(.membership), group: .cluster,
         summary: "Show the upgrade status of every node")

@@ -23,6 +23,8 @@ package struct UpgradeView: Codable, Hashable, Sendable {
     package var featureLevel: Int
     /// Sorted by name.
     package var nodes: [Node]
+    /// The latest upgrade that a node has run. An upgrade that the CLI runs does not appear here.
+    package var run: UpgradeProgress?
 
     package init(leader: String?, featureLevel: Int, nodes: [Node]) {
         self.leader = leader

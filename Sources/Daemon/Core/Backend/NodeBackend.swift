@@ -45,7 +45,7 @@ package final class NodeBackend: Sendable {
     let notifier: Notifier
     let logTargetDesk: LogTargetDesk
     package let page = PageSessions()
-    let pageListener: PageListener
+    package let pageListener: PageListener
     let callerInput: CallerInput
     let jobProgress: JobProgressBoard
     let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))

@@ -5,7 +5,7 @@ package import Model
 package import Replication
 internal import Secrets
 internal import Sessions
-internal import Store
+package import Store
 
 /// Reads, replaces and clones the volumes of this node.
 package struct NodeVolumes: Sendable {
@@ -49,6 +49,26 @@ package struct NodeVolumes: Sendable {
     package func listFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
         try await state.read { try $0.checkHome(of: key, is: own) }
         return try await VolumeFolder(root: try await volumes.ensure(key).path, volume: key).list(path)
+    }
+
+    func edit(_ key: ObjectKey, _ path: String) async throws -> VolumeEdit {
+        try await state.read { try $0.checkHome(of: key, is: own) }
+        return try VolumeEdit(root: try await volumes.ensure(key).path, volume: key, path: path)
+    }
+
+    /// A move would lose a change that comes after its last copy.
+    func checkEditable(_ key: ObjectKey) async throws {
+        try await state.read {
+            try $0.checkHome(of: key, is: own)
+            try $0.checkNotMoving(key)
+        }
+    }
+
+    /// A session whose input becomes one file of a volume of this node.
+    package func putFile(_ key: ObjectKey, _ path: String, if condition: Precondition) async throws
+        -> any ContainerSession
+    {
+        try await edit(key, path).replace(if: condition) { try await checkEditable(key) }
     }
 
     /// All files of a volume of this node.
@@ -119,13 +139,17 @@ package struct NodeVolumes: Sendable {
 }
 
 extension StateView {
-    /// - Throws: `conflict` when a task that has not ended mounts it, or it is on its way to another node.
-    package func checkUnused(_ key: ObjectKey) throws {
+    package func checkNotMoving(_ key: ObjectKey) throws {
         if let move = try volumeMove(of: key), !move.phase.isOver {
             throw Problem(
                 .conflict, "volume `\(key)` is being moved",
                 hint: "run `hivemind volume move \(key.name)` to see the progress")
         }
+    }
+
+    /// - Throws: `conflict` when a task that has not ended mounts it, or it is on its way to another node.
+    package func checkUnused(_ key: ObjectKey) throws {
+        try checkNotMoving(key)
         let users = try tasks(namespace: key.namespace).filter {
             !$0.status.state.isTerminal && $0.ownSpec.volumes(of: [Int]()).contains(key.name)
         }

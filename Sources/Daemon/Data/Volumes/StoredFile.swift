@@ -2,15 +2,15 @@
 internal import Glibc
 internal import Model
 
-/// Reads a backup that lies on this node, on threads that may wait for its disk.
-final class StoredFile: Sendable {
+/// Reads a backup or an upload on this node, on threads that may wait for its disk.
+package final class StoredFile: Sendable {
     private static let pieceBytes = 1 << 20
 
     private let path: String
     private let descriptor: Int32
 
     /// - Throws: `Problem` when it is not there, or no file.
-    static func open(_ path: String) async throws -> StoredFile {
+    package static func open(_ path: String) async throws -> StoredFile {
         try await VolumeFile.threads.run { () throws(Problem) in try StoredFile(path) }
     }
 
@@ -31,7 +31,7 @@ final class StoredFile: Sendable {
     deinit { close(descriptor) }
 
     /// Nil at the end.
-    func next() async throws -> [UInt8]? {
+    package func next() async throws -> [UInt8]? {
         try await VolumeFile.threads.run { [self] () throws(Problem) in
             while true {
                 var count = 0

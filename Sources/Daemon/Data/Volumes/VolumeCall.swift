@@ -4,6 +4,7 @@ package import Model
 internal import Raft
 package import Replication
 package import Sessions
+package import Store
 
 /// Calls about a node's volumes and their backups.
 package enum VolumeCall: NodeCall {
@@ -17,21 +18,28 @@ package enum VolumeCall: NodeCall {
     case cloneVolume(ObjectKey, into: ObjectKey)
     /// Backups of volumes there.
     case backups(VolumeBackupCall)
+    /// These three work on one file of a volume there, and need feature level 7.
+    case readVolumeFile(ObjectKey, path: String)
+    case deleteVolumeFile(ObjectKey, path: String)
+    /// Opens a session whose input becomes the file.
+    case putVolumeFile(ObjectKey, path: String, condition: Precondition)
 
     package struct Answer: SessionAnswer {
         package var session: UInt64?
         package var volumes: [VolumeFacts]?
         package var backups: [SeenBackups]?
         package var files: VolumeFilesView?
+        package var file: VolumeFileContent?
 
         package init(
             session: UInt64? = nil, volumes: [VolumeFacts]? = nil, backups: [SeenBackups]? = nil,
-            files: VolumeFilesView? = nil
+            files: VolumeFilesView? = nil, file: VolumeFileContent? = nil
         ) {
             self.session = session
             self.volumes = volumes
             self.backups = backups
             self.files = files
+            self.file = file
         }
     }
 }
@@ -61,6 +69,14 @@ extension VolumeCall {
             switch call {
             case .volumes(let call): return Answer(volumes: try await local.ownVolumes(call))
             case .listFiles(let key, let path): return Answer(files: try await local.listFiles(key, path))
+            case .readVolumeFile(let key, let path): return Answer(file: try await local.edit(key, path).read())
+            case .deleteVolumeFile(let key, let path):
+                try await local.checkEditable(key)
+                try await local.edit(key, path).delete()
+                return Answer()
+            case .putVolumeFile(let key, let path, let condition):
+                return Answer(
+                    session: try await sessions.add(try await local.putFile(key, path, if: condition), for: member))
             case .openVolume(let key, let purpose):
                 return Answer(session: try await sessions.add(try await local.openVolume(key, purpose), for: member))
             case .cloneVolume(let source, let target):

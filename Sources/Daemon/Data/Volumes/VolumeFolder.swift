@@ -12,7 +12,7 @@ struct VolumeFolder: Sendable {
     /// Whose names are read; a directory with more is not for people.
     private static let namesMax = 1_000_000
     /// A disk of the network may never answer: nobody else waits with it.
-    private static let threads = DiskThreads()
+    static let threads = DiskThreads()
 
     /// Of the volume's files on this node.
     let root: String

@@ -15,6 +15,7 @@ internal import Store
 
 /// One node's side of an upgrade: it holds the lock and the packages, and stops the node for the new daemon.
 package actor UpgradeAgent: Service {
+    package nonisolated let coordinator: UpgradeCoordinator
     private let backend: NodeBackend
     private let files: UpgradeFiles
     private let dataDirectory: String
@@ -40,6 +41,7 @@ package actor UpgradeAgent: Service {
         backend: NodeBackend, dataDirectory: String, minHealthy: Duration, stopNode: @escaping @Sendable () -> Void
     ) {
         let files = UpgradeFiles(dataDirectory: dataDirectory)
+        coordinator = UpgradeCoordinator(backend: backend, dataDirectory: dataDirectory)
         self.backend = backend
         self.files = files
         self.dataDirectory = dataDirectory
@@ -59,7 +61,7 @@ package actor UpgradeAgent: Service {
 
     private func answer(_ call: UpgradeCall, from caller: UInt64) async throws -> UpgradeCall.Answer {
         switch call {
-        case .upgradeReport: return UpgradeCall.Answer(report: await report())
+        case .upgradeReport: return UpgradeCall.Answer(report: await report(), run: await coordinator.progress)
         case .beginUpgrade(let new): try await begin(new)
         case .renewUpgrade(let id):
             try require(id)
@@ -80,6 +82,13 @@ package actor UpgradeAgent: Service {
                 backend.membership.duties?.expectRestart(of: node.id, milliseconds: min(milliseconds, 900_000))
             }
         case .endUpgrade(let id): if lock?.id == id { await release() }
+        case .addPackage(let upload, let sha256):
+            guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
+            return UpgradeCall.Answer(upload: try await coordinator.add(upload, expecting: sha256))
+        case .runUpgrade(let request):
+            guard caller == backend.core.member else { throw Problem(.forbidden, "the upload is on another node") }
+            return UpgradeCall.Answer(run: try await coordinator.start(request))
+        case .cancelUpgrade: await coordinator.cancel()
         }
         return UpgradeCall.Answer()
     }

@@ -9,6 +9,8 @@ enum UpgradeCall: NodeCall {
         var report: UpgradeReport?
         var package: UpgradePackage?
         var file: String?
+        var run: UpgradeProgress?
+        var upload: UpgradeUpload?
     }
 
     case upgradeReport
@@ -24,4 +26,9 @@ enum UpgradeCall: NodeCall {
     /// The caller may be silent for this long without being marked down.
     case expectRestart(milliseconds: Int64)
     case endUpgrade(lock: String)
+    /// Keeps a file that a client uploaded for `runUpgrade`. A node accepts both calls only from itself.
+    case addPackage(upload: String, sha256: String?)
+    case runUpgrade(request: UpgradeRequest)
+    /// Nodes of 0.3.0 do not know this call.
+    case cancelUpgrade
 }

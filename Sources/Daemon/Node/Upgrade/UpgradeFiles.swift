@@ -24,15 +24,30 @@ struct UpgradeFiles: Sendable {
         var stamp: String?
     }
 
+    /// The latest upgrade that this node has run for the whole cluster.
+    struct Run: Codable, Sendable {
+        var progress: UpgradeProgress
+        var lock: UpgradeLock
+        /// The checksums of the uploads.
+        var packages: [String]
+        /// Nil before the first restart of a node.
+        var checkpoint: UpgradeSequence.Checkpoint?
+    }
+
     let directory: String
 
     init(dataDirectory: String) { directory = dataDirectory + "/upgrade" }
 
     var lock: String { directory + "/lock.json" }
     var installed: String { directory + "/installed.json" }
+    var run: String { directory + "/run.json" }
+    /// Holds the packages that wait for a run.
+    var uploads: String { directory + "/uploads" }
     /// Holds everything that is deleted after an upgrade.
     var work: String { directory + "/work" }
     var attempt: String { work + "/attempt.json" }
+
+    func upload(_ sha256: String) -> String { "\(uploads)/\(sha256)" }
 
     /// Nil if the file is missing or damaged.
     func read<Value: Decodable>(_ type: Value.Type, _ path: String) -> Value? {

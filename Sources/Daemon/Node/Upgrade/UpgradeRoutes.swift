@@ -14,45 +14,72 @@ internal import Store
 package struct UpgradeRoutes: Sendable {
     private static let pieceBytes: Int = 1 << 20
 
-    private let backend: NodeBackend
+    let backend: NodeBackend
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let steps = UpgradeRoutes(backend: backend)
+        var addPackage = Route(UpgradeAPI.addPackage, isImageWork: true) { request in
+            let call = UpgradeCall.addPackage(upload: try required(request.archive), sha256: request.query["sha256"])
+            return try .json(try required(try await steps.askSelf(call).upload), .created)
+        }
+        addPackage.archiveBytesMax = UpgradePackage.bytesMax
         return [
+            addPackage,
+            Route(UpgradeAPI.run) { request in
+                let call = UpgradeCall.runUpgrade(request: try request.json(for: UpgradeAPI.run))
+                try UpgradePlan.check(try await steps.view())
+                return try .json(try required(try await steps.askSelf(call).run), .accepted)
+            },
+            Route(UpgradeAPI.cancel) { request in
+                request.audit(action: "cancel-upgrade")
+                guard let run = try await steps.view().run, run.state == .running else {
+                    throw Problem(
+                        .conflict, "no responding node is running an upgrade",
+                        hint: "to stop `hivemind cluster upgrade`, press Ctrl-C in its terminal")
+                }
+                try await steps.ask(.cancelUpgrade, of: try await steps.node(run.node))
+                return APIReply(.noContent)
+            },
             Route(UpgradeAPI.status) { _ in try .json(try await steps.view()) },
             Route(UpgradeAPI.begin) { request in
                 try await steps.begin(try request.json(for: UpgradeAPI.begin))
                 return APIReply(.noContent)
             },
             Route(UpgradeAPI.renew, isAudited: false) { request in
-                let call = UpgradeCall.renewUpgrade(lock: try request.json(for: UpgradeAPI.renew).id)
-                _ = try await steps.askAll(call, deadline: .seconds(1))
+                try await steps.renew(try request.json(for: UpgradeAPI.renew).id)
                 return APIReply(.noContent)
             },
             Route(UpgradeAPI.upload, isImageWork: true) { request in
                 guard let lock = request.query["lock"], let sha256 = request.query["sha256"], let file = request.archive
                 else { throw Problem(.badRequest, "the parameters `lock` and `sha256` are required") }
-                let call = UpgradeCall.storePackage(
-                    request: NodeUpgradeRequest(lock: lock, sha256: sha256), upload: file)
-                return try .json(try required(try await steps.askSelf(call).package))
+                return try .json(try await steps.store(file, NodeUpgradeRequest(lock: lock, sha256: sha256)))
             },
             Route(UpgradeAPI.prepare, isImageWork: true) { request in
                 try .json(try await steps.prepare(request.name, try request.json(for: UpgradeAPI.prepare)))
             },
             Route(UpgradeAPI.start) { request in
-                let call = UpgradeCall.startUpgrade(request: try request.json(for: UpgradeAPI.start))
-                try await steps.ask(call, of: try await steps.node(request.name))
+                try await steps.start(request.name, try request.json(for: UpgradeAPI.start))
                 return APIReply(.accepted)
             },
             Route(UpgradeAPI.end) { request in
-                let call = UpgradeCall.endUpgrade(lock: try request.json(for: UpgradeAPI.end).id)
-                _ = try await steps.askAll(call, deadline: .seconds(5))
+                try await steps.end(try request.json(for: UpgradeAPI.end).id)
                 return APIReply(.noContent)
             },
         ]
     }
 
-    private func view() async throws -> UpgradeView {
+    func renew(_ lock: String) async throws { _ = try await askAll(.renewUpgrade(lock: lock), deadline: .seconds(1)) }
+    func end(_ lock: String) async throws { _ = try await askAll(.endUpgrade(lock: lock), deadline: .seconds(5)) }
+
+    func store(_ file: String, _ request: NodeUpgradeRequest) async throws -> UpgradePackage {
+        try required(try await askSelf(.storePackage(request: request, upload: file)).package)
+    }
+
+    func start(_ name: String, _ request: NodeUpgradeRequest) async throws {
+        try await ask(.startUpgrade(request: request), of: try await node(name))
+    }
+
+    func view() async throws -> UpgradeView {
         let answers: [NodeID: UpgradeCall.Answer] = try await askAll(.upgradeReport, deadline: .seconds(3))
         // Read after the answers, so that the leader and the versions are at least as recent as the reports.
         let (rows, level) = try await backend.state.read { (try $0.nodes(), try $0.meta().level) }
@@ -62,10 +89,14 @@ package struct UpgradeRoutes: Sendable {
                 name: row.name, version: row.version, state: row.liveness.rawValue, isVoter: row.role == .voter,
                 report: answers[row.id]?.report)
         }
-        return UpgradeView(leader: rows.first { $0.member == leader }?.name, featureLevel: level.rawValue, nodes: nodes)
+        var view = UpgradeView(
+            leader: rows.first { $0.member == leader }?.name, featureLevel: level.rawValue, nodes: nodes)
+        let runs: [UpgradeProgress] = answers.values.compactMap(\.run).sorted { $0.startedAt < $1.startedAt }
+        view.run = runs.first { $0.state == .running } ?? runs.last
+        return view
     }
 
-    private func begin(_ lock: UpgradeLock) async throws {
+    func begin(_ lock: UpgradeLock) async throws {
         guard (1...64).contains(lock.id.utf8.count), UpgradeLock.timeoutRange.contains(lock.timeoutMilliseconds) else {
             throw Problem(
                 .badRequest, "`id` must have 1 to 64 bytes, and `timeout_milliseconds` must be 1000 to 600000")
@@ -77,12 +108,12 @@ package struct UpgradeRoutes: Sendable {
                 try await ask(.beginUpgrade(lock: lock), of: node)
             }
         } catch {
-            _ = try await askAll(.endUpgrade(lock: lock.id), deadline: .seconds(5))
+            try await end(lock.id)
             throw error
         }
     }
 
-    private func prepare(_ name: String, _ request: NodeUpgradeRequest) async throws -> UpgradePackage {
+    func prepare(_ name: String, _ request: NodeUpgradeRequest) async throws -> UpgradePackage {
         let node: NodeRow = try await node(name)
         let file: String = try required(try await askSelf(.locatePackage(request: request)).file)
         let bytes: Int64 = node.id == backend.identity.id ? 0 : UpgradeFiles.size(of: file) ?? 0

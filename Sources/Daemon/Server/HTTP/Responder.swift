@@ -153,7 +153,7 @@ struct Responder: Sendable {
             // Ends the waiting for a body that does not come.
             let timer = channel.eventLoop.scheduleTask(deadline: deadline) { channel.close(mode: .input, promise: nil) }
             defer { timer.cancel() }
-            if route.body == .archive {
+            if route.body == .archive, !route.takesFile || reader.declared != 0 {
                 context.archive = try await spool.store(declared: reader.declared, bytesMax: archiveBytesMax) {
                     try await reader.next()
                 }

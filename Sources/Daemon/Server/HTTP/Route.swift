@@ -45,6 +45,8 @@ package struct Route: Sendable {
     package var take: Take?
     /// A lower limit for an archive than that of the server.
     package var archiveBytesMax: Int64 = .max
+    /// The body is a file of any type. It is stored like an archive, unless it is empty.
+    package var takesFile: Bool = false
     var handler: @Sendable (APIRequest) async throws -> APIReply
 
     package init(
@@ -76,6 +78,7 @@ package struct Route: Sendable {
 
     package var body: Body {
         if take != nil { return .pieces }
+        if takesFile { return .archive }
         return switch endpoint.body {
         case .nothing: .none
         case .json, .other("application/json"): .json

@@ -60,8 +60,7 @@ package struct ClusterUpgrade: AsyncParsableCommand {
         if !dryRun, output.terminal.canAsk { try output.terminal.confirm("upgrade all nodes", yes: yes) }
         let lock = UpgradeLock(
             id: String(UInt64.random(in: 0...UInt64.max), radix: 36), timeoutMilliseconds: milliseconds)
-        let run = UpgradeRun(client: global.client().silent, output: output, lock: lock, isDryRun: dryRun)
-        let (sources, checksums) = (packages, checksums)
+        let (client, sources, checksums, dryRun) = (global.client().silent, packages, checksums, dryRun)
         let result: UpgradeResult? = try await output.terminal.untilInterrupted {
             var files: [PackageFile] = []
             defer { for file in files { file.deleteDownload() } }
@@ -69,7 +68,8 @@ package struct ClusterUpgrade: AsyncParsableCommand {
                 files.append(
                     try await PackageFile(source, checksum: checksums.isEmpty ? nil : checksums[index], output))
             }
-            return try await run.perform(files)
+            return try await UpgradeRun(client: client, output: output, lock: lock, files: files)
+                .perform(isDryRun: dryRun)
         }
         guard let result else {
             throw CLIError(
@@ -81,25 +81,8 @@ package struct ClusterUpgrade: AsyncParsableCommand {
     }
 }
 
-/// The output of `cluster upgrade`.
-struct UpgradeResult: Encodable, Sendable {
-    struct Node: Encodable, Sendable {
-        enum Status: String, Encodable { case planned, upgraded, unchanged }
-
-        var name: String
-        var previousVersion: String
-        var version: String
-        var status: Status
-    }
-
-    var dryRun: Bool
-    var featureLevel: Int
-    /// The snapshot's path on the node that the client talks to.
-    var snapshot: String?
-    /// In the order of the upgrade.
-    var nodes: [Node]
-
-    var text: String {
+extension UpgradeResult {
+    fileprivate var text: String {
         let lines: [String] = nodes.map { (node: Node) -> String in
             let change: String = "`\(node.name)` from \(node.previousVersion) to \(node.version)\n"
             return switch node.status {

@@ -36,24 +36,13 @@ struct VolumePause: Sendable {
                     .conflict, "volume `\(volume)` belongs to a replica of a database",
                     hint: "use `hivemind database restore`")
             }
-            let isGone = answer.value.status == .deleting && answer.value.replicas.running == 0
-            if answer.value.status != .stopped, answer.value.status != .completed, !isGone {
-                running += parts(of: answer.value)
-            }
+            running += answer.value.runningServices(mounting: volume).map { ServiceLife.Part(app: app, service: $0) }
         }
         return (running, view.value.usedBytes)
     }
 
     private func isMounted(by spec: ServiceSpec) -> Bool {
         spec.volumes(of: 1...max(1, spec.replicas)).contains(volume)
-    }
-
-    private func parts(of app: AppView) -> [ServiceLife.Part] {
-        let users = app.services.filter { isMounted(by: $0.spec) }
-        guard !users.isEmpty, users.count < app.services.count else { return [ServiceLife.Part(app: app.name)] }
-        // What runs once and has ended would run again by a start.
-        return users.filter { $0.stopped != true && ($0.spec.restart != .no || $0.replicas.running > 0) }
-            .map { ServiceLife.Part(app: app.name, service: $0.name) }
     }
 
     /// Stops these, does the work and starts them again, whatever became of it.

@@ -43,7 +43,7 @@ extension NodeBackend {
         return try await remote(SessionCall.openSession(spec), on: node, of: "task `\(id)` of app `\(task.app.name)`")
     }
 
-    private func remote<Call: NodeCall>(_ opening: Call, on node: NodeRow, of subject: String) async throws
+    func remote<Call: NodeCall>(_ opening: Call, on node: NodeRow, of subject: String) async throws
         -> RemoteSession where Call.Answer: SessionAnswer
     {
         do { return try await RemoteSession(opening, on: node, calls) } catch let error as PeerError {

@@ -4,8 +4,8 @@ package import Model
 internal import Store
 internal import Synchronization
 
-/// Who is logged in to the page of this node, and links that log somebody in once. In memory: whoever was logged in when the daemon
-/// starts again logs in anew.
+/// The logins to the web UI of this node, and the links that log a user in once. They end when the daemon is stopped, but
+/// logins survive a restart that the node performs itself.
 package final class PageSessions: Sendable {
     /// What a browser shows of who it is, both halves each time. It sends a cookie to every port of a machine, and so to apps that
     /// people open from the page; what a page keeps in its storage no other port sees.
@@ -53,11 +53,12 @@ package final class PageSessions: Sendable {
     private struct State {
         var links = Entries()
         var sessions = Entries()
+        var cookieName: String = "hivemind_\(PageSessions.secret().prefix(8))"
     }
 
     private let state = Mutex(State())
     /// A browser keeps one cookie of a name for an address: a login at another port of it, of another node, is not to end this one.
-    let cookieName = "hivemind_\(PageSessions.secret().prefix(8))"
+    var cookieName: String { state.withLock { $0.cookieName } }
 
     package init() {}
 
@@ -91,6 +92,47 @@ package final class PageSessions: Sendable {
     }
 
     package func end(_ cookie: String) { state.withLock { _ = $0.sessions.remove(cookie) } }
+
+    /// The logins of a node that restarts. A later version reads them, so fields may only be added.
+    package struct Saved: Codable, Sendable {
+        fileprivate struct Item: Codable, Sendable {
+            var cookie: String
+            var proof: String
+            var until: Timestamp
+            /// Nil for the user of the socket.
+            var token: String?
+            var secretHash: String?
+        }
+
+        fileprivate var cookieName: String
+        fileprivate var logins: [Item]
+    }
+
+    /// Nil if nobody is logged in. It leaves out logins with a node's certificate, whose name means nothing in another cluster.
+    package func saved(now: Timestamp) -> Saved? {
+        let logins: [Saved.Item] = state.withLock { $0.sessions.all }.compactMap { cookie, entry in
+            let caller: Caller = entry.caller
+            guard entry.until > now, caller == .root || caller.kind == .token && caller.token != nil else { return nil }
+            return Saved.Item(
+                cookie: cookie, proof: String(decoding: entry.proof, as: UTF8.self), until: entry.until,
+                token: caller.token, secretHash: caller.secretHash)
+        }
+        return logins.isEmpty ? nil : Saved(cookieName: cookieName, logins: logins)
+    }
+
+    package func restore(_ saved: Saved, now: Timestamp) {
+        state.withLock { state in
+            state.cookieName = saved.cookieName
+            for login in saved.logins {
+                // Each request takes the permissions from the token's row.
+                var caller: Caller =
+                    login.token.map { Caller(kind: .token, name: "", token: $0, role: .viewer) } ?? .root
+                caller.secretHash = login.secretHash
+                let entry = Entry(caller: caller, until: login.until, proof: Array(login.proof.utf8))
+                state.sessions.add(entry, as: login.cookie, now: now)
+            }
+        }
+    }
 
     /// 256 random bits.
     private static func secret() -> String {

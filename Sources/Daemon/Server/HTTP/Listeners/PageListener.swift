@@ -21,6 +21,7 @@ package final class PageListener: Service {
     private let wanted: AsyncStream<Void>
     private let wantedInput: AsyncStream<Void>.Continuation
     private let listening = Mutex<Int?>(nil)
+    private let lastPort = Mutex<Int?>(nil)
     /// Known once the services are made.
     private let served = Mutex<(routes: RouteTable, node: any APINode)?>(nil)
 
@@ -32,6 +33,15 @@ package final class PageListener: Service {
     }
 
     package func serve(_ routes: RouteTable, node: any APINode) { served.withLock { $0 = (routes, node) } }
+
+    /// The port that browsers know; nil if none has been opened.
+    package var knownPort: Int? { lastPort.withLock { $0 } }
+
+    /// Listens where the node did before its restart.
+    package func reopen(on port: Int) {
+        lastPort.withLock { $0 = port }
+        wantedInput.yield()
+    }
 
     /// - Returns: the port, as soon as browsers can connect.
     package func open() async throws -> Int {
@@ -47,7 +57,7 @@ package final class PageListener: Service {
     package func run() async throws {
         for await _ in wanted.cancelOnGracefulShutdown() {
             guard let (routes, node) = served.withLock({ $0 }) else { continue }
-            for port in [Self.port, 0] {
+            for port in [knownPort ?? Self.port, 0] {
                 do {
                     try await listen(on: port, routes, node)
                     break
@@ -75,6 +85,7 @@ package final class PageListener: Service {
             onServerRunning: { [self] channel in
                 let port = channel.localAddress?.port ?? port
                 listening.withLock { $0 = port }
+                lastPort.withLock { $0 = port }
                 log.info("web UI listening", metadata: ["address": "127.0.0.1:\(port)"])
             },
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: quiet)

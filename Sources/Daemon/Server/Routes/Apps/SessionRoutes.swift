@@ -50,7 +50,7 @@ package enum SessionRoutes {
                 await backend.recordDurably(Authorization.entering(task, by: request.caller, for: wanted.purpose))
                 return try .json(SessionView(id: id, task: task.id, node: task.node), .created)
             },
-            Route(VolumeAPI.transferFiles) { request in
+            Route(VolumeAPI.transferFiles, isImageWork: true) { request in
                 let key = try request.key("volume")
                 try Authorization.require(.exec, of: request.caller, to: "copy the files of volumes")
                 try await backend.permit(request.caller, toUseContentOf: key)
@@ -61,7 +61,10 @@ package enum SessionRoutes {
                 }
                 if purpose == .write { try await backend.permit(toOverwrite: key) }
                 let freeze: Bool? = request.query["freeze"] == nil ? nil : try request.flag("freeze")
-                let (session, node) = try await backend.openVolume(key, purpose, freeze: freeze)
+                let open = { try await backend.openVolume(key, purpose, freeze: freeze) }
+                let (session, node) =
+                    try await purpose == .write && request.flag("stop")
+                    ? backend.pausingUsers(of: key, for: request.caller, open) : open()
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },

@@ -7,7 +7,26 @@ internal import Model
 
 package enum VolumeRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
+        var putFile = Route(VolumeAPI.putFile, isImageWork: true, takesCondition: true) { request in
+            let (key, path) = try await file(of: request, backend)
+            request.audit(action: "put-file")
+            try await backend.putVolumeFile(key, path, from: request.archive, if: try request.condition())
+            return APIReply(.noContent)
+        }
+        putFile.takesFile = true
+        return [
+            putFile,
+            Route(VolumeAPI.readFile, reads: .linearizable) { request in
+                let (key, path) = try await file(of: request, backend)
+                let content: VolumeFileContent = try await backend.volumeFile(key, path)
+                return try JSONReply.json(content, version: content.version).uncached
+            },
+            Route(VolumeAPI.deleteFile) { request in
+                let (key, path) = try await file(of: request, backend)
+                request.audit(action: "delete-file")
+                try await backend.deleteVolumeFile(key, path)
+                return APIReply(.noContent)
+            },
             Route(VolumeAPI.list, reads: .local) { request in
                 let list = try await backend.volumes(namespace: try request.namespaceFilter())
                 return try .json(list, index: list.index)
@@ -98,7 +117,7 @@ package enum VolumeRoutes {
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
-            Route(VolumeAPI.restore) { request in
+            Route(VolumeAPI.restore, isImageWork: true) { request in
                 let key = try request.key("volume")
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let wanted = try request.json(for: VolumeAPI.restore).validated()
@@ -109,11 +128,23 @@ package enum VolumeRoutes {
                     request.caller,
                     backupsIn: wanted.namesPlace && !isOwn ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
-                let (session, node) = try await backend.restoreVolume(key, wanted)
+                let open = { try await backend.restoreVolume(key, wanted) }
+                let (session, node) =
+                    try await wanted.stop == true && wanted.test != true
+                    ? backend.pausingUsers(of: key, for: request.caller, open) : open()
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
         ]
+    }
+
+    /// One file needs the same permissions as a copy of all files.
+    private static func file(of request: APIRequest, _ backend: NodeBackend) async throws -> (ObjectKey, path: String) {
+        let key: ObjectKey = try request.key("volume")
+        try request.permit(.write, .volume)
+        try Authorization.require(.exec, of: request.caller, to: "copy the files of volumes")
+        try await backend.permit(request.caller, toUseContentOf: key)
+        return (key, request.query["path"] ?? "")
     }
 
     private static func judge(_ request: APIRequest, _ order: VolumeBackupOrder) throws {

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Glibc
+internal import HTTPAPI
+internal import Logging
+internal import Model
+internal import NodeUpgrade
+internal import Replication
+
+/// Keeps browsers logged in while the node restarts for `cluster init`, a new address or an upgrade.
+struct PageHandover: Codable {
+    /// Longer than the trial of an upgrade. An older file is from a restart that did not finish.
+    private static let ageMillisecondsMax: Int64 = 900_000
+
+    var savedAt: Timestamp
+    var logins: PageSessions.Saved
+    var port: Int?
+
+    private static func path(_ dataDirectory: String) -> String { dataDirectory + "/page-logins.json" }
+
+    static func save(_ backend: NodeBackend, in dataDirectory: String) {
+        unlink(path(dataDirectory))
+        guard let logins = backend.page.saved(now: Clock.now()) else { return }
+        let handover = PageHandover(savedAt: Clock.now(), logins: logins, port: backend.pageListener.knownPort)
+        do { try DurableFile.write(try JSON.encode(handover), to: path(dataDirectory)) } catch {
+            backend.log.warning("cannot keep the logins of the web UI", metadata: ["error": "\(error)"])
+        }
+    }
+
+    static func restore(_ backend: NodeBackend, from dataDirectory: String) {
+        guard let data = FileManager.default.contents(atPath: path(dataDirectory)) else { return }
+        // If a daemon on trial crashes, the old daemon needs the file.
+        if !UpgradeProcess.isOnTrial { unlink(path(dataDirectory)) }
+        guard let handover = try? JSON.decode(PageHandover.self, from: data),
+            Clock.now() - handover.savedAt < ageMillisecondsMax
+        else { return }
+        backend.page.restore(handover.logins, now: Clock.now())
+        if let port = handover.port { backend.pageListener.reopen(on: port) }
+    }
+}
