@@ -40,6 +40,10 @@ class DeadNodes(NodeTest):
         eventually(lambda: "is down" in first.cli("why", third.name).stdout, "the node to be down")
         for name in ("store", "pinned", "front", "rows"):
             eventually(lambda name=name: causes(name) == [third.name], f"one cause for {name}")
+        [row] = first.json("doctor", code=1)["findings"]
+        self.assertEqual(row["code"], "node_down")
+        self.assertRegex(" ".join(row["evidence"]), "volume restore rows")
+        self.assertRegex(" ".join(row["evidence"]), "only 2 of 3 voters")
         self.assertEqual(findings(first, "calm"), [])
         self.assertIn(f"Not checked: node `{third.name}`", first.cli("why", "calm").stdout)
         self.assert_quick(first, "app/store")

@@ -23,6 +23,7 @@ class Limits(containers.Faults):
         "files": shell("exec tail -f $(yes /etc/group | head -n 100) > /dev/null", "--ulimit", "nofile=64"),
         "zombies": shell(f"for i in $(seq 30); do (sleep 5 &); done; {SLEEP}"),
         "stopped": shell(SLEEP),
+        "child": shell(SLEEP, "--init"),
         "bytes": forever("head -c 5000000 /dev/zero | cat >> /data/x", "--volume", "@HOME/bytes:/data"),
         "inodes": shell(f"touch $(seq 30); {SLEEP}", "-w", "/data", "-v", "@HOME/inodes:/data"),
         "shm": shell(f"head -c 70000000 /dev/zero > /dev/shm/x; {SLEEP}"),
@@ -64,6 +65,12 @@ class Limits(containers.Faults):
         [task] = self.one.json("ps", "stopped")["items"]
         os.kill(task["pid"], signal.SIGSTOP)
         self.fix("stopped", "process_stopped")
+
+    def test_a_suspended_program_below_an_init_process(self):
+        self.recovered("child")
+        [task] = self.one.json("ps", "child")["items"]
+        os.kill(int(run("pgrep", "-P", task["pid"]).stdout), signal.SIGSTOP)
+        self.fix("child", "process_stopped")
 
     def test_a_full_mount_of_the_node(self):
         eventually(lambda: self.check("bytes", "mount_full", "`/data` is full", "of 4 MiB", "No space left on device"))

@@ -1,46 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """`why` for ports, routes and calls that fail in real containers."""
 
-from nodes import Cluster, NodeTest, eventually
+from nodes import eventually
+from standbys import connect
 
+from why.apps import CALLER, SERVER, Apps
 from why.support import apply_fix, explain, findings, wait_healthy
 
-SERVER = "httpd -f -p 80 -h /etc"
-CALLER = 'while :; do timeout 5 wget -qO /dev/null "$URL/hosts" && echo called; sleep 1; done'
 # $PAGE is the script that answers every request.
 CGI = """mkdir -p /tmp/w/cgi-bin; printf '#!/bin/sh\\n%s\\n' "$PAGE" >/tmp/page; chmod +x /tmp/page
 ln -s /tmp/page /tmp/w/cgi-bin/index.cgi; httpd -f -p 80 -h /tmp/w"""
 OK = "echo Content-Type: text/plain; echo; echo ok"
-
-
-class Apps(NodeTest):
-    nodes = 1
-
-    @classmethod
-    def setUpClass(cls):
-        cls.real = cls.enterClassContext(Cluster(cls.nodes, "--min-healthy", "0s", real=True))
-        cls.first, cls.image = cls.real[0], cls.real.import_image("sleeper")
-        cls.deploy_all()
-
-    @classmethod
-    def deploy(cls, name, script, *flags, route=None):
-        flags = ["--image", cls.image, "--stop-timeout", "1s", "--no-wait", *flags]
-        cls.first.cli("deploy", name, *flags, "--", "sh", "-c", script)
-        if route:
-            cls.first.cli("route", "add", f"{name}.test", "--app", name, "--https", "off", "--port", *route)
-
-    def status(self, name, seconds=5):
-        words = ["-s", "-o", "/dev/null", "-w", "%{http_code}", "--max-time", seconds, "--noproxy", "*"]
-        path = "/" if name in ("broken", "slow", "canary") else "/hosts"
-        return self.first.run("curl", *words, "-H", f"Host: {name}.test", f"http://127.0.0.1{path}", code=None).stdout
-
-    def expect(self, name, status, times=1):
-        for _ in range(times):
-            eventually(lambda: self.status(name) == status, f"{name} to answer {status}")
-
-    def assert_recovers(self, caller):
-        eventually(lambda: "called" in self.first.cli("logs", caller, "--tail", "1").stdout, f"{caller} to get through")
-        wait_healthy(self.first, caller, within=20)
 
 
 class Routes(Apps):
@@ -245,3 +215,30 @@ class Overlay(Apps):
         self.assertIn("UDP port 4789", explain(self.first, "near", code="overlay_blocks_calls")["text"])
         self.real[1].run("nft", "delete", "table", "inet", "block")
         self.assert_recovers("near")
+
+
+class Teams(Apps):
+    nodes = 3
+
+    @classmethod
+    def deploy_all(cls):
+        cls.first.cli("cluster", "set", "--down-after", "10s")
+        cls.deploy("vault", SERVER, "--constraint", "node.hostname==node3", "--namespace", "bank")
+        for name, host in (("guest", "vault.bank"), ("lost", "cache.shop")):
+            flags = ("--env", f"URL=http://{host}", "--constraint", "node.hostname==node2", "--namespace", "team")
+            cls.deploy(name, CALLER, *flags)
+        made = cls.first.json("auth", "token", "create", "--role", "viewer", "--namespace", "team")
+        cls.team = {"HIVEMIND_SOCKET": "", "HIVEMIND_SERVER": f"{cls.first.address}:{cls.first.api_port}"}
+        cls.team |= {"HIVEMIND_TOKEN": made["token"], "HIVEMIND_CA_DIGEST": made["authority_digest"]}
+
+    def test_a_callee_on_a_dead_node(self):
+        eventually(lambda: "called" in self.first.cli("logs", "guest", "-n", "team").stdout, "the first call")
+        connect(self.real, self.real[2], False)
+        found = explain(self.first, "guest", "-n", "team", code="call_refused", env=self.team, within=120)
+        self.assertIn("a service in another namespace", found["text"])
+        connect(self.real, self.real[2], True)
+
+    def test_a_name_that_is_not_in_the_namespace(self):
+        self.assertIn(
+            "`cache.shop`", explain(self.first, "lost", "-n", "team", code="name_not_found", env=self.team)["text"]
+        )

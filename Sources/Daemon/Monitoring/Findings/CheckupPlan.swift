@@ -6,6 +6,8 @@ internal import Store
 
 /// Decides what a check of the whole cluster examines first, and what it lists.
 package enum CheckupPlan {
+    private static let evidenceMax: Int = 8
+
     /// Only a limited number of containers is inspected, so the apps that are likely to have a fault come first.
     /// - Parameter alerted: apps with an open alert.
     /// - Parameter routed: apps that take requests from a route.
@@ -29,11 +31,16 @@ package enum CheckupPlan {
             listed.indices.filter { listed[$0].causedBy == nil }.map { (listed[$0].reference, $0) }
         ) { first, _ in first }
         var consequences: Set<Int> = []
-        // A lost volume stays listed beside its node, because it has a fix of its own.
-        for (place, finding) in listed.enumerated() where finding.object.kind == "app" {
+        for (place, finding) in listed.enumerated() {
             guard let root: Int = finding.causedBy.flatMap({ roots[$0] }) else { continue }
             consequences.insert(place)
-            if !listed[root].concerns(finding.object) { listed[root].affects.append(finding.object) }
+            if finding.object != .cluster, !listed[root].concerns(finding.object) {
+                listed[root].affects.append(finding.object)
+            }
+            // A volume or a database has a fix of its own, in case the cause lasts.
+            guard finding.object.kind != "app", listed[root].evidence.count < evidenceMax else { continue }
+            let advice: String? = finding.object == .cluster ? nil : finding.advice
+            listed[root].evidence.append(finding.message + (advice.map { " (\($0))" } ?? ""))
         }
         listed = listed.indices.filter { !consequences.contains($0) }.map { listed[$0] }
         for question in schedules {

@@ -141,6 +141,14 @@ package enum FindingMerge {
                 findings[place].causedBy = findings[place].causedBy ?? cause.reference
             }
         }
+        for node in all where node.code == NodeDown.code {
+            for (place, finding) in all.enumerated()
+            where finding.code == AlertRule.databaseDegraded.rawValue && finding.affects.contains(where: node.concerns)
+                && [.nodeDown, .waiting].contains(finding.reasonCode) && finding.severity > .note
+            {
+                findings[place].causedBy = findings[place].causedBy ?? node.reference
+            }
+        }
         let rest: [Int] = all.indices.filter { !first.contains($0) && all[$0].code != DependencyDown.code }
         return (first + rest).map { findings[$0] }
     }

@@ -13,6 +13,8 @@ struct UsageSample: Sendable {
     var user: InspectedTask.User?
 
     private static let processesMax: Int = 64
+    /// The first child of such a program is the app, and gets its signals.
+    private static let initNames: Set<Substring> = ["init", "tini", "docker-init", "dumb-init", "catatonit"]
 
     /// - Parameter text: of a file in the cgroup, by controller and name. Versions 1 and 2 have different files.
     static func counters(_ text: (String, String) -> String?) -> InspectedTask.Usage {
@@ -36,11 +38,16 @@ struct UsageSample: Sendable {
         guard processes.contains(main) else { return nil }
         usage = Self.counters { groups.text(of: container, $0, $1) }
         var threads: Int64 = Int64(processes.count)
+        var (hasInit, hasSeenProgram): (Bool, Bool) = (false, false)
         for pid in [main] + processes.filter({ $0 != main }).prefix(Self.processesMax) {
             let status: String = HostFacts.text("/proc/\(pid)/status") ?? ""
             func numbers(_ key: String) -> [UInt32] { Self.words(status, after: key).compactMap { UInt32($0) } }
             threads += Int64(numbers("Threads:").first ?? 1) - 1
-            if pid == main { usage.isStopped = Self.words(status, after: "State:").first == "T" }
+            if pid == main { hasInit = Self.initNames.contains(Self.words(status, after: "Name:").first ?? "") }
+            if pid == main || hasInit && numbers("PPid:") == [UInt32(main)] && !hasSeenProgram {
+                hasSeenProgram = pid != main
+                usage.isStopped = usage.isStopped || Self.words(status, after: "State:").first == "T"
+            }
             if user?.uid ?? 0 == 0, let uid = numbers("Uid:").last, let gid = numbers("Gid:").last {
                 user = InspectedTask.User(uid: uid, gid: gid, groups: numbers("Groups:"))
             }

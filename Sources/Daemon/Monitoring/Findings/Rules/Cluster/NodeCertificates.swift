@@ -13,9 +13,11 @@ enum NodeCertificates {
             let left: Int64 = row.shown.notAfter - facts.now
             guard left < millisecondsMin, let node = facts.nodes.first(where: { $0.id == row.node }) else { return nil }
             let end: String = left < 0 ? "has expired" : "expires in \(plural(Int(left / 86_400_000), "day"))"
-            return Finding(
+            var finding = Finding(
                 AlertRule.certificateOld.rawValue, .node(node.name), "the node's certificate \(end)",
                 severity: left < 0 ? .error : .warning, command: "hivemind security certs renew \(node.name)")
+            if NodeDown.isSilent(node, facts) { finding.causedBy = NodeDown.reference(node.name) }
+            return finding
         }
     }
 }

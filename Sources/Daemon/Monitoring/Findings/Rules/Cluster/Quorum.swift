@@ -41,6 +41,7 @@ enum Quorum {
         let alert: Alert = AlertPlan.quorumAtRisk(responding: responding, of: voters.count)
         var finding: Finding = FeatureAlerts.finding(alert, off: off)
         finding.evidence = evidence
+        finding.causedBy = away.first { $0.liveness != .ready }.map { NodeDown.reference($0.name) }
         return [finding]
     }
 }

@@ -100,7 +100,7 @@ enum RefusedCall {
             return try unknownDestination(call, finding, facts)
         }
         let running: [TaskRow] = app.tasks.filter {
-            $0.service == callee.name && $0.goal == .run && $0.status.pid != nil
+            $0.service == callee.name && $0.goal == .run && $0.status.pid != nil && app.silent[$0.node] == nil
         }
         let sockets: [NetworkObservation.Sockets] = running.compactMap(facts.sockets)
         if sockets.contains(where: { $0.listener(on: port)?.scope == .reachable }),

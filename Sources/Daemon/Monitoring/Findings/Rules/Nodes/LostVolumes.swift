@@ -25,9 +25,7 @@ enum LostVolumes {
                 code: AlertRule.volumeLost.rawValue, severity: isWanted ? .error : .note,
                 affects: affected + (node.map { [.node($0.name)] } ?? []))
             finding.replaces = [UnplacedReplicas.code]
-            if lost.isNodeDown {
-                finding.causedBy = Finding.Reference(code: NodeDown.code, object: .node(lost.nodeName))
-            }
+            if lost.isNodeDown { finding.causedBy = NodeDown.reference(lost.nodeName) }
             return finding
         }
     }

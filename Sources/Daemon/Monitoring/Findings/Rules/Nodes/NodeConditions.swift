@@ -23,6 +23,7 @@ enum NodeConditions {
                     Finding(
                         facts.withoutHostDetails(reason, of: node), .node(node.name), code: code,
                         about: "\(part) node \(node.name)", severity: severity, affects: apps.map { $0.object() }))
+                if reason.code == .noSpace { findings[findings.count - 1].replaces = [AlertRule.diskFilling.rawValue] }
             }
             let observed: NodeObservation? = facts.observed.nodes[node.id]
             if let condition: String = observed?.diskCondition {

@@ -38,6 +38,8 @@ enum NodeDown {
         }
     }
 
+    static func reference(_ node: String) -> Finding.Reference { Finding.Reference(code: code, object: .node(node)) }
+
     /// An answer overrules the state. Silence does so only without a leader, because one slow answer is no failure.
     static func isSilent(_ node: NodeRow, _ facts: Facts) -> Bool {
         let observed: Observations = facts.observed
