@@ -10,7 +10,7 @@ from nodes import run
 
 from why import containers
 from why.containers import forever, shell
-from why.support import findings
+from why.support import apply_fix, findings
 
 SLEEP = "exec sleep 100000"
 SERVER = ["--", "httpd", "-f", "-h", "/www"]
@@ -41,6 +41,10 @@ class Crashes(containers.Faults):
         "port": ["--user", "1234", "--sysctl", "net.ipv4.ip_unprivileged_port_start=1024", *SERVER],
         "curl": ["--health-cmd", "curl -f http://localhost/ || exit 1", *QUICK, *SERVER],
         "path": ["--health-http", ":80/healthz", *QUICK, *SERVER],
+        "dialed": ["--health-cmd", "wget -qO- http://127.0.0.1:81/", *QUICK, *SERVER],
+        "sixth": ["--health-cmd", "wget -qO- http://[::1]/ # localhost:80/", *QUICK, *SERVER, "-p", "0.0.0.0:80"],
+        "unset": ["--", "sleep", "$PAUSE"],
+        "greedy": shell(f"dd if=/dev/zero of=/dev/null bs=40M count=1 && {SLEEP}", "--memory", "16m"),
         "slow": ["--health-cmd", "sleep 2", "--health-timeout", "1s", *QUICK, *SERVER],
         "literal": ["--env", "DELAY=100000", "--", "sleep", "$DELAY"],
         "twice": shell("httpd -h /www; httpd -f -h /www"),
@@ -75,6 +79,8 @@ class Crashes(containers.Faults):
             ("port", "privileged_port", "below 1024"),
             ("curl", "health_check_program", "no `curl`"),
             ("path", "health_check_path", "404"),
+            ("dialed", "health_check_port", "listens on port 80"),
+            ("sixth", "health_check_port", "IPv6"),
             ("slow", "health_check_timeout", "timeout of 1s"),
         ]:
             with self.subTest(name):
@@ -87,6 +93,7 @@ class Crashes(containers.Faults):
             ("segfault", "killed_by_signal", "SIGSEGV"),
             ("windows", "program_cannot_start", "Windows line endings"),
             ("library", "missing_library", "libc.so"),
+            ("unset", "unexpanded_variable", "set PAUSE"),
             ("program", "missing_program", "`psql`"),
         ]:
             with self.subTest(name):
@@ -131,6 +138,15 @@ class Crashes(containers.Faults):
         container["startupProbe"] = probe | {"failureThreshold": 120}
         deploy()
         self.recovered("tardy")
+
+    def test_a_limit_that_was_raised_too_little(self):
+        apply_fix(self.one, self.check("greedy", "out_of_memory", "the limit is 16 MiB"), code=9, timeout=300)
+        self.assertEqual(self.check("greedy", "out_of_memory", "the limit is 32 MiB")["replicas"], 1)
+        self.fix("greedy", "out_of_memory")
+
+    def test_a_job_without_its_program(self):
+        self.one.cli("job", "run", "dump", "--image", containers.IMAGE, *shell("pg_dump shop"), code=None)
+        self.check("dump", "missing_program", "`pg_dump`")
 
     def test_a_missing_variable(self):
         self.check("variable", "missing_variable", "--env DATABASE_URL=")

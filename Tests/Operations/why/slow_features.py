@@ -59,6 +59,25 @@ class Features(Apps):
         self.first.cli("job", "run", "later", *job, "--after", "earlier", "--", "true")
         self.assertIn("job_queued", [found["code"] for found in self.first.json("why", "later")["findings"]])
 
+    def test_a_schedule_that_a_policy_blocks(self):
+        self.deploy("ledger", SERVER)
+        self.wait_running("ledger")
+        self.first.cli("security", "network-policy", "create", "books", "--to", "ledger", "--from", "billing")
+        call = ("--image", self.image, "--", "timeout", "5", "wget", "-qO-", "http://ledger/hosts")
+        self.first.cli("cron", "create", "export", "--schedule", RARELY, *call)
+        self.first.cli("cron", "trigger", "export", code=None)
+        apply_fix(self.first, explain(self.first, "export", code="call_blocked"))
+        self.first.cli("cron", "trigger", "export")
+        self.assertEqual(self.first.json("why", "ledger")["findings"], [])
+
+    def test_a_new_secret_that_was_rolled_back(self):
+        self.first.cli("secret", "set", "level", stdin="good")
+        self.deploy("picky", f"grep good /run/secrets/level && {SERVER}", "--secret", "level")
+        self.wait_running("picky")
+        self.first.cli("secret", "set", "level", stdin="bad", code=None, timeout=300)
+        for name in ("level", "picky"):
+            self.assertIn("new version of secret `level`", explain(self.first, name, code="release_failed")["text"])
+
     def test_a_paused_schedule(self):
         self.first.cli("cron", "create", "report", "--schedule", RARELY, "--image", self.image)
         self.first.cli("cron", "pause", "report")

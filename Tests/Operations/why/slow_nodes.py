@@ -98,6 +98,10 @@ class Faults(Apps):
         self.assertIn("/etc/resolv.conf", explain(self.first, "outside", code="node_dns_failing", within=120)["text"])
         self.assertEqual(findings(self.first, "near"), [])
 
+    def test_a_reservation_that_the_chosen_node_cannot_meet(self):
+        self.app("huge", SERVER, "--reserve-memory", "900g", "--constraint", "node.hostname==node2")
+        self.assertNotIn("--constraint", explain(self.first, "huge", code="not_placed")["text"])
+
     def test_a_cordoned_node_and_a_task_that_a_drain_cannot_move(self):
         self.addCleanup(self.first.cli, "node", "uncordon", "node2")
         self.first.cli("node", "cordon", "node2")

@@ -24,7 +24,8 @@ package enum FindingMerge {
     /// The findings that concern these objects, followed by their causes.
     package static func selected(_ findings: [Finding], where isAsked: (Finding) -> Bool) -> [Finding] {
         // Without a leader, no other fault can be fixed.
-        let own: [Finding] = findings.filter { isAsked($0) || $0.object == .cluster && $0.severity == .error }
+        let first: [Finding] = findings.filter { $0.object == .cluster && $0.severity == .error }
+        let own: [Finding] = first + findings.filter { isAsked($0) && !first.contains($0) }
         let causes: Set<Finding.Reference> = Set(own.compactMap(\.causedBy))
         return own + findings.filter { $0.severity > .note && causes.contains($0.reference) && !own.contains($0) }
     }
@@ -65,6 +66,10 @@ package enum FindingMerge {
             guard general.code == TaskFaults.code || general.code == FailedRelease.code else { continue }
             findings[heir].failedRelease = findings[heir].failedRelease ?? general.failedRelease
             guard findings[heir].object.overlaps(general.object) else { continue }
+            if general.code == FailedRelease.code, !general.affects.isEmpty {
+                findings[heir].affects += general.affects
+                findings[heir].evidence += general.evidence.prefix(1)
+            }
             if general.code == TaskFaults.code {
                 findings[heir].severity = max(findings[heir].severity, general.severity)
             }

@@ -122,6 +122,10 @@ extension NodeBackend {
         let object: Finding.Object = isJob ? Finding.Object("job", key) : .app(key, service: service)
         var (report, states) = try await examine(FindingScope(apps: [key], visibleNamespace: visible))
         report.findings = FindingMerge.selected(report.findings) { $0.concerns(object) || parts.contains($0.object) }
+        // The blocked calls of other apps must not push its own faults out of the first lines.
+        let foreign: [Finding] = report.findings.filter { $0.code == "call_blocked" && !$0.object.overlaps(object) }
+        let urgent: [Finding] = report.findings.filter { $0.severity > .note && !foreign.contains($0) }
+        report.findings = urgent + report.findings.filter { !urgent.contains($0) }
         let reason: Reason? = app.reason
         // No rule reports what an app says of itself while it sleeps, stops or is deleted.
         // A database rebuilds a lost replica itself, so the advice for ordinary volumes would be wrong.

@@ -36,10 +36,13 @@ enum PlacementRefusal {
             }.map(group)
         let shown = told.prefix(8).joined(separator: "; ")
         let rest = told.count > 8 ? "; and \(plural(told.count - 8, "more reason"))" : ""
+        // The user has ruled out the nodes that fail a constraint, so the fix is that of another node.
+        let chosen: [Scheduler.Refusal] =
+            codes.contains(.volumeElsewhere) ? [] : refusals.filter { $0.reason.code != .constraintUnmet }
         return Reason(
             codes.count == 1 ? first.reason.code : .noNode,
             "none of the \(refusals.count) nodes can run it: \(shown)\(rest)",
-            hint: refusals.lazy.compactMap(\.reason.hint).first)
+            hint: (chosen + refusals).lazy.compactMap(\.reason.hint).first)
     }
 
     /// Nodes that say the same.

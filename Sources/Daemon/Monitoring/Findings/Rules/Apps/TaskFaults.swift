@@ -88,6 +88,9 @@ package enum TaskFaults {
             severity: fault.phase == .past || isExpected ? .note : .error)
         if fault.phase == .past { finding.at = group.compactMap(\.at).max() }
         if app.job == nil { finding.replicas = ids.count }
+        if fault.reason.code == .mountSourceMissing {
+            finding.evidence.append("the task is on node `\(facts.nodeName(task.node))`")
+        }
         if let rollout = app.rollout, rollout.state == .failed, let failed = rollout.failedTask, ids.contains(failed) {
             finding.failedRelease = fault.phase == .past ? nil : rollout.release
         }

@@ -30,8 +30,9 @@ enum Quorum {
             return [
                 Finding(
                     "quorum_lost", .cluster, message, evidence: evidence,
-                    fix: "start the nodes that are down; if they are permanently lost, run `sudo hivemind cluster "
-                        + "recover --dry-run`",
+                    fix: showsNodes
+                        ? "start the nodes that are down; if they are permanently lost, run `sudo hivemind cluster "
+                            + "recover --dry-run`" : "ask an admin to start the nodes that are down",
                     replaces: ["no_leader"])
             ]
         }

@@ -26,13 +26,18 @@ enum ContainerRules {
         let incidents: [TaskID: [TaskIncident]] = facts.apps.isEmpty ? [:] : try facts.state.incidents()
         var findings: [Finding] = []
         for app in facts.apps {
-            var own: [Finding] = []
+            var (own, releases): ([Finding], [Int]) = ([], [])
             for row in tasks(of: app) {
                 for finding in find(ExaminedTask(row, of: app, incidents: incidents[row.id] ?? [], facts)) {
                     let known: Int? = own.firstIndex { $0.reference == finding.reference }
                     let place: Int = known ?? own.count
                     let count: Int = known.flatMap { own[$0].replicas } ?? 0
-                    if known == nil { own.append(finding) }
+                    if known == nil {
+                        own.append(finding)
+                        releases.append(row.release)
+                    }
+                    // The task of an earlier release has other settings, and only waits to be replaced.
+                    if row.release < releases[place], finding.severity <= own[place].severity { continue }
                     if finding.severity > own[place].severity { own[place] = finding }
                     own[place].replicas = row.goal == .run && app.job == nil ? count + 1 : count > 0 ? count : nil
                 }
@@ -54,6 +59,6 @@ enum ContainerRules {
         guard !app.isStopped, app.job?.state != .completed, app.job?.state != .cancelled else { return [] }
         let failed: TaskID? = app.failedAttempt?.id ?? app.rollout?.failedTask
         let wanted: [TaskRow] = app.tasks.filter { $0.goal == .run && !$0.hasEndedWell && app.silent[$0.node] == nil }
-        return wanted + app.tasks.filter { $0.goal != .run && $0.id == failed }
+        return wanted.sorted { $0.release > $1.release } + app.tasks.filter { $0.goal != .run && $0.id == failed }
     }
 }

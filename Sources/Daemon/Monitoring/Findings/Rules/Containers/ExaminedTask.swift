@@ -72,7 +72,11 @@ struct ExaminedTask {
             var error: LoggedError = error
             let repeats: [LoggedError] = errors.filter { $0.kind == error.kind && error.at - $0.at >= 1000 }
             // It is over when it has missed several of its usual turns.
-            let pause: Int64 = repeats.last.map { max(10_000, 3 * (error.at - $0.at)) } ?? 0
+            var pause: Int64 = repeats.last.map { max(10_000, 3 * (error.at - $0.at)) } ?? 0
+            // Another error has taken its place.
+            let later: [TaskLogLine] = lines.filter { $0.at - error.at >= 1000 && LoggedError.isHeadline($0.text) }
+            let isLatest: Bool = !errors.contains { $0.kind == error.kind && $0.at > error.at }
+            if isLatest, later.count >= 2, let before = repeats.last { pause = 2 * (error.at - before.at) }
             error.isOngoing = now - error.at < pause
             let isLate: Bool = repeats.isEmpty && error.at - started > startMilliseconds && !recent.isEmpty
             let isLast: Bool = error.line == lines.last?.text && now - error.at > 3000

@@ -15,7 +15,9 @@ enum FullMountRule {
             (space.isFull || space.lacksInodes) && (!space.isNodeDisk || error != nil)
         }
         if let space = full.first(where: { $0.target == named }) ?? full.first {
-            return finding(task, space, named ?? space.target == space.target ? error : nil)
+            // A program may have changed its directory, so a relative path names no mount for sure.
+            let isRelative: Bool = shared == nil && error?.subject?.hasPrefix("/") == false
+            return finding(task, space, isRelative || named ?? space.target == space.target ? error : nil)
         }
         // A failed write is often deleted, and a tmpfs ends with its container.
         guard let error, error.isOngoing, let named, isInMemory(named, task) else { return nil }

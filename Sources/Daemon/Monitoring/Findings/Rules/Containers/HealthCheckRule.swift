@@ -57,6 +57,11 @@ enum HealthCheckRule {
                 evidence: evidence, fix: "set a path that the app serves with --health-http, or check only the port",
                 flags: tcp)
         }
+        if let url, says("refused", "failed to connect", "couldn't connect", "can't connect"),
+            let finding = refused(url, evidence, task)
+        {
+            return finding
+        }
         // While the container runs, its sockets tell more.
         if task.failedRollout != nil, task.row.goal != .run, says("cannot connect to port"), let port {
             return task.finding(
@@ -74,6 +79,32 @@ enum HealthCheckRule {
             "its health check does not finish within its timeout of \(DurationText.text(milliseconds: timeout))",
             evidence: evidence, fix: "if the app is only slow, raise the timeout",
             flags: task.spec.health == nil ? nil : "--health-timeout \(longer)")
+    }
+
+    /// A command such as `curl` cannot connect, although the app has opened a port.
+    private static func refused(_ url: (port: UInt16, path: String), _ evidence: [String], _ task: ExaminedTask)
+        -> Finding?
+    {
+        let open: [HostPort] = task.facts.sockets(of: task.row)?.open(.tcp) ?? []
+        guard let first = open.first, task.spec.options?.network != .host else { return nil }
+        let isOpen: Bool = open.contains { $0.number == url.port }
+        let flags: String = "--health-http " + ExaminedTask.quoted([":\(isOpen ? url.port : first.number)\(url.path)"])
+        guard isOpen else {
+            return task.finding(
+                "health_check_port",
+                "its health check calls port \(url.port), but the container listens on \(open.shown)",
+                evidence: evidence, fix: "correct the port, or let the node do the check", flags: flags,
+                guess: open.count > 1 || task.ageMilliseconds < UnreachablePort.startMilliseconds)
+        }
+        // An app that has only just opened its port passes the next check.
+        guard task.failedRollout != nil || task.ageMilliseconds >= task.spec.health?.patienceMilliseconds ?? 60_000,
+            case .command(let words)? = (task.spec.health ?? task.inspected.health)?.probe,
+            words.contains(where: { $0.containsBytes("localhost") })
+        else { return nil }
+        return task.finding(
+            "health_check_port",
+            "its health check calls `localhost`, which means the IPv6 address ::1, but the app listens on IPv4",
+            evidence: evidence, fix: "use 127.0.0.1 in the check, or let the node do it", flags: flags, guess: true)
     }
 
     /// From a shell's `sh: curl: not found`, or runc's `exec: "curl": executable file not found`.

@@ -35,10 +35,11 @@ enum KnownErrorRule {
             ], cause: "it does not trust the TLS certificate of a server that it calls",
             fix: "install `ca-certificates` in the image, or mount the server's CA and name it in SSL_CERT_FILE"),
         Entry(
-            source: .databaseClient,
-            phrases: [
-                "password authentication failed", "access denied for user", "wrongpass", "noauth authentication",
-            ],
+            source: .databaseClient, phrases: ["wrongpass", "noauth authentication"],
+            cause: "its Redis or Valkey rejects its login",
+            fix: "give it the server's password (`requirepass`), as in `redis://:PASSWORD@HOST`"),
+        Entry(
+            source: .databaseClient, phrases: ["password authentication failed", "access denied for user"],
             cause: "its database rejects its login",
             fix:
                 "use the password that the database has; most images keep the one from their first start, so a changed "

@@ -19,7 +19,14 @@ enum MissingProgramRule {
                 flags: isAlone ? "-- " + ExaminedTask.quoted(needsShell ? ["sh", "-c"] + command : words) : nil)
         }
         for error in task.errors where error.kind == .noProgram && error.isOngoing {
-            guard let name = error.subject, let file = task.file(of: error), file.exists == false else { continue }
+            guard let name = error.subject else { continue }
+            // The container of a job is gone, but the exit code confirms its shell's message.
+            if task.file(of: error)?.exists == nil, task.exitCode == 127 {
+                return task.finding(
+                    "missing_program", "its shell cannot find the program `\(name)`", error: error,
+                    fix: "install it in the image, or correct the command")
+            }
+            guard let file = task.file(of: error), file.exists == false else { continue }
             let isPath: Bool = name.containsBytes("/")
             return task.finding(
                 "missing_program",

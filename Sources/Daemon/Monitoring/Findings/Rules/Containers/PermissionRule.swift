@@ -32,6 +32,9 @@ enum PermissionRule {
                 if !overrides, let denial = denial(of: file, to: user) {
                     return finding(task, user, denial, file, error, guess: named == nil)
                 }
+                if !overrides, task.exitCode != nil, named?.mount != nil, file.exists != nil, !file.isProgram {
+                    return repaired(task, user, file, error)
+                }
                 guard overrides, task.exitCode != nil, named?.mount != nil,
                     let denial = denial(of: file, to: InspectedTask.User(uid: .max, gid: .max))
                 else { continue }
@@ -43,6 +46,20 @@ enum PermissionRule {
             }
         }
         return nil
+    }
+
+    /// The owner has changed while the task waits for its next restart.
+    private static func repaired(
+        _ task: ExaminedTask, _ user: InspectedTask.User, _ file: InspectedTask.File, _ error: LoggedError
+    ) -> Finding {
+        var finding: Finding = task.finding(
+            "permission_denied", "its last run could not use `\(file.path)`, but user \(user.uid) may use it now",
+            error: error, fix: "start it again", guess: true)
+        let key: ObjectKey = task.row.app
+        if task.app.job == nil {
+            finding.command = "hivemind app restart \(key.name(ofService: task.row.service))\(key.namespaceFlag)"
+        }
+        return finding
     }
 
     private static func denial(of file: InspectedTask.File, to user: InspectedTask.User) -> Denial? {
@@ -83,6 +100,10 @@ enum PermissionRule {
             command =
                 "hivemind run --rm\(task.row.app.namespaceFlag) --user 0 --entrypoint chown --volume "
                 + ExaminedTask.quoted(["\(name):\(target)", task.spec.image, "--", "-R", "\(user.uid)", target])
+        } else if case .bind(let path)? = task.mount(at: target)?.source, entry.uid == 0, entry.path == target {
+            // The alternative would be to run as root.
+            let change: String = "sudo chown -R \(user.uid) \(ExaminedTask.quoted([path]))"
+            fix = "run `\(change)` on node `\(task.nodeName)`, or run the container as root"
         } else if denial.bits != 0, entry.mode >> 3 & denial.bits == denial.bits {
             (fix, flags) = ("add the user to its group", "--group-add \(entry.gid)")
         }

@@ -13,7 +13,12 @@ enum UnexpandedVariableRule {
             return nil
         }
         let lines: [String] = task.facts.log(of: task.row).suffix(5).map(\.text)
-        for name in task.inspected.variables {
+        let names: [Substring] = command.flatMap {
+            $0.split(separator: "$", omittingEmptySubsequences: false).dropFirst()
+        }
+        .map { $0.drop { $0 == "{" }.prefix { $0.isUppercase || $0.isNumber || $0 == "_" } }
+        for name in task.inspected.variables + names.filter({ $0.first?.isLetter == true }).map(String.init) {
+            let isSet: Bool = task.inspected.variables.contains(name)
             for text in ["$\(name)", "${\(name)}"] where command.contains(where: { $0.containsBytes(text) }) {
                 guard let line = lines.last(where: { $0.containsBytes(text) }) else { continue }
                 // Other characters would get a meaning in the shell.
@@ -23,8 +28,9 @@ enum UnexpandedVariableRule {
                 let script: String = (["exec"] + command).joined(separator: " ")
                 return task.finding(
                     "unexpanded_variable", "the program gets the text `\(text)`, because no shell expands it",
-                    fix: "run the command with `sh -c`, or write the value itself",
-                    flags: isPlain && task.inspected.entrypointWords == 0 ? "-- sh -c \(script.singleQuoted)" : nil
+                    fix: "\(isSet ? "" : "set \(name) and ")run the command with `sh -c`, or write the value itself",
+                    flags: isSet && isPlain && task.inspected.entrypointWords == 0
+                        ? "-- sh -c \(script.singleQuoted)" : nil
                 ).showing([line], of: task.row)
             }
         }

@@ -22,7 +22,10 @@ struct BlockedCall {
     init(_ facts: Facts, _ services: [ServiceRow]) throws {
         self.facts = facts
         self.services = services
-        rules = try Reachability.Rules(facts.state)
+        var rules: Reachability.Rules = try Reachability.Rules(facts.state)
+        // Policies name a job that has ended as they name its next run.
+        for app in facts.apps { rules.jobs[app.app.key] = app.job?.name }
+        self.rules = rules
         var (entering, leaving): (Reachability.Rules, Reachability.Rules) = (rules, rules)
         (entering.egressPolicies, entering.egressClosedNamespaces) = ([], [])
         (leaving.policies, leaving.closedNamespaces) = ([], [])
@@ -101,6 +104,10 @@ struct BlockedCall {
             finding.command == nil
             ? "if these calls are wanted, ask the owner of that rule to allow them" + owner
             : "if these calls are wanted, allow them"
+        // A policy cannot name a single app of another namespace.
+        if finding.command != nil, call.callee?.app.namespace ?? task.app.namespace != task.app.namespace {
+            finding.fix? += "; this opens the port for all apps of the other namespace"
+        }
         return finding
     }
 

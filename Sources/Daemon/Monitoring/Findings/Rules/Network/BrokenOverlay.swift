@@ -32,6 +32,11 @@ enum BrokenOverlay {
                     )
                 }
                 finding.reasonCode = .networkFailed
+                if let walled = [path.node, node.id].first(where: {
+                    facts.observed.nodes[$0]?.obstacles.isEmpty == false
+                }) {
+                    finding.causedBy = Finding.Reference(code: "traffic_blocked", object: .node(facts.nodeName(walled)))
+                }
                 reported[[node.id, path.node]] = found.count
                 found.append(finding)
             }

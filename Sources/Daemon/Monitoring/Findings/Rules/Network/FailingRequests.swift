@@ -11,6 +11,9 @@ enum FailingRequests {
     private static let errorWords: [String] = [
         "error", "exception", "fatal", "panic", "fail", "refused", "denied", "timeout", "timed out", "cannot", "can't",
     ]
+    private static let connectionWords: [String] = [
+        "econnrefused", "connection refused", "etimedout", "connection timed out", "ehostunreach", "no route to host",
+    ]
     private static let tlsWords: [String] = [
         "http request to an https", "http request was sent to https", "http_request", "wrong_version_number",
         "wrong version number", "not an ssl/tls record", "tls handshake", "ssl routines",
@@ -152,11 +155,22 @@ enum FailingRequests {
             finding.fix = "check that port \(route.port) serves plain HTTP, not HTTPS; a gRPC server needs --http2"
         case .clientLeft, .clientSilent, nil: break
         }
-        let lines: [String] = log(errorWords + KnownErrorRule.entries.flatMap(\.phrases))
-        if last.fault == nil, let known = lines.suffix(3).compactMap(KnownErrorRule.entry).last, known.source != .crash
-        {
+        let words: [String] = errorWords + KnownErrorRule.entries.flatMap(\.phrases)
+        let lines: [String] = log(words)
+        // Only what it logged for the last failure still holds.
+        let newest: [String] = facts.log(of: task, since: last.at + -1_000, containing: words).suffix(3).map(\.text)
+        if last.fault == nil, let known = newest.compactMap(KnownErrorRule.entry).last, known.source != .crash {
             finding.message += ": \(known.cause)"
             (finding.fix, finding.replaces) = (known.fix, [KnownErrorRule.code])
+        } else if last.fault == nil,
+            newest.contains(where: { connectionWords.contains(where: $0.lowercased().contains) })
+        {
+            finding.fix = "check the server to which its log says it cannot connect. For the full log, run `\(logs)`"
+        }
+        let passed: Int = requests.reversed().prefix { !isError($0) }.count
+        if passed >= 3 {
+            finding.severity = .warning
+            finding.evidence.append("the last \(passed) requests succeeded, so it may be over")
         }
         if let rollout = facts.observed.rollouts[task.app], rollout.rest == .canary, last.fault == nil,
             failed.allSatisfy({ request in tasks.contains { $0.id == request.task && $0.release == rollout.release } })

@@ -27,7 +27,7 @@ enum RefusedCall {
         let (services, tasks): ([ServiceRow], [TaskRow]) = (try facts.state.services(), try facts.state.tasks())
         let policies: BlockedCall = try BlockedCall(facts, services)
         var found: [Finding] = []
-        for call in calls(facts, services, tasks) {
+        for call in try calls(facts, services, tasks) {
             // One attempt may be a probe for an optional service.
             let isFault: Bool =
                 facts.isTroubled(call.caller)
@@ -51,7 +51,7 @@ enum RefusedCall {
         return found
     }
 
-    private static func calls(_ facts: Facts, _ services: [ServiceRow], _ tasks: [TaskRow]) -> [Call] {
+    private static func calls(_ facts: Facts, _ services: [ServiceRow], _ tasks: [TaskRow]) throws -> [Call] {
         let examined: Set<ObjectKey> = Set(facts.apps.map(\.app.key))
         let failed: Set<TaskID> = Set(facts.apps.flatMap(facts.callers).map(\.id))
         let byAddress: [IPv4Address: [TaskRow]] = Dictionary(grouping: tasks, by: \.address)
@@ -71,8 +71,10 @@ enum RefusedCall {
                 let callee: ServiceRow? = services.first {
                     $0.vip == seen.destination || $0.app == target?.app && $0.name == target?.service
                 }
-                guard examined.contains(caller.app) || callee.map({ examined.contains($0.app) }) == true else {
-                    continue
+                if !examined.contains(caller.app) {
+                    guard let callee, examined.contains(callee.app),
+                        try facts.state.job(caller.app)?.state.isEnded != true
+                    else { continue }
                 }
                 let log: [String] = facts.log(of: caller, since: seen.at + -5_000, containing: errorWords).map(\.text)
                 let place: Int? = calls.firstIndex { other in

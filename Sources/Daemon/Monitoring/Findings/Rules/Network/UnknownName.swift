@@ -82,19 +82,34 @@ enum UnknownName {
         } else if isBare {
             finding.message += "no app or service in namespace `\(task.app.namespace)` has this name"
             finding.fix = "correct the host name, or deploy an app with this name"
+            let siblings: [String] = services.filter { $0.app == task.app && $0.name != task.service }.map(\.name)
+            if !siblings.isEmpty {
+                finding.evidence = ["the app's other services: \(siblings.prefix(6).joined(separator: ", "))"]
+            }
         } else {
             // A node whose DNS servers fail has its own finding.
             let failures: Int64 = facts.observed.nodes[task.node]?.lookups?.failuresInRow ?? 0
-            guard miss.isDenied || failures < NodeResolver.failuresMin else { return nil }
+            guard miss.isDenied || failures < NodeResolver.failuresMin || mayBeService(name) else { return nil }
             // Only the end of the lookups shows that an outside name works again.
             guard facts.now - miss.at < 30_000 || task.status.pid == nil else { return nil }
             finding.message +=
                 miss.isDenied ? "the DNS server says that it does not exist" : "the DNS server gave no answer"
             finding.fix =
                 miss.isDenied ? "correct the host name" : "check the host name, and the DNS servers of the node"
+            if mayBeService(name) {
+                finding.message += ", and namespace `\(task.app.namespace)` has no such service"
+                finding.fix =
+                    "correct the host name; a service of another namespace is `SERVICE.APP.NAMESPACE.\(NameTable.zone)`"
+            }
         }
         HostSetting.change(settings, of: task, host: meaning?.host, in: &finding)
         return log.isEmpty ? finding : finding.showing(log.suffix(1), of: task)
+    }
+
+    /// Whether a name has the form `SERVICE.APP`, and not that of a common domain.
+    static func mayBeService(_ name: String) -> Bool {
+        let labels: [Substring] = name.split(separator: ".")
+        return labels.count == 2 && !["com", "org", "net", "io"].contains(labels[1])
     }
 
     private static func words(_ line: String) -> [String] {
@@ -135,9 +150,7 @@ enum UnknownName {
             }
         }
         // `db.example.org` is not meant to be the service `db`.
-        guard let first = labels.first,
-            labels.count == 1 || labels.count == 2 && !["com", "org", "net", "io"].contains(labels[1])
-                || labels.contains("svc")
+        guard let first = labels.first, labels.count == 1 || mayBeService(name) || labels.contains("svc")
         else { return nil }
         func host(_ service: ServiceRow) -> String { HostSetting.host(of: service, among: services, from: caller) }
         let neighbours: [ServiceRow] = services.filter { $0.app.namespace == caller.namespace }

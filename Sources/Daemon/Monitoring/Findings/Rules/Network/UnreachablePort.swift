@@ -109,7 +109,7 @@ enum UnreachablePort {
         finding.guess = isYoung || others.count > 1
         finding.command = command(uses, to: meant, task)
         if try uses.routes.contains(where: { try !facts.state.routeOwners($0.row.address).isEmpty }) {
-            finding.evidence = ["the route is part of the release, so correct its `port` in the Compose file too"]
+            finding.evidence = ["the route is part of the release, so the next deploy must have the right port too"]
         }
         return finding
     }

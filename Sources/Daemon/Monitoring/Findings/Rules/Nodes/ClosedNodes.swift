@@ -24,8 +24,8 @@ package enum ClosedNodes {
         let living: [TaskRow] = try facts.state.livingTasks(node: node.id)
         guard !living.isEmpty else { return [] }
         let scheduler = Scheduler(try ClusterPicture(facts.state), now: facts.now)
-        let refuge: String? = facts.nodes.filter { $0.liveness == .ready && $0.availability == .active }
-            .min { ($0.taints.count, $0.name) < ($1.taints.count, $1.name) }?.name
+        let open: [NodeRow] = facts.nodes.filter { $0.liveness == .ready && $0.availability == .active }
+            .sorted { ($0.taints.count, $0.name) < ($1.taints.count, $1.name) }
         return try living.map { (task: TaskRow) -> Finding in
             let services: [ServiceRow] = try facts.state.services(of: task.app)
             let (stays, isJob): (Bool, Bool) = (
@@ -49,7 +49,7 @@ package enum ClosedNodes {
             } else if task.spec.isGlobal, !stays {
                 reason = Reason(.nodeDrained, "is about to stop")
             } else if isBound {
-                reason = bond(of: task, to: node.name, refuge: refuge)
+                reason = bond(of: task, to: node.name, among: open)
             } else if stays {
                 // Released wording: `node drain` of 0.2.0 looks for `hivemind app restart` in the hint.
                 reason = Reason(
@@ -83,8 +83,11 @@ package enum ClosedNodes {
     }
 
     /// A volume can move, but a path of the node cannot.
-    /// - Parameter refuge: a node that takes tasks; nil when there is none.
-    private static func bond(of task: TaskRow, to node: String, refuge: String?) -> Reason {
+    /// - Parameter open: the nodes that accept tasks.
+    private static func bond(of task: TaskRow, to node: String, among open: [NodeRow]) -> Reason {
+        let refuge: String? = open.first { Scheduler.suits(task.spec, $0) }?.name
+        let obstacle: String =
+            open.isEmpty ? "no other node accepts tasks" : "no other node meets its constraints and tolerations"
         let volumes = task.ownSpec.volumes(of: [Int]())
         let hasPath = task.spec.mounts.contains { mount in
             if case .bind = mount.source { !mount.readOnly } else { false }
@@ -98,7 +101,7 @@ package enum ClosedNodes {
         let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"
         return Reason(
             .volumeElsewhere, "stays with volume\(volumes.count > 1 ? "s" : "") \(names) on node `\(node)`",
-            hint: (refuge == nil ? "no other node accepts tasks; when one does, run: \(move)" : move)
+            hint: (refuge == nil ? "\(obstacle); when one does, run: \(move)" : move)
                 + task.app.namespaceFlag)
     }
 }

@@ -27,8 +27,10 @@ enum NodeDown {
                     + (isDown
                         ? "; its tasks are rescheduled to other nodes, except tasks that write to one of its volumes"
                         : ", so the state of its tasks is unknown"),
-                hint: "start the daemon on that node; if the node is permanently lost, run `hivemind node remove "
-                    + "\(node.name)`")
+                hint: facts.visibleNamespace != nil
+                    ? "ask an admin to start that node"
+                    : "start the daemon on that node; if the node is permanently lost, run `hivemind node remove "
+                        + "\(node.name)`")
             var finding = Finding(
                 reason, .node(node.name), code: code, about: "node \(node.name)\(isDown ? " is down" : "")",
                 affects: affected)

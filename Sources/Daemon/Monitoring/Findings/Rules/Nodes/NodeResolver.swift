@@ -35,7 +35,7 @@ enum NodeResolver {
         let misses: [NetworkObservation.Miss] = facts.observed.nodes[task.node]?.network?.misses ?? []
         return misses.contains { miss in
             miss.source == task.address && !miss.isDenied && miss.name.contains(".")
-                && !miss.name.hasSuffix(".internal")
+                && !miss.name.hasSuffix(".internal") && !UnknownName.mayBeService(miss.name)
                 && facts.isCurrent(miss.at, for: task)
                 && (facts.isTroubled(task) || facts.isAfterStart(miss.at, of: task))
                 && !facts.log(of: task, since: miss.at + -5_000, containing: phrases).isEmpty
