@@ -27,7 +27,7 @@ extension RouteTable {
     static func all(_ backend: NodeBackend, version: VersionView, builder: Builder? = nil) -> RouteTable {
         let features: [[Route]] = [
             SourceReports.extending(AppRoutes.routes(backend), backend),
-            SourceRoutes.routes(backend),
+            SourceRoutes.routes(backend, builder: builder),
             SizingRoutes.routes(backend),
             TaskRoutes.routes(backend),
             VolumeRoutes.routes(backend),

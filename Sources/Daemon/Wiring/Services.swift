@@ -29,6 +29,7 @@ internal import NodeUpgrade
 internal import OIDCLogin
 internal import Orchestrator
 internal import Profiler
+internal import ProjectDeploys
 internal import Raft
 internal import Replication
 internal import SecretSources
@@ -186,6 +187,7 @@ struct Services {
         ClusterKeyCall.register(with: calls)
         SealCall.register(with: calls)
         HelmRoutes.register(backend)
+        ProjectRoutes.register(backend)
         backend.register(DeclarationCheck())
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)

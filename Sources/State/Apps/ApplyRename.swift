@@ -62,6 +62,7 @@ extension Applier {
         try renameRows(names)
         if names.hasService { try renameServices(names) }
         try renameRoutes(names)
+        try renameProjects(of: key, to: names.new)
         try renamePolicies(names)
         try renameAlerts(names)
         try renameLogTargets(names)

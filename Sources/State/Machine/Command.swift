@@ -337,6 +337,8 @@ public struct PutApp: Hashable, Codable, Sendable {
     public var exactSize: Bool?
     /// Services whose tasks are replaced even if nothing has changed.
     public var recreate: [String]?
+    /// The Compose project that is kept with the release.
+    public var project: SealedProject?
 
     public init(
         spec: AppSpec, condition: Precondition = .none, progressDeadlineMilliseconds: Int64 = 120_000,
@@ -352,7 +354,9 @@ public struct PutApp: Hashable, Codable, Sendable {
     fileprivate var level: FeatureLevel {
         // Older nodes would also store an empty list differently.
         if spec.services.contains(where: { $0.routes != nil }) { return .level7 }
-        if recreate != nil || files?.contains(where: { $0.detached != nil }) == true { return .level7 }
+        if recreate != nil || project != nil || files?.contains(where: { $0.detached != nil }) == true {
+            return .level7
+        }
         let own: FeatureLevel =
             files != nil || skipApps != nil || exactSize != nil ? .level6 : canary != nil ? .level5 : .first
         return spec.services.reduce(own) { max($0, $1.level) }

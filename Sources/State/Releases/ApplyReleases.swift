@@ -133,6 +133,7 @@ extension Applier {
 
     /// What a release was before its app went back: from then on its row says what runs in its place.
     func noteGivenUp(_ rollout: RolloutRow) throws {
+        try forgetProject(of: rollout.app, release: rollout.release)
         guard try StateMachine.level(db) >= .level5 else { return }
         try db.run(
             """
@@ -145,6 +146,7 @@ extension Applier {
     /// Those of releases that are no longer kept.
     func forgetReleaseNotes(_ key: ObjectKey) throws {
         guard try StateMachine.level(db) >= .level5 else { return }
+        try forgetOldProjects(of: key)
         for table in ["release_notes", "release_authors"] {
             try db.run(
                 """

@@ -43,6 +43,7 @@ enum StoredWorkTable {
         ),
         ("volume_backup_test", report),
         ("docker-network docker-volume", data),
+        ("app_project", .inert("a user who deploys it again does so with that user's own permissions")),
     ]
 
     /// By the name of the case of `Change`.

@@ -51,7 +51,10 @@ import Testing
                 ("PUT", "/v1/apps/web?plan=\(id)", Self.spec("nginx:3"), 412),
                 ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"YQ=="}"#, 200),
                 ("POST", "/v1/apps/web/files", #"{"kind":"config","name":"web.a","data":"/w=="}"#, 400),
-                ("PUT", "/v1/apps/web/project", "", 400),
+                ("PUT", "/v1/apps/web/project", "", 400), ("GET", "/v1/apps/web/project", "", 404),
+                ("POST", "/v1/apps/web/project/edit", #"{"version":1}"#, 404),
+                ("GET", "/v1/apps/web/build-log", "", 404), ("GET", "/v1/domain-checks/-", "", 400),
+                ("POST", "/v1/apps/web/source/plan", "{}", 400),
                 ("PUT", "/v1/apps/web", Self.spec("nginx:3", #""files":[{"kind":"config","name":"unused"}],"#), 422),
                 ("POST", "/v1/apps/web/plan", #"{"services":[]}"#, 422))
             try await rollOut(("POST", "/v1/apps/web/rollback", "", 202))

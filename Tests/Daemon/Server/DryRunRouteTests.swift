@@ -27,7 +27,7 @@ struct DryRunRouteTests {
         DELETE:/v1/oidc/trust-rules/{name} POST:/v1/oidc/device POST:/v1/oidc/device/token POST:/v1/oidc/exchange
         POST:/v1/helm-releases/{name}/begin POST:/v1/helm-releases/{name}/renew POST:/v1/helm-releases/{name}/end
         POST:/v1/helm-releases/{name}/content
-        POST:/v1/apps/{name}/source/webhook
+        POST:/v1/apps/{name}/source/webhook POST:/v1/apps/{name}/source/plan
         POST:/v1/renew POST:/v1/security/authority/rotate POST:/v1/security/certificates/renew
         POST:/v1/sessions POST:/v1/sessions/{id}/input POST:/v1/sessions/{id}/resize
         POST:/v1/sessions/{id}/signal POST:/v1/snapshots POST:/v1/system/prune POST:/v1/tasks/{id}/kill

@@ -27,6 +27,8 @@ public struct PutAppRequest: Hashable, Codable, Sendable {
     public var patches: [ServicePatch]?
     /// Services whose tasks are replaced even if nothing has changed. Needs feature level 7.
     public var recreate: [String]?
+    /// The Compose project that the services were made from. From feature level 7 on, it is kept with the release.
+    public var project: KeptProject?
 
     public init(services: [ServiceSpec], given: [String: String]? = nil, canary: String? = nil) {
         self.services = services

@@ -15,6 +15,10 @@ public enum RouteAPI {
         statuses: [204])
     public static let check = Endpoint<NoBody, WebRouteCheckView>(
         .get, "/v1/route-checks/{name...}", access: .read(.route), group: .network, summary: "Test a route")
+    // The node looks up any name, so it takes the permission to add a route.
+    public static let checkDomain = Endpoint<NoBody, DomainCheckView>(
+        .get, "/v1/domain-checks/{name}", access: .write(.route), group: .network,
+        summary: "Test the DNS records of a domain that has no route yet")
     public static let logs = Endpoint<NoBody, RawBody>(
         .get, "/v1/route-logs", access: .read(.route), group: .network, summary: "Read the request logs of routes",
         query: ["route", "follow", "tail", "since", "until", "grep"], replyType: "application/x-ndjson")

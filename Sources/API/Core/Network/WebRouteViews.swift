@@ -138,6 +138,20 @@ public struct WebRouteCheckView: Hashable, Codable, Sendable {
     }
 }
 
+/// `GET /v1/domain-checks/{name}`
+public struct DomainCheckView: Hashable, Codable, Sendable {
+    /// What the domain resolves to on this node.
+    public var addresses: [String]
+    /// Whether one of them is the address of a node.
+    public var reachesNode: Bool
+    /// The addresses of up to three nodes, for a DNS record.
+    public var nodeAddresses: [String]
+
+    public init(addresses: [String], reachesNode: Bool, nodeAddresses: [String]) {
+        (self.addresses, self.reachesNode, self.nodeAddresses) = (addresses, reachesNode, nodeAddresses)
+    }
+}
+
 /// The authority of the cluster for names that no public one knows: `GET /v1/certificate-authority`.
 public struct WebAuthorityView: Hashable, Codable, Sendable {
     public var acme: ACMESettings?

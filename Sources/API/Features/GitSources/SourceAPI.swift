@@ -11,6 +11,9 @@ package enum SourceAPI {
     package static let set = Endpoint<SourceSettings, SourceView>(
         .put, "/v1/apps/{name}/source", access: .write(.app), group: .apps,
         summary: "Deploy an app from a git repository", statuses: [200, 201])
+    package static let plan = Endpoint<SourceSettings, ProjectReview>(
+        .post, "/v1/apps/{name}/source/plan", access: .write(.app), group: .apps,
+        summary: "Show the inputs and the plan of a git repository without storing anything")
     package static let delete = Endpoint<NoBody, NoBody>(
         .delete, "/v1/apps/{name}/source", access: .write(.app), group: .apps,
         summary: "Stop deploying an app from git, and delete its previews", statuses: [204])
@@ -29,6 +32,8 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var branch: String?
     /// A Compose file or its directory, relative to the repository.
     package var path: String?
+    /// Routes in addition to those of the Compose file, as `DOMAIN[=SERVICE[:PORT]]`. Needs feature level 7.
+    package var domains: [String]?
     package var interval: String?
     package var deployTimeout: String?
     package var buildMemoryBytes: Int64?

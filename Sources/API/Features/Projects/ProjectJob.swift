@@ -17,6 +17,8 @@ package struct ProjectJob: Codable, Sendable {
         case archive
         /// `folder` is the checkout of a git source.
         case commit
+        /// `edit` has the files.
+        case edit
     }
 
     /// The facts of the cluster on which the translation depends.
@@ -50,6 +52,15 @@ package struct ProjectJob: Codable, Sendable {
     package var guardsVariables: Bool = false
     /// Set for a preview of a git branch.
     package var previewDomain: String?
+    /// Routes to add, as `ProjectDomain` reads them.
+    package var domains: [String] = []
+    /// The `origin` of the project that the cluster keeps.
+    package var label: String = "upload"
+    /// For an edit: the kept project, and what the user has made of it.
+    package var kept: KeptProject?
+    package var edit: KeptProject?
+    /// A fault of the project is part of the result, so that its inputs are known anyway.
+    package var isReview: Bool = false
     package var cluster: Cluster = Cluster()
 
     package init(app: ObjectKey, origin: Origin, directory: String) {
@@ -72,6 +83,9 @@ package struct ProjectTranslation: Codable, Sendable {
     package var notes: [String] = []
     /// If `cluster.configs` lacks a stored config of these, the job must run again with it.
     package var comparedConfigs: Set<String> = []
+    /// For a review. With a `problem`, the request is empty.
+    package var inputs: ProjectInputs?
+    package var problem: Problem?
 
     package init(request: PutAppRequest) { self.request = request }
 }

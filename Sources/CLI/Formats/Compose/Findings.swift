@@ -31,6 +31,8 @@ public struct ComposeError: Error, Sendable, Equatable, CustomStringConvertible 
 
     /// At least one, and `faultsMax` at most: who has more sees them when these are gone.
     public var faults: [Fault]
+    /// The variables of the files that were read before the faults ended the reading.
+    public var uses: [VariableUse] = []
     public static let faultsMax = 10
 
     init(_ faults: [Fault]) { self.faults = Array(faults.prefix(Self.faultsMax)) }
@@ -70,6 +72,7 @@ public struct Remark: Sendable, Equatable, CustomStringConvertible {
 struct Findings: Sendable {
     private(set) var faults: [Fault] = []
     private(set) var remarks: [Remark] = []
+    var uses: [VariableUse] = []
     private static let remarksMax = 1000
 
     var isFull: Bool { faults.count >= ComposeError.faultsMax }
@@ -93,6 +96,7 @@ struct Findings: Sendable {
     @inline(never) mutating func add(_ other: Findings) {
         faults = Array((faults + other.faults).prefix(ComposeError.faultsMax))
         remarks += other.remarks.prefix(max(0, Self.remarksMax - remarks.count))
+        for use in other.uses { uses.add(use) }
     }
 
     func throwFaults() throws(ComposeError) {

@@ -27,7 +27,7 @@ struct FileSources: Sendable {
 
     /// Reads what it says; a fault is a finding.
     mutating func add(
-        _ source: Project.Source, _ kind: FileKind, _ local: LocalFiles, _ findings: inout [KeyFinding]
+        _ source: Project.Source, _ kind: FileKind, _ ground: ProjectPlan.Ground, _ findings: inout [KeyFinding]
     ) {
         let key = "\(kind.rawValue)s.\(source.name)"
         let own = given[kind]?[source.name]
@@ -37,8 +37,14 @@ struct FileSources: Sendable {
             findings.append(KeyFinding(.refused, nil, key, message, at: source.place))
             findings[findings.count - 1].remedy = remedy
         }
-        let content: [UInt8]
+        let content: [UInt8], local: LocalFiles = ground.files
         switch source.content {
+        case .file where ground.deployed.has(source, kind), .variable(_, nil) where ground.deployed.has(source, kind):
+            names[kind, default: [:]][source.name] = name
+            if ground.present.contains(where: { $0[kind].contains { $0.name == name && $0.isExecutable } }) {
+                executables.insert(FileKey(kind, name))
+            }
+            return
         case .external:
             names[kind, default: [:]][source.name] = source.realName
             return

@@ -24,6 +24,7 @@ struct MountMapping: Sendable {
     private(set) var volumes: [String] = []
     private(set) var anonymous: [AnonymousVolume] = []
     private(set) var directoryMounts: [DirectoryMount] = []
+    private(set) var binds: [DeployedParts.Bind] = []
     private(set) var dockerSockets: [Project.Mount] = []
     /// What says which files are mounted by themselves: a container sees such a file, and not another one that an editor puts in its
     /// place.
@@ -139,6 +140,13 @@ struct MountMapping: Sendable {
         if source.hasSuffix("/docker.sock") {
             dockerSockets.append(mount)
             return nil
+        }
+        let entry = DeployedParts.Bind(
+            service: service, source: source, target: PathText.clean(mount.target), isReadOnly: mount.isReadOnly)
+        binds.append(entry)
+        if let parts: DeployedParts.Mounted = ground.deployed.binds[entry] {
+            (mounts, secrets, configs) = (mounts + parts.mounts, secrets + parts.secrets, configs + parts.configs)
+            return (.honoured, "stays as it was deployed")
         }
         if let absent = ground.absent { return bind(mount, source, without: absent) }
         if let folder = ground.uploaded, !"\(source)/".hasBytePrefix("\(folder)/") {

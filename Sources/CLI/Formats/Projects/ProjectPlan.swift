@@ -28,6 +28,8 @@ package struct ProjectPlan: Sendable {
         /// Below level 7, the options that version 0.3.0 lacks are left out with a warning.
         package var level: FeatureLevel = .newest
         package var renewsAnonymousVolumes = false
+        /// For an edit of a kept project.
+        var deployed: DeployedParts = DeployedParts()
 
         package init(isThisMachine: Bool, files: LocalFiles, absent: String? = nil, present: [ServiceSpec] = []) {
             self.isThisMachine = isThisMachine
@@ -80,6 +82,7 @@ package struct ProjectPlan: Sendable {
     private var chosenNames: Set<String> = []
     private(set) var anonymous: [AnonymousVolume] = []
     private(set) var directoryMounts: [DirectoryMount] = []
+    private(set) var binds: [DeployedParts.Bind] = []
     /// Domains that lead to its services.
     package private(set) var routes: [ProjectRoute] = []
     /// In the order of the file.
@@ -103,7 +106,7 @@ package struct ProjectPlan: Sendable {
         }
         var sources = FileSources(app: app, project.extensions[RouteMapping.key])
         for (kind, list) in [(FileKind.secret, project.secrets), (.config, project.configs)] {
-            for source in list { sources.add(source, kind, ground.files, &findings) }
+            for source in list { sources.add(source, kind, ground, &findings) }
         }
         let known = ProjectVolumes(project, app: app, services: names, on: ground)
         (volumes, externalVolumes) = (known.own, known.external)
@@ -171,6 +174,10 @@ package struct ProjectPlan: Sendable {
             spec.labels[Self.filesLabel] = StableHash.short(
                 mapping.mounts.fileMarks.sorted().joined(separator: "\n"))
         }
+        if mapping.mounts.binds.contains(where: { mapping.mounts.ground.deployed.binds[$0] != nil }) {
+            let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
+            spec.labels[Self.filesLabel] = deployed?.labels[Self.filesLabel]
+        }
         let release = ReleaseMapping(service)
         release.apply(to: &spec)
         let database: [KeyFinding] = DatabaseMapping.apply(service, to: &spec, app: app, mapping.mounts)
@@ -194,6 +201,7 @@ package struct ProjectPlan: Sendable {
         volumes += mapping.mounts.volumes
         anonymous += mapping.mounts.anonymous
         directoryMounts += mapping.mounts.directoryMounts
+        binds += mapping.mounts.binds
     }
 
     /// Replaces a service by one of `oldForms`.

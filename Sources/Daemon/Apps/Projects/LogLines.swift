@@ -16,3 +16,10 @@ package func lastLines(_ count: Int, of log: [UInt8], hiding secrets: [Secret]) 
 package func oneLine(_ text: some StringProtocol, _ length: Int) -> String {
     String(String.UnicodeScalarView(text.unicodeScalars.prefix(length).map { Validation.isControl($0) ? " " : $0 }))
 }
+
+/// The values of a `.env` file that are long enough to be passwords, and that a log must therefore not show.
+package func passwords(in env: Secret?) -> [Secret] {
+    let values: [Substring] = (env?.text ?? "").split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
+        .compactMap { $0.split(separator: "=", maxSplits: 1).last }
+    return values.flatMap { $0.split { "\"' ".contains($0) } }.filter { $0.count >= 8 }.map { Secret(String($0)) }
+}

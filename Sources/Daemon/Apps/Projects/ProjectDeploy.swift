@@ -70,12 +70,33 @@ package struct ProjectDeploy: Sendable {
         return plan
     }
 
+    /// Like `plan`, for a form: a fault of the project or a rejection comes with the inputs that could resolve it.
+    package func review() async throws -> ProjectReview {
+        var (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate(isReview: true)
+        var review: ProjectReview = ProjectReview(inputs: project.inputs ?? ProjectInputs())
+        review.problem = project.problem
+        guard project.problem == nil else { return review }
+        review.inputs.missingSecrets = try await backend.missingSecrets(of: project.request, app: job.app)
+        for name in review.inputs.missingSecrets {
+            let assumed: AppFile = AppFile(kind: .secret, name: name, data: SecretBytes([0x78]), shared: true)
+            project.request.files = (project.request.files ?? []) + [assumed]
+        }
+        do {
+            var (plan, builds): (AppPlanView, [ImageBuild]) = try await plan(project, running: running)
+            (plan.findings, plan.builds) = (project.findings, builds.map(\.image))
+            review.plan = plan
+        } catch let problem as Problem {
+            review.problem = caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
+        }
+        return review
+    }
+
     package func apply() async throws -> Outcome {
         let (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate()
         // A deploy that would be rejected builds nothing.
         let builds: [ImageBuild] = project.builds.isEmpty ? [] : try await plan(project, running: running).builds
         // The key belongs to the write of the release, not to the jobs that build.
-        try await NodeBackend.$writeKey.withValue(nil) { for image in builds { try await build(image) } }
+        try await NodeBackend.$writeKey.withValue(nil) { try await build(builds) }
         if !builds.isEmpty { try await afterBuilds() }
         try await beforeApply()
         let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
@@ -85,9 +106,10 @@ package struct ProjectDeploy: Sendable {
     }
 
     /// - Returns: also the deployed services.
-    private func translate() async throws -> (ProjectTranslation, [ServiceSpec]) {
+    private func translate(isReview: Bool = false) async throws -> (ProjectTranslation, [ServiceSpec]) {
         _ = try await backend.readBarrier(.linearizable)
         var job: ProjectJob = job
+        job.isReview = isReview
         job.cluster = try await backend.state.read { [app = job.app] in try $0.projectFacts(of: app) }
         let first: ProjectTranslation = try await translate(job)
         job.cluster.configs = try await backend.state.read { [namespace = job.app.namespace] view in
@@ -140,7 +162,22 @@ package struct ProjectDeploy: Sendable {
         return request
     }
 
-    private func build(_ image: ImageBuild) async throws {
+    private func build(_ images: [ImageBuild]) async throws {
+        guard !images.isEmpty else { return }
+        let secrets: [Secret] = images.flatMap(\.secrets.values).map {
+            Secret(String(decoding: $0.bytes, as: UTF8.self))
+        }
+        let live: BuildLog = BuildLog.begin(for: job.app, on: backend, hiding: secrets + passwords(in: job.env))
+        var result: BuildLogView.State = .failed
+        defer { live.end(result) }
+        for image in images {
+            live.append("Building \(image.image)\n")
+            try await build(image, live)
+        }
+        result = .succeeded
+    }
+
+    private func build(_ image: ImageBuild, _ live: BuildLog) async throws {
         let log: Log = Log()
         do {
             // The child has read an untrusted file, so its answer is checked again.
@@ -153,6 +190,7 @@ package struct ProjectDeploy: Sendable {
             (request.basePull, request.memoryBytes, request.fileShare) = (.always, buildMemoryBytes, share)
             request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
             try await builder.build(request) { text in
+                live.append(text)
                 let count: Int = log.state.withLock { state in
                     state = (Array((state.tail + text.utf8).suffix(32_768)), state.count + text.utf8.count)
                     return state.count

@@ -9,6 +9,7 @@ internal import Glibc
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 internal import Synchronization
 
 /// Deploys of uploaded projects.
@@ -19,9 +20,21 @@ package enum ProjectRoutes {
     /// The operations of this node's latest uploads, each with the time at which its deploy began.
     private static let recent: Mutex<[(operation: String, began: Int64)]> = Mutex([])
 
+    /// Lets other nodes ask this one for a build log, and to decrypt a kept project.
+    package static func register(_ backend: NodeBackend) {
+        backend.calls.register(ProjectCall.self) { call, member in
+            switch call {
+            case .openProject(let app, let release):
+                ProjectCall.Answer(text: try await KeptProjects(backend: backend).open(app, release, for: member))
+            case .buildLog(let app, let id, let after):
+                ProjectCall.Answer(log: BuildLog.latest(of: app, on: backend)?.view(after: after, of: id))
+            }
+        }
+    }
+
     /// Also deletes the uploads that a crash has left.
     package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
-        let root: String? = builder.map { "\($0.configuration.dataDirectory)/projects" }
+        let root: String? = builder.map { ScratchDirectories.forRequests(in: $0.configuration.dataDirectory).root }
         if let root, case let left = ScratchDirectories.names(in: root), !left.isEmpty {
             Task { for name in left { await ScratchDirectories.remove("\(root)/\(name)") } }
         }
@@ -45,7 +58,59 @@ package enum ProjectRoutes {
             }
         }
         route.archiveBytesMax = Int64(ProjectJob.bytesMax)
-        return [route]
+        return [
+            route,
+            Route(ProjectAPI.get, reads: .linearizable) { request in
+                let app: ObjectKey = try request.key("app")
+                var view: ProjectView = try await KeptProjects(backend: backend).view(of: app)
+                backend.record(
+                    Act(by: request.caller, what: "read-project", kind: .app, namespace: app.namespace, name: app.name))
+                for index in view.project.variables.indices where view.project.hidesVariables == true {
+                    view.project.variables[index].value = nil
+                }
+                return try .json(view)
+            },
+            Route(ProjectAPI.edit, isImageWork: true, dryRun: .handled) { request in
+                let job: ProjectJob = try await job(ofEdit: request, backend)
+                guard let builder, let root else {
+                    throw Problem(.runtimeUnavailable, "this node cannot deploy projects")
+                }
+                return try await ScratchDirectories(root: root).withDirectory { directory in
+                    var job: ProjectJob = job
+                    job.directory = directory
+                    do { return try await deploy(job, request, backend, builder) } catch let failure
+                        as ProjectDeploy.Failure
+                    {
+                        throw failure.problem
+                    }
+                }
+            },
+            Route(ProjectAPI.buildLog, reads: .local) { request in
+                guard let after: Int = Int(request.query["after"] ?? "0") else {
+                    throw Problem(.badRequest, "parameter `after` must be a number")
+                }
+                let app: ObjectKey = try request.key("app")
+                return try .json(try await BuildLog.find(app, id: request.query["id"], after: after, backend))
+            },
+        ]
+    }
+
+    private static func job(ofEdit request: APIRequest, _ backend: NodeBackend) async throws -> ProjectJob {
+        try ProjectUpload.checkQuery(of: request, for: ProjectAPI.edit.description)
+        let (app, edit): (ObjectKey, ProjectEdit) = (try request.key("app"), try request.json(for: ProjectAPI.edit))
+        request.audit(action: "put")
+        try await backend.readBarrier(.linearizable)
+        let kept: ProjectView = try await KeptProjects(backend: backend).view(of: app)
+        guard kept.version == edit.version else {
+            throw Problem(
+                .preconditionFailed, "app `\(app)` was deployed or rolled back after you opened its files",
+                hint: "load the files again, and repeat your changes")
+        }
+        var job: ProjectJob = ProjectJob(app: app, origin: .edit, directory: "")
+        (job.kept, job.edit, job.label) = (kept.project, try edit.applied(to: kept.project), "editor")
+        job.domains = job.edit?.domains ?? []
+        try Problem.at("domains", ProjectDomain.all(job.domains))
+        return job
     }
 
     private static func deploy(_ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder)
@@ -70,6 +135,7 @@ package enum ProjectRoutes {
         deploy.afterBuilds = { [app = job.app] in
             try await rejectIfOvertaken(app, after: newest ?? 0, began: began, backend)
         }
+        if try request.flag("inputs") { return JSONReply(untyped: try .json(try await deploy.review(), index: index)) }
         guard request.dryRun == nil else { return JSONReply(untyped: try .json(try await deploy.plan(), index: index)) }
         let outcome: ProjectDeploy.Outcome = try await deploy.apply()
         for note in outcome.notes.prefix(10) { RequestContext.current?.warn(note) }

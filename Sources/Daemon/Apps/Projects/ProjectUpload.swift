@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
@@ -19,16 +20,12 @@ enum ProjectUpload {
     /// - Parameter bytes: the size of the body.
     /// - Returns: a job without a directory.
     static func job(of request: APIRequest, bytes: Int) throws -> ProjectJob {
-        // A misspelled `plan`, `namespace` or `profile` would deploy something else than the caller meant.
-        let known: [String] = ["dry_run", "env", "file", "namespace", "plan", "profile"]
-        if let name: String = request.query.keys.filter({ !known.contains($0) }).min() {
-            throw Problem(
-                .badRequest, "unknown parameter \(Validation.shown(name)): nothing was changed",
-                hint: "use one of: \(known.joined(separator: ", "))")
-        }
+        try checkQuery(of: request, for: ProjectAPI.put.description)
         let origin: ProjectJob.Origin = try origin(of: request.headers[.contentType])
         var job: ProjectJob = ProjectJob(app: try request.key("app"), origin: origin, directory: "")
         job.paths = try request.values("file")
+        job.domains = try request.values("domain")
+        try Problem.at("domain", ProjectDomain.all(job.domains))
         job.profiles = try request.values("profile").flatMap { $0.split(separator: ",").map(String.init) }
         for pair in try request.values("env") {
             guard let equals: String.Index = pair.utf8.firstIndex(of: UInt8(ascii: "=")), equals != pair.startIndex
@@ -59,6 +56,18 @@ enum ProjectUpload {
                 hint: "send an archive with `Content-Type: application/x-tar`")
         }
         return job
+    }
+
+    /// A misspelled `plan`, `namespace` or `profile` would deploy something else than the caller meant.
+    static func checkQuery(of request: APIRequest, for endpoint: EndpointDescription) throws(Problem) {
+        let known: [String] = (endpoint.query + ["namespace"]).sorted()
+        if let name: String = request.query.keys.filter({ !known.contains($0) }).min() {
+            throw Problem(
+                .badRequest, "unknown parameter \(Validation.shown(name)): nothing was changed",
+                hint: "use one of: \(known.joined(separator: ", "))")
+        }
+        guard request.dryRun == nil, try request.flag("inputs") else { return }
+        throw Problem(.badRequest, "parameter `inputs` needs `dry_run`: nothing was changed", hint: "add dry_run=true")
     }
 
     private static func origin(of header: String?) throws(Problem) -> ProjectJob.Origin {

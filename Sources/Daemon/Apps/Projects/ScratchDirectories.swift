@@ -11,6 +11,11 @@ package struct ScratchDirectories: Sendable {
 
     package init(root: String) { self.root = root }
 
+    /// Those of requests. They are only cleaned when the daemon starts.
+    package static func forRequests(in dataDirectory: String) -> ScratchDirectories {
+        ScratchDirectories(root: "\(dataDirectory)/projects")
+    }
+
     package static func names(in path: String) -> [String] {
         (try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []
     }

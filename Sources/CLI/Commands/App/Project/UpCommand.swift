@@ -93,8 +93,10 @@ package struct UpCommand: AsyncParsableCommand {
                 "--build cannot be used with --plan: it would replace the images that the plan was created for",
                 hint: "remove one of the two flags")
         }
+        var recorded: RecordedProject = try source.record(terminal, naming: names)
+        if !names.isEmpty || !scale.isEmpty { recorded.kept.partial = true }
         let deploy = try await ProjectDeploy(
-            try source.load(terminal, naming: names), client, isSocket: try global.isSocket(terminal), chosen: chosen,
+            recorded.project, client, isSocket: try global.isSocket(terminal), chosen: chosen,
             pull: pull, recreates: forceRecreate, renewsAnonymousVolumes: renewAnonVolumes)
         let made: ProjectPlan = deploy.plan
         let login = LoginHandover(client: client, terminal: terminal)
@@ -117,7 +119,8 @@ package struct UpCommand: AsyncParsableCommand {
             + made.findings.filter { $0.verdict == .changed }.map(Self.text)
         for text in notes where !dryRun || !output.format.isForPrograms { terminal.note(text) }
         if let refusal { throw refusal }
-        guard !dryRun, let checked else { return }
+        guard !dryRun, var checked else { return }
+        checked.request.project = recorded.kept
 
         for service in made.services where !scale.isEmpty {
             try terminal.warn(

@@ -35,6 +35,9 @@ struct SourceSet: AsyncParsableCommand {
     @Option(help: ArgumentHelp("Compose file or its directory in the repository.", valueName: "path"))
     var path: String?
     @Option(
+        help: ArgumentHelp("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]"))
+    var domain: [String] = []
+    @Option(
         help: ArgumentHelp("Local file with variables to add to .env; stored encrypted.", valueName: "file"),
         completion: .file())
     var envFile: String?
@@ -85,6 +88,7 @@ struct SourceSet: AsyncParsableCommand {
         (body.knownHosts, body.ca) = (try text(knownHosts), try text(gitCa))
         (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
         (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
+        body.domains = list(domain)
         body.env = try text(envFile).map { Secret($0) }
         body.previewEnv = try text(previewEnvFile).map { Secret($0) }
         if let buildMemory {
@@ -94,6 +98,9 @@ struct SourceSet: AsyncParsableCommand {
         }
         let answer: Answer<SourceView> = try await watch.client.call(SourceAPI.set, watch.name, body: body)
         watch.output.note("saved the source of app `\(watch.name)`")
+        if body.domains?.isEmpty == false, answer.value.settings.domains == nil {
+            watch.output.note("warning: the node is older than version 0.4.0, and has ignored --domain")
+        }
         if answer.value.settings.credentials != nil, answer.value.settings.git?.hasPrefix("http://") == true {
             watch.output.note("warning: the repository uses plain HTTP, so the credentials are sent unencrypted")
         }

@@ -24,7 +24,8 @@ enum SourceText {
         let settings: SourceSettings = source.settings
         let fields: [(String, String?)] = [
             ("repository", settings.git), ("branch", source.branch), ("path", settings.path), ("commit", source.commit),
-            ("subject", source.subject), ("release", source.release?.description),
+            ("domains", settings.domains?.joined(separator: ", ")), ("subject", source.subject),
+            ("release", source.release?.description),
             ("deployed", source.deployedAt?.description),
             ("deploying", source.deployingCommit), ("interval", settings.interval), ("webhook", source.webhookPath),
             ("credentials", settings.credentials), ("preview domain", settings.previewDomain), ("set by", source.owner),

@@ -71,6 +71,7 @@ struct Completion {
         Checks(all: all, declared: model, isForNames: isForNames, isForShowing: isForShowing).check(project, &findings)
         try findings.throwFaults()
         project.remarks = findings.remarks.filter { $0.code != .droppedWords || project.runsCommand(of: $0) }
+        project.origin.uses = findings.uses
         return project
     }
 }

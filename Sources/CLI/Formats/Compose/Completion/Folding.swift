@@ -28,6 +28,9 @@ extension Completion {
                 let text = try text(path, access, asker: file, trail.then(index))
                 if format == "raw" { reader.readRaw(text) } else { reader.read(text) }
                 add(reader, to: &folded)
+                for name in reader.references where variables[name] != nil {
+                    findings.uses.add(VariableUse(name: name, isSet: true))
+                }
             }
             service[key: "env_file"] = nil
             put(folded, under: "environment", of: &service)

@@ -62,6 +62,22 @@ public struct ComposeRequest: Sendable {
         let name = try name(documents, variables, directory)
         variables["COMPOSE_PROJECT_NAME"] = name
         var loader = ModelLoader(access: access, home: variables["HOME"], findings: findings)
+        do throws(ComposeError) {
+            var project: Project = try complete(documents, named: name, in: directory, variables, &loader)
+            (project.origin.composeFiles, project.origin.variableFiles) = (paths, variables.files)
+            project.origin.values = variables.values
+            return project
+        } catch {
+            var failure: ComposeError = error
+            failure.uses = loader.findings.uses
+            throw failure
+        }
+    }
+
+    private func complete(
+        _ documents: [Documents], named name: String, in directory: String, _ variables: ProjectVariables,
+        _ loader: inout ModelLoader
+    ) throws(ComposeError) -> Project {
         let model = try loader.load(documents, ModelLoader.Scope(directory: directory, variables: variables))
         var completion = Completion(name: name, directory: directory, variables: variables, findings: loader.findings)
         completion.namedServices = namedServices
@@ -70,7 +86,9 @@ public struct ComposeRequest: Sendable {
         completion.extending = loader.extending
         completion.included = loader.included
         let profiles = profiles.isEmpty ? split(variables["COMPOSE_PROFILES"], at: ",") : profiles
-        return try completion.complete(model, profiles: profiles, services: services, access)
+        var project: Project = try completion.complete(model, profiles: profiles, services: services, loader.access)
+        project.origin.profiles = profiles
+        return project
     }
 
     private func absolute(_ path: String) -> String {

@@ -98,7 +98,18 @@ struct ModelLoader {
             ports = reading.ports
             findings.add(reading.findings)
         }
+        for value in read { noteNamesWithoutValue(in: value, variables) }
         return read
+    }
+
+    /// `environment: [NAME]` takes the value of that variable.
+    private mutating func noteNamesWithoutValue(in file: Value, _ variables: ProjectVariables) {
+        for (_, service) in file["services"]?.map?.entries ?? [] {
+            let pairs: [Mapping] = [service["environment"]?.map, service["build"]?["args"]?.map].compactMap(\.self)
+            for (name, value) in pairs.flatMap(\.entries) where value.isNull {
+                findings.uses.add(VariableUse(name: name, isSet: variables[name] != nil))
+            }
+        }
     }
 
     /// The context is where the file is, which is forgotten once files are merged.

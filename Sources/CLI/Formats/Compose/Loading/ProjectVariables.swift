@@ -4,6 +4,9 @@
 struct ProjectVariables {
     private(set) var values: [String: String]
 
+    /// The files that were added.
+    private(set) var files: [String] = []
+
     init(_ values: [String: String]) { self.values = values }
 
     subscript(_ name: String) -> String? {
@@ -14,6 +17,7 @@ struct ProjectVariables {
     /// Adds what is not set yet.
     mutating func add(_ paths: [String], _ files: FileAccess, _ findings: inout Findings) throws(ComposeError) {
         var added: [String: String] = [:]
+        self.files += paths
         for path in paths {
             let (outside, before) = (values, added)
             var file = VariableFile(file: path, lookup: { outside[$0] }, earlier: { before[$0] })

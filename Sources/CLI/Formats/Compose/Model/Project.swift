@@ -18,6 +18,7 @@ public struct Project: Sendable {
     public var remarks: [Remark]
     /// Everything in the form of `docker compose config`, keys without a typed field included.
     public var values: Mapping
+    public var origin: Origin = Origin()
     /// `depends_on` of services that could do with one that is off, which `values` does not name.
     var writtenNeeds: [String: Value] = [:]
 

@@ -22,6 +22,7 @@ struct Interpolation {
     private(set) var room: Int
     /// Names that were taken as empty since they are nowhere set.
     private(set) var unset: [String] = []
+    private(set) var uses: [VariableUse] = []
     private var unsetBefore: Set<String> = []
     private static let depthMax = 50
 
@@ -76,6 +77,11 @@ struct Interpolation {
             rest.removeFirst()
             if value?.isEmpty == true { value = nil }
         }
+        let operand: String = Self.text(rest.dropFirst().prefix(200))
+        uses.add(
+            VariableUse(
+                name: Self.text(name), fallback: rest.first == UInt8(ascii: "-") ? operand : nil,
+                requirement: rest.first == UInt8(ascii: "?") ? operand : nil, isSet: value != nil))
         switch rest.popFirst() {
         case UInt8(ascii: "-"):
             if let value { return try bytes(value) }
@@ -96,7 +102,9 @@ struct Interpolation {
 
     private mutating func value(of name: ArraySlice<UInt8>) -> String {
         let name = Self.text(name)
-        if let value = lookup(name) { return value }
+        let value: String? = lookup(name)
+        uses.add(VariableUse(name: name, isSet: value != nil))
+        if let value { return value }
         if unsetBefore.insert(name).inserted { unset.append(name) }
         return ""
     }

@@ -16,6 +16,8 @@ struct VariableFile {
     /// In the order of the file; the last one of a name counts.
     private(set) var variables: [Variable] = []
     private(set) var findings = Findings()
+    /// The variables that its values refer to.
+    private(set) var references: [String] = []
     private var values: [String: String] = [:]
     /// Each may be made of those before: what that comes to has a bound for all of them.
     private var room = Interpolation.roomMax
@@ -178,7 +180,10 @@ struct VariableFile {
         var interpolation = Interpolation(room: room) { [lookup, earlier, values] in
             lookup($0) ?? values[$0] ?? earlier($0)
         }
-        defer { room = interpolation.room }
+        defer {
+            room = interpolation.room
+            references += interpolation.uses.map(\.name)
+        }
         return (try interpolation.expand(written), interpolation.unset)
     }
 

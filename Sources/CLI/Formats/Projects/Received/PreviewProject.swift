@@ -6,7 +6,6 @@ internal import Model
 /// targets are shared by the whole cluster, so they are removed or replaced here.
 extension Project {
     private static let productionKeys: [String] = ["schedules", "autoscale", "backups", "standbys"]
-    private static let webPorts: [Int] = [80, 8080, 8000, 3000, 5000]
 
     mutating func adaptForPreview(domain: String) {
         for index in volumes.indices {
@@ -59,9 +58,8 @@ extension Project.Service {
 
     /// The first domain of the project becomes `domain`, the second `2--domain`, and so on.
     fileprivate func previewRoutes(_ domain: String, replacing domains: inout [String]) -> [Mapping] {
-        guard let value: Value = self[RouteMapping.key]?["routes"] else { return [] }
         var routes: [Mapping] = []
-        for entry in value.list ?? [value] where entry["redirect"] == nil {
+        for entry in routeEntries where entry["redirect"] == nil {
             var route: Mapping = entry.map ?? Mapping()
             for key in ["domain", "certificate", "weights"] { route.put(key, nil, at: entry.place) }
             // `up` reports an entry whose domain is invalid, and therefore missing here.

@@ -13,27 +13,67 @@ package enum ReceivedProject {
 
     /// - Throws: a `Problem` with the message that `hivemind up` prints for the same project.
     package static func translate(_ job: ProjectJob) throws -> ProjectTranslation {
+        var inputs: ProjectInputs = ProjectInputs()
+        var result: ProjectTranslation
+        do { result = try translate(job, &inputs) } catch let problem as Problem where job.isReview {
+            result = ProjectTranslation(request: PutAppRequest(services: []))
+            result.problem = problem
+        }
+        result.request.project?.domains = job.domains
+        if job.origin == .commit || job.kept?.hidesVariables == true { result.request.project?.hidesVariables = true }
+        inputs.faults = inputs.faults.prefix(100).map(shown)
+        if job.isReview { result.inputs = inputs }
+        return result
+    }
+
+    private static func translate(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
         if job.origin == .archive { try ProjectArchive.unpack(job) }
         do {
             guard ObjectName.make(job.app.name) == job.app.name else {
                 throw CLIError.usage(
                     "a Compose app cannot be named `\(job.app.name)`", hint: "use `\(ObjectName.make(job.app.name))`")
             }
-            return job.origin == .composeFile ? try translateFile(job) : try translateFolder(job)
+            return switch job.origin {
+            case .composeFile: try translateFile(job, &inputs)
+            case .edit: try translateEdit(job, &inputs)
+            case .archive, .commit: try translateFolder(job, &inputs)
+            }
         } catch let error as CLIError {
             throw Problem(
                 error.exit == .notFound ? .notFound : .invalidSpec, shown(error.message), hint: error.hint.map(shown))
         }
     }
 
-    private static func translateFile(_ job: ProjectJob) throws(CLIError) -> ProjectTranslation {
+    private static func translateFile(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
         let files: LocalFiles = SentProject.files(
             try LocalFiles.real.read(job.upload), variables: job.env?.text, in: loneDirectory)
         var request: ComposeRequest = ComposeRequest(environment: job.variables, currentDirectory: loneDirectory)
         request.files = ["\(loneDirectory)/compose.yaml"]
-        let project: Project = try load(request, files, job)
         let ground: ProjectPlan.Ground = ground(of: job, files, absent: loneDirectory)
-        let release: ProjectRelease = try ProjectRelease(project, on: ground)
+        return try translateAlone(try read(request, files, job, &inputs), on: ground, &inputs)
+    }
+
+    private static func translateEdit(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
+        guard let kept: KeptProject = job.kept, let edit: KeptProject = job.edit else {
+            throw Problem(.internal, "the edit has no project")
+        }
+        let (before, after) = (kept.restored(in: loneDirectory), edit.restored(in: loneDirectory))
+        let old: Project
+        do { old = try named(before.request, before.files, job).load(before.files.access) } catch {
+            throw CLIError.faults(error, hint: "the kept files cannot be read again; deploy the project's folder")
+        }
+        var ground: ProjectPlan.Ground = ground(of: job, after.files, absent: loneDirectory)
+        ground.deployed = DeployedParts(of: old, on: ground)
+        var loaded: RecordedProject = try read(after.request, after.files, job, &inputs, deployed: ground.deployed)
+        try DeployedParts.reuseImages(in: &loaded.project, of: old, running: job.cluster.services)
+        return try translateAlone(loaded, on: ground, &inputs)
+    }
+
+    /// For a project that came without its directory.
+    private static func translateAlone(
+        _ loaded: RecordedProject, on ground: ProjectPlan.Ground, _ inputs: inout ProjectInputs
+    ) throws(CLIError) -> ProjectTranslation {
+        let release: ProjectRelease = try ProjectRelease(loaded.project, on: ground)
         for service in release.plan.services {
             for mount in service.mounts {
                 guard case .bind(let path) = mount.source, path.hasBytePrefix(ConfinedFiles.root) else { continue }
@@ -42,12 +82,13 @@ package enum ReceivedProject {
                     hint: "use a named volume, or an absolute path of the nodes")
             }
         }
-        return try translation(of: release, project, on: ground)
+        return try translation(of: release, loaded, on: ground, &inputs)
     }
 
-    private static func translateFolder(_ job: ProjectJob) throws -> ProjectTranslation {
+    private static func translateFolder(_ job: ProjectJob, _ inputs: inout ProjectInputs) throws -> ProjectTranslation {
         let folder: ProjectFolder = try ProjectFolder(job)
-        var project: Project = try load(folder.request, folder.files, job)
+        var loaded: RecordedProject = try read(folder.request, folder.files, job, &inputs)
+        var project: Project = loaded.project
         try folder.checkMounts(of: project, running: job.cluster.services)
         if job.origin == .archive { try checkRelativeMounts(of: project, in: folder, job) }
         if job.guardsVariables { try folder.checkVariables(of: project, running: job.cluster.services) }
@@ -61,8 +102,11 @@ package enum ReceivedProject {
         }
         let builds: [ImageBuild] = try BuiltImages(folder: folder, job: job).name(bare, in: &project)
         let ground: ProjectPlan.Ground = ground(of: job, folder.files, absent: nil)
+        loaded.project = project
         var result: ProjectTranslation = try translation(
-            of: try ProjectRelease(project, on: ground), project, on: ground)
+            of: try ProjectRelease(project, on: ground), loaded, on: ground, &inputs)
+        // The file of a preview has the ports and domains of production.
+        if job.previewDomain != nil { result.request.project = nil }
         result.builds = builds
         return result
     }
@@ -86,7 +130,11 @@ package enum ReceivedProject {
             read: { (path: String) throws(FileAccess.Failure) -> [UInt8] in try inner.read(usual(path)) })
         var request: ComposeRequest = folder.request
         (request.currentDirectory, request.files) = (above + request.currentDirectory, request.files.map { above + $0 })
-        for service in try load(request, LocalFiles(access: access, list: { _, _ in nil }), job).services {
+        let deep: Project
+        do { deep = try named(request, LocalFiles(access: access, list: { _, _ in nil }), job).load(access) } catch {
+            throw .faults(error)
+        }
+        for service in deep.services {
             for path in sources(service) where !folder.mayMountFromNode(path) && usual(path) == "/" {
                 throw .usage(
                     "a bind mount of service `\(service.name)` uses `\(path)`, which is outside the archive",
@@ -108,13 +156,28 @@ package enum ReceivedProject {
         return own
     }
 
-    private static func load(_ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob) throws(CLIError)
-        -> Project
-    {
+    private static func named(_ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob) -> ComposeRequest {
         var request: ComposeRequest = request
-        request.profiles = job.profiles
+        request.profiles += job.profiles
         request.projectName = projectName(request, files, job)
-        do { return try request.load(files.access) } catch { throw .faults(error) }
+        return request
+    }
+
+    /// Loads the project, and adds the job's domains.
+    private static func read(
+        _ request: ComposeRequest, _ files: LocalFiles, _ job: ProjectJob, _ inputs: inout ProjectInputs,
+        deployed: DeployedParts = DeployedParts()
+    ) throws -> RecordedProject {
+        var loaded: RecordedProject
+        do { loaded = try RecordedProject(named(request, files, job), files.access, origin: job.label) } catch {
+            inputs.note(error.uses)
+            inputs.faults = error.faults.map { ComposeCheckView.Finding($0) }
+            throw CLIError.faults(error)
+        }
+        inputs.note(loaded.project, deployed: deployed)
+        try loaded.project.add(domains: job.domains)
+        inputs.domains = loaded.project.routedAddresses.map(\.description)
+        return loaded
     }
 
     private static func ground(of job: ProjectJob, _ files: LocalFiles, absent: String?) -> ProjectPlan.Ground {
@@ -127,20 +190,26 @@ package enum ReceivedProject {
         return ground
     }
 
-    private static func translation(of release: ProjectRelease, _ project: Project, on ground: ProjectPlan.Ground)
-        throws(CLIError) -> ProjectTranslation
-    {
+    private static func translation(
+        of release: ProjectRelease, _ loaded: RecordedProject, on ground: ProjectPlan.Ground,
+        _ inputs: inout ProjectInputs
+    ) throws(CLIError) -> ProjectTranslation {
+        let project: Project = loaded.project
+        inputs.faults = release.plan.refused.map { ComposeCheckView.Finding($0) }
         try release.check()
         var result: ProjectTranslation = ProjectTranslation(request: release.request)
-        result.findings = (project.remarkFindings + release.plan.findings.map { .init($0) }).map { finding in
-            var finding: ComposeCheckView.Finding = finding
-            (finding.message, finding.file) = (shown(finding.message), finding.file.map(shown))
-            return finding
-        }
+        result.request.project = loaded.kept
+        result.findings = (project.remarkFindings + release.plan.findings.map { .init($0) }).map(shown)
         let changed: [KeyFinding] = release.plan.findings.filter { $0.verdict == .changed }
         result.notes = (project.remarks.map(\.description) + changed.map(\.text)).map(shown)
         result.comparedConfigs = ProjectRelease.comparedConfigs(of: project, on: ground)
         return result
+    }
+
+    private static func shown(_ finding: ComposeCheckView.Finding) -> ComposeCheckView.Finding {
+        var finding: ComposeCheckView.Finding = finding
+        (finding.message, finding.file) = (shown(finding.message), finding.file.map(shown))
+        return finding
     }
 
     private static func shown(_ text: String) -> String {

@@ -76,6 +76,13 @@ package struct ProjectOptions: ParsableArguments {
         return try source.load(terminal)
     }
 
+    /// Like `load`, with the text that the cluster keeps for its editor.
+    package func record(_ terminal: Terminal, naming services: [String]) throws(CLIError) -> RecordedProject {
+        var request: ComposeRequest = try source.request(terminal)
+        request.namedServices = services
+        do { return try RecordedProject(request, LocalFiles.real.access, origin: "up") } catch { throw .faults(error) }
+    }
+
     /// To be printed, also where its services cannot all be up together.
     package func loadToShow(_ terminal: Terminal) throws(CLIError) -> Project {
         var request = try source.request(terminal)

@@ -68,15 +68,11 @@ struct CommitRun: Sendable {
         // Nothing is fetched for an owner whose grant has ended.
         let owner: Caller = try await store.owner(of: source)
         let branch: String = deployment.branch ?? ""
-        var job: ProjectJob = ProjectJob(app: app, origin: .commit, directory: directory)
-        (job.paths, job.previewDomain) = (source.settings.path.map { [$0] } ?? [], deployment.domain)
-        job.env = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
-        job.guardsVariables = deployment.success == nil
+        let env: Secret? = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
         let git: GitClient = try await GitClient(source, store, in: directory)
         let (commit, subject): (String, String) = try await git.fetch(branch)
-        (fetched, job.revision) = (commit, commit)
-        job.variables = ["HIVEMIND_GIT_COMMIT": commit, "HIVEMIND_GIT_BRANCH": branch]
-        job.variables["HIVEMIND_PREVIEW_DOMAIN"] = deployment.domain
+        fetched = commit
+        let job: ProjectJob = ProjectJob(commit, of: deployment, source.settings, env: env, in: directory)
         var checkout: CommitCheckout = CommitCheckout(source: source, store: store, owner: owner, directory: directory)
         try await checkout.write(commit, of: git, to: job.folder)
         var success = Deployment.Success(commit: commit, subject: subject, at: Clock.now())
@@ -93,7 +89,7 @@ struct CommitRun: Sendable {
                 try await backend.putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
             }
         }
-        let secrets: [Secret] = Self.values(in: job.env)
+        let secrets: [Secret] = passwords(in: job.env)
         let deadline: Int64 = Clock.monotonic() + source.settings.deployTimeoutMilliseconds
         do {
             let lines: [String] = try await release(job, by: deadline)
@@ -201,11 +197,14 @@ struct CommitRun: Sendable {
         (failure.message, failure.log) = (Secret.hide(secrets, in: failure.message), log.isEmpty ? nil : log)
         return failure
     }
+}
 
-    /// The values of a `.env` file that are long enough to be passwords. Viewers can read the log of a deploy.
-    private static func values(in env: Secret?) -> [Secret] {
-        let values: [Substring] = (env?.text ?? "").split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
-            .compactMap { $0.split(separator: "=", maxSplits: 1).last }
-        return values.flatMap { $0.split { "\"' ".contains($0) } }.filter { $0.count >= 8 }.map { Secret(String($0)) }
+extension ProjectJob {
+    init(_ commit: String, of deployment: Deployment, _ settings: SourceSettings, env: Secret?, in directory: String) {
+        self.init(app: deployment.app, origin: .commit, directory: directory)
+        (paths, domains, previewDomain) = (settings.path.map { [$0] } ?? [], settings.domains ?? [], deployment.domain)
+        (self.env, guardsVariables, revision, label) = (env, deployment.success == nil, commit, "git")
+        variables = ["HIVEMIND_GIT_COMMIT": commit, "HIVEMIND_GIT_BRANCH": deployment.branch ?? ""]
+        variables["HIVEMIND_PREVIEW_DOMAIN"] = deployment.domain
     }
 }

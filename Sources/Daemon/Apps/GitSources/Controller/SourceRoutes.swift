@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import Builds
 internal import DaemonSupport
 internal import FeatureAPI
 package import HTTPAPI
@@ -13,7 +14,7 @@ internal import Store
 
 package enum SourceRoutes {
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
         let store = SourceStore(backend: backend)
         return [
             Route(SourceAPI.list, reads: .local) { request in
@@ -28,6 +29,11 @@ package enum SourceRoutes {
                 request.audit(action: "set-source")
                 let isNew: Bool = try await set(request, store)
                 return try await reply(request, store, isNew ? .created : .ok)
+            },
+            // It changes nothing, but it is audited, because it can send credentials to a server.
+            Route(SourceAPI.plan, isImageWork: true) { request in
+                request.audit(action: "plan-source")
+                return try .json(try await plan(request, store, builder))
             },
             Route(SourceAPI.sync, dryRun: .supported) { request in
                 try await change(request, store) { _ in }
@@ -66,16 +72,37 @@ package enum SourceRoutes {
         }
     }
 
+    private static func plan(_ request: APIRequest, _ store: SourceStore, _ builder: Builder?) async throws
+        -> ProjectReview
+    {
+        let (key, body): (ObjectKey, SourceSettings) = (try request.key("app"), try request.json(for: SourceAPI.plan))
+        try permitSetting(request.caller)
+        try await store.backend.readBarrier(.linearizable)
+        let (stored, grant): (Source?, StoredGrant) = (try await store.source(key), plainGrant(of: request.caller))
+        if let stored { try SourceGrants.permit(grant, toChange: stored) }
+        let settings: SourceSettings = try stored?.settings(after: body) ?? SourceSettings().applying(body)
+        var source: Source = stored ?? Source(key, id: newID(), settings: settings, grant: grant)
+        if stored != nil { source.change(to: settings, for: body, by: grant) }
+        try SourceGrants.permit(request.caller, toRun: source)
+        guard let builder else { throw Problem(.runtimeUnavailable, "this node cannot deploy projects") }
+        return try await SourceReview(store: store, builder: builder, source: source, caller: request.caller)
+            .perform(env: body.env)
+    }
+
+    private static func permitSetting(_ caller: Caller) throws(Problem) {
+        guard caller.kind == .task || caller.kind == .fleet else { return }
+        throw Problem(
+            .forbidden, "\(caller) may not set a source, which would outlast its access", hint: "use an API token")
+    }
+
     /// - Returns: whether the source is new.
     private static func set(_ request: APIRequest, _ store: SourceStore) async throws -> Bool {
         let (backend, caller): (NodeBackend, Caller) = (store.backend, request.caller)
         let key: ObjectKey = try request.key("app")
         let body: SourceSettings = try request.json(for: SourceAPI.set)
-        guard caller.kind != .task, caller.kind != .fleet else {
-            throw Problem(
-                .forbidden, "\(caller) may not set a source, which would outlast its access", hint: "use an API token")
-        }
-        try await backend.core.require(.level6)
+        try permitSetting(caller)
+        // A leader of version 0.3.0 would drop the domains.
+        try await backend.core.require(body.domains?.isEmpty == false ? .level7 : .level6)
         try await backend.readBarrier(.linearizable)
         let grant: StoredGrant = try await backend.currentGrant() ?? plainGrant(of: caller)
         var files: [ChangeRecords.Item] = []

@@ -45,7 +45,7 @@ extension SourceSettings {
         // CI systems provide the branch in this form.
         new.branch = new.branch.map { String($0.trimmingPrefix("refs/heads/")) }
         if request.previewDomain == "" { (new.previewBranches, new.previewTtl, new.previewSecrets) = (nil, nil, nil) }
-        take([\SourceSettings.previewBranches, \SourceSettings.previewSecrets])
+        take([\SourceSettings.domains, \SourceSettings.previewBranches, \SourceSettings.previewSecrets])
         if let bytes: Int64 = request.buildMemoryBytes { new.buildMemoryBytes = bytes == 0 ? nil : bytes }
         new.previewDomain = new.previewDomain?.lowercased()
         let files: [String?] = [request.env?.text, request.previewEnv?.text, request.ca, request.knownHosts]
@@ -53,6 +53,7 @@ extension SourceSettings {
             throw Self.invalid("files with variables, certificates or host keys may have at most 64 KiB")
         }
         try new.validate()
+        try Problem.at("domains", ProjectDomain.all(new.domains ?? []))
         try new.validatePreviews()
         return new
     }

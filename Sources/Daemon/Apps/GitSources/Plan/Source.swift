@@ -110,7 +110,8 @@ package struct Source: Hashable, Codable, Sendable {
 
     /// - Parameter grant: that of the owner from now on.
     package mutating func change(to new: SourceSettings, for request: SourceSettings, by grant: StoredGrant) {
-        let namesFiles: Bool = request.git != nil || request.branch != nil || request.path != nil
+        let namesFiles: Bool =
+            request.git != nil || request.branch != nil || request.path != nil || new.domains != settings.domains
         for (index, old) in deployments.enumerated() {
             let namesValues: Bool =
                 index == 0 ? request.env != nil : request.previewEnv != nil || request.previewSecrets != nil

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import FoundationEssentials
 internal import HTTPAPI
 package import Model
 internal import Orchestrator
@@ -65,6 +66,32 @@ extension NodeBackend {
                 .stageFile(StageFile(kind: file.kind, file: key, data: data)))
             deploy.files?[index].staged = staged
             deploy.files?[index].data = nil
+        }
+    }
+
+    /// - Returns: nil below feature level 7, where a deploy works without keeping its project.
+    func sealed(_ project: KeptProject?) async throws -> SealedProject? {
+        guard let project, try await hasLevel7() else { return nil }
+        let json: Data = try JSON.encodeExact(project)
+        // Escapes can make the JSON much larger than the text.
+        guard !project.files.isEmpty, !project.isTooLarge, json.count <= 2 * KeptProject.bytesMax else {
+            return SealedProject(sealed: nil)
+        }
+        return SealedProject(sealed: try await seal.seal(Secret(String(decoding: json, as: UTF8.self))))
+    }
+
+    /// The secrets that the services of a request use, and that neither the request nor the cluster provides.
+    package func missingSecrets(of request: PutAppRequest, app: ObjectKey) async throws -> [String] {
+        let used: Set<FileKey> = Set(request.services.flatMap(\.fileKeys))
+        let names: [String] = used.subtracting((request.files ?? []).map(\.key)).filter { $0.kind == .secret }.map(
+            \.name)
+        return try await state.read { [serviceOperators] view in
+            let spec: AppSpec = AppSpec(key: app, services: request.services)
+            let provided: [ObjectKey] = try serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
+            return try names.sorted().filter { name in
+                let key: ObjectKey = ObjectKey(namespace: app.namespace, name: name)
+                return try !provided.contains(key) && view.newestSecret(key) == nil
+            }
         }
     }
 

@@ -310,26 +310,31 @@ extension NodeBackend {
     }
 
     /// Whether the domain leads to a node of the cluster, as far as this node's name servers know.
+    package func checkDomain(_ address: WebAddress) async throws -> DomainCheckView {
+        let nodes: [String] = try await state.read { try $0.nodes() }.map { "\($0.address)" }
+        let found: [String] =
+            address.isWildcard ? [] : await Thread.value { HostAddresses.addresses(of: address.domain).map { "\($0)" } }
+        return DomainCheckView(
+            addresses: found, reachesNode: found.contains(where: nodes.contains), nodeAddresses: Array(nodes.prefix(3)))
+    }
+
     private func tryName(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
         guard !address.isWildcard else { return [] }
-        let nodes = try await state.read { try $0.nodes() }
-        let found = await Thread.value { HostAddresses.addresses(of: address.domain) }
+        let check: DomainCheckView = try await checkDomain(address)
+        let found: [String] = check.addresses
         guard !found.isEmpty else {
             return [
                 WebRouteCheckView.Step(
                     "name", passed: false, "`\(address.domain)` does not resolve to an address",
-                    hint:
-                        "create a DNS record that points to a node: "
-                        + "\(nodes.prefix(3).map { "\($0.address)" }.joined(separator: ", "))"
+                    hint: "create a DNS record that points to a node: \(check.nodeAddresses.joined(separator: ", "))"
                 )
             ]
         }
-        let own = found.filter { address in nodes.contains { "\($0.address)" == "\(address)" } }
         return [
             WebRouteCheckView.Step(
                 "name", passed: true,
-                "`\(address.domain)` resolves to \(found.map(\.description).joined(separator: ", "))"
-                    + (own.isEmpty
+                "`\(address.domain)` resolves to \(found.joined(separator: ", "))"
+                    + (!check.reachesNode
                         ? ", which is not a node address: a load balancer or router must forward the requests" : ""))
         ]
     }

@@ -43,6 +43,9 @@ package enum DomainRoutes {
                     try await backend.checkWebRoute(
                         try WebAddress(request.name), namespace: try request.routeNamespace()), index: nil)
             },
+            Route(RouteAPI.checkDomain, reads: .local) { request in
+                try .json(try await backend.checkDomain(try WebAddress(request.name)), index: nil)
+            },
             Route(RouteAPI.logs, reads: .local) { request in
                 var selection = try request.logSelection()
                 guard selection.targets.isEmpty, !selection.isPrevious else {

@@ -77,7 +77,10 @@ package struct Deployer: Sendable {
         if !deploy.routes.changes.isEmpty {
             _ = try await backend.outlook(of: command, [:], then: deploy.routes.changes)
         }
-        if DryRun.current == nil { try await backend.stageLargeFiles(of: &command) }
+        if DryRun.current == nil {
+            try await backend.stageLargeFiles(of: &command)
+            command.project = try await backend.sealed(deploy.request.project)
+        }
         let (index, effect) = try await backend.write(.putApp(command), idempotencyKey: idempotencyKey)
         // The key belongs to the release alone.
         return try await NodeBackend.$writeKey.withValue(nil) { try await finish(deploy, at: index, effect) }

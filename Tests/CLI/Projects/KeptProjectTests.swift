@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+import APIModel
+import FeatureAPI
+import Foundation
+import Model
+import TestSupport
+import Testing
+
+@testable import Projects
+
+/// What the cluster keeps of a project, and how an edit deploys it again without its folder.
+@Suite struct KeptProjectTests {
+    private static let compose = """
+        services:
+          db: {image: postgres, ports: ["5432"], env_file: db.env, secrets: [key, token]}
+          web:
+            build: .
+            expose: [3000]
+            environment: ["TITLE=${TITLE:-Shop}", "PASSWORD=${PASSWORD:?choose one}", REGION]
+            volumes: ["./site:/site:ro", "./nginx.conf:/etc/nginx.conf:ro"]
+        secrets: {key: {file: key.txt}, token: {environment: TOKEN}}
+        """
+    private static let env = "PASSWORD=sesame\nREGION=eu\nTOKEN=t0ken-value\nUNUSED=other-value"
+
+    private func translate(env: String = Self.env, _ change: (inout ProjectJob) -> Void = { _ in }) async throws
+        -> ProjectTranslation
+    {
+        try await withTemporaryDirectory { directory in
+            var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .commit, directory: directory.path)
+            try FileManager.default.createDirectory(atPath: "\(job.folder)/site", withIntermediateDirectories: true)
+            let files = [
+                "compose.yaml": Self.compose, "db.env": "A=1", "key.txt": "key-value", "Dockerfile": "FROM scratch",
+                "nginx.conf": "events {}", "site/index.html": "hello",
+            ]
+            for (path, text) in files { try Data(text.utf8).write(to: URL(filePath: "\(job.folder)/\(path)")) }
+            job.env = Secret(env)
+            change(&job)
+            return try ReceivedProject.translate(job)
+        }
+    }
+
+    private func edit(_ first: ProjectTranslation, replacing old: String, by new: String) throws -> ProjectTranslation {
+        let kept = try #require(first.request.project)
+        var edit = ProjectEdit(version: 1)
+        edit.files = [KeptProject.File(path: "compose.yaml", text: Secret(Self.compose.replacing(old, with: new)))]
+        var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .edit, directory: "")
+        (job.kept, job.edit, job.cluster.services) = (kept, try edit.applied(to: kept), first.request.services)
+        return try ReceivedProject.translate(job)
+    }
+
+    @Test func `the files and used variables are kept, but no content of a secret`() async throws {
+        let kept = try #require(try await translate().request.project)
+        #expect(kept.files.map(\.path) == ["compose.yaml", "db.env"])
+        #expect(kept.variables.map(\.name) == ["PASSWORD", "REGION"])
+        #expect(kept.hidesVariables == true)
+        #expect(!String(decoding: try JSON.encodeExact(kept), as: UTF8.self).contains("-value"))
+    }
+
+    @Test func `an edit reuses the built image, the mounted files and the secrets`() async throws {
+        let first = try await translate()
+        let second = try edit(first, replacing: ":-Shop", by: ":-Store")
+        var expected = first.request.services
+        expected[1].environment["TITLE"] = "Store"
+        #expect(second.request.services == expected)
+        #expect(second.builds.isEmpty && second.request.files == nil)
+        #expect(try edit(second, replacing: "none", by: "").request.services == first.request.services)
+    }
+
+    @Test(arguments: [("build: .", "build: ./other"), ("./site:", "./other:"), ("key.txt", "other.txt")])
+    func `an edit that needs a file of the folder is rejected`(old: String, new: String) async throws {
+        let first = try await translate()
+        #expect(throws: Problem.self) { try edit(first, replacing: old, by: new) }
+    }
+
+    @Test func `a review lists the variables of a project that cannot be read without them`() async throws {
+        let empty = try await translate(env: "") { $0.isReview = true }
+        let variables = try #require(empty.inputs?.variables)
+        #expect(empty.problem != nil && empty.inputs?.faults.first?.line == 6)
+        #expect(variables.map(\.name) == ["TITLE", "PASSWORD", "REGION"])
+        #expect(variables[0].fallback == "Shop" && variables[1].required && variables[1].message == "choose one")
+        let next = try await translate(env: "PASSWORD=x") { $0.isReview = true }
+        #expect(next.inputs?.variables.filter { $0.isSecret && !$0.isSet }.map(\.name) == ["TOKEN"])
+        #expect(next.inputs?.services.map(\.name) == ["web", "db"])
+    }
+
+    @Test func `a domain goes to the web service unless it names another`() async throws {
+        let result = try await translate { $0.domains = ["shop.example.com", "db.example.com=db:8008"] }
+        let routes = result.request.services.flatMap { $0.routes ?? [] }
+        #expect(
+            routes.map { "\($0.address) \($0.spec.port ?? 0)" } == ["db.example.com 8008", "shop.example.com 3000"])
+        #expect(result.request.project?.domains.count == 2)
+        for domain in ["shop.example.com=none", "shop.example.com=web:0", "a b"] {
+            await #expect(throws: Problem.self) { try await translate { $0.domains = [domain] } }
+        }
+    }
+}
