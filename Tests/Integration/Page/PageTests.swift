@@ -94,16 +94,18 @@ extension BlackBox {
                     try await browser.text(mark)?.contains(text) == true
                 }
             }
-            _ = try await browser.run("location.hash = '#/compose'")
+            _ = try await browser.run("location.hash = '#/new/compose'")
             try await browser.fill(
                 "compose-text", "{name: shop, services: {api: {image: \"\(image)\", tty: true, env_file: a.env}}}")
-            try await browser.click("compose-check")
-            try await shows("compose-findings", "./a.env")
+            try await browser.click("continue")
+            try await shows("compose-form", "./a.env")
             try await browser.fill(
                 "compose-text", "{name: shop, services: {api: {image: \"\(image)\", dns: 127.0.0.1}}}")
-            try await browser.click("compose-check")
-            try await shows("compose-findings", "is skipped")
-            try await browser.click("compose-deploy")
+            try await browser.click("continue")
+            try await browser.click("review")
+            try await shows("plan-findings", "is skipped")
+            try await browser.click("apply")
+            try await browser.click("open-app")
             try await shows("sentence", "1 of 1 replica ready.")
 
             _ = try await browser.run("location.hash = '#/secrets'")
@@ -217,7 +219,7 @@ extension BlackBox {
             let places = [
                 "", "alerts", "checkup", "logs", "apps", "apps/default/web", "apps/default/web/logs",
                 "apps/default/web/timeline",
-                "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "compose", "jobs",
+                "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "new/compose", "jobs",
                 "schedules", "volumes", "volumes/default/data", "secrets", "secrets/default/door", "configs", "images",
                 "models", "weights", "library", "registries", "network", "routes", "nodes", "security",
                 "security/certificates", "settings/hub", "settings/gpus",

@@ -23,8 +23,10 @@ extension BlackBox.Page {
                 })()
                 """
             #expect(try await browser.run(script).bool == true, "else the browser leaves the page for the file")
-            try await shows("compose-sentence", "dropped will have 1 service: db.")
-            try await browser.click("compose-deploy")
+            try await browser.click("review")
+            try await shows("plan-sentence", "dropped will have 1 service: db.")
+            try await browser.click("apply")
+            try await browser.click("open-app")
             try await shows("drawer", "15432")
             let link = try await browser.run("document.querySelector('a[href*=\":15432\"]') === null")
             #expect(link.bool == true, "a database port is not a link")
@@ -35,7 +37,7 @@ extension BlackBox.Page {
             try await isForAll()
 
             // A folder replaces the service, and the page names that loss before the deploy.
-            try await go("compose")
+            try await go("new/compose")
             try await shows("compose-form", "Upload a folder")
             let folder = """
                 (() => {
@@ -49,9 +51,10 @@ extension BlackBox.Page {
                 })()
                 """
             _ = try await browser.run(folder)
-            try await shows("compose-losses", "db")
-            try await shows("compose-sentence", "dropped will have 1 service: web.")
-            try await browser.click("compose-deploy")
+            try await browser.click("review")
+            try await shows("plan-losses", "db")
+            try await shows("plan-sentence", "dropped will have 1 service: web.")
+            try await browser.click("apply")
             try await eventually("the route exists") {
                 try await daemon.cli("route", "ls").checked().stdout.contains("dropped.test")
             }
