@@ -26,6 +26,17 @@ final class StateFixture {
         return try #require(try state.apply([input]).results.first)
     }
 
+    /// As a user's edit of one object.
+    func apply(_ change: Change, as edit: ObjectEdit) throws -> Applied {
+        var command = Command(at: now, change: change)
+        command.edit = edit
+        command.act = Act(at: now, actor: "ada", what: "put", kind: "config", namespace: "default", name: edit.object)
+        let input = StateMachine.Input(
+            index: UInt64(log.count) + 1, term: 1, command: try Command(decoding: try command.encoded()))
+        log.append(input)
+        return try #require(try state.apply([input]).results.first)
+    }
+
     /// Many at once, in one transaction.
     func apply(_ changes: [Change]) throws {
         let begin = UInt64(log.count)

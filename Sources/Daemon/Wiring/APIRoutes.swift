@@ -88,7 +88,8 @@ extension RouteTable {
             SystemRoutes.routes(backend, version: version),
         ]
         return RouteTable(
-            routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend),
+            routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend)
+                .addingConditions(to: EditableObject.all, state: backend.state),
             errorFormats: [OpenAIRoutes.errorFormat]
         )
         .addingOpenAPI(version: version)

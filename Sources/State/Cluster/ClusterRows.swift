@@ -59,12 +59,12 @@ public struct NodeRow: Hashable, Codable, Sendable {
     }
 
     /// What people want it to be; `auto` leaves it to the cluster.
-    public enum Pin: String, Hashable, Codable, Sendable {
+    public enum Pin: String, Hashable, Codable, Sendable, CaseIterable {
         case auto, voter, observer
     }
 
     /// Whether tasks may be placed there.
-    public enum Availability: String, Hashable, Codable, Sendable {
+    public enum Availability: String, Hashable, Codable, Sendable, CaseIterable {
         case active
         /// No new tasks; those there go on.
         case cordoned

@@ -133,7 +133,7 @@ struct ImportTable: Sendable {
             "jobs job_waits job_exits rollout_guides quiet_generations volume_moves volume_restores staged_files",
             "hub_tokens imports import_parts import_holds",
             // Histories are ordered by the old log, and alerts are found again.
-            "requests events timeline audit_records alerts notify_alerts",
+            "requests events timeline audit_records object_edits alerts notify_alerts",
             // Every app arrives stopped. The caller stops these services again when it starts their app.
             "stopped_services",
         ].flatMap { (names: String) -> [String] in names.split(separator: " ").map(String.init) })

@@ -159,9 +159,12 @@ private struct ApplyBatch {
             return Applied(index: applied, version: index, outcome: outcome)
         }
         applier.begin(index: applied, now: logTime)
-        let outcome = try wordedOutcome(of: command.change)
+        let edit: ObjectEdit? = level >= .level7 ? command.edit : nil
+        let conflict: Problem? = try edit.flatMap { try ObjectEditTable.refusal(of: $0, db) }
+        let outcome: Applied.Outcome = try conflict.map { .refused($0) } ?? wordedOutcome(of: command.change)
         if case .raiseLevel = command.change { level = try StateMachine.level(db) }
-        if case .done = outcome {
+        if case .done(let effect) = outcome {
+            if let edit, effect != .unchanged { try ObjectEditTable.record(edit, at: applied, db) }
             if let act = command.act { try applier.audit(carried: act) }
             let events = applier.events.take()
             for event in events { try event.insert(into: db) }
@@ -235,6 +238,7 @@ private struct ApplyBatch {
         try Applier.forgetExpiredUploads(db, now: logTime)
         try Applier.forgetIdleImports(db, now: logTime)
         if applied % 4_096 == 0 { try Applier.trimTimeline(db) }
+        if applied % 4_096 == 0, level >= .level7 { try ObjectEditTable.trim(db) }
         guard applied > StateMachine.eventIndexesKept else { return }
         let through = applied - StateMachine.eventIndexesKept
         guard through > eventsCompacted else { return }

@@ -14,6 +14,8 @@ public struct Command: Hashable, Sendable {
     public var change: Change
     /// The audit record of the request, stored in the same transaction as the change. Needs feature level 6.
     public var act: Act?
+    /// Needs feature level 7.
+    public var edit: ObjectEdit?
 
     public init(request: String? = nil, at: Timestamp, change: Change) {
         self.request = request

@@ -18,6 +18,8 @@ extension Command {
     private static let headBytes = 14
     /// A command with an audit record. Its body is `record | kind u16 | body of that kind`.
     private static let auditedKind: UInt16 = 215
+    /// A user's edit. Its body is `object | condition | kind u16 | body of that kind`, which may be `auditedKind`.
+    private static let editKind: UInt16 = 216
 
     /// A command this build does not know. Skipping it would make this replica differ from the others for ever, so
     /// whoever meets it stops applying.
@@ -159,7 +161,14 @@ extension Command {
         do {
             var act: Act?
             var changeKind = kind
-            if kind == Self.auditedKind {
+            var edit: ObjectEdit?
+            if kind == Self.editKind {
+                guard let found = reader.edit(), let inner = reader.number(UInt16.self) else {
+                    throw Unknown(version: version, kind: kind, detail: "edit")
+                }
+                (edit, changeKind) = (found, inner)
+            }
+            if changeKind == Self.auditedKind {
                 guard let record = reader.act(), let inner = reader.number(UInt16.self) else {
                     throw Unknown(version: version, kind: kind, detail: "audit record")
                 }
@@ -169,6 +178,7 @@ extension Command {
             guard let change else { throw Unknown(version: version, kind: kind, detail: "kind or body") }
             self.init(request: length == 0 ? nil : request, at: Timestamp(milliseconds: time), change: change)
             self.act = act
+            self.edit = edit
         } catch let error as Unknown {
             throw error
         } catch {
@@ -310,10 +320,16 @@ extension Command {
         var writer = CommandWriter()
         writer.bytes.reserveCapacity(Self.headBytes + requestBytes + bodyBytes)
         writer.put(Self.formatVersion)
-        writer.put(act == nil ? kind : Self.auditedKind)
+        let innerKind: UInt16 = act == nil ? kind : Self.auditedKind
+        writer.put(edit == nil ? innerKind : Self.editKind)
         writer.put(Self.clamped(at))
         writer.put(UInt16(requestBytes))
         if let request { writer.bytes.append(contentsOf: request.utf8) }
+        if let edit {
+            writer.put(text: edit.object)
+            writer.put(condition: edit.checkedAt.map(Precondition.version) ?? Precondition.none)
+            writer.put(innerKind)
+        }
         if let act {
             writer.put(act: act)
             writer.put(kind)
@@ -425,6 +441,15 @@ private struct CommandReader {
     mutating func key() -> ObjectKey? {
         guard let namespace = text(), let name = text() else { return nil }
         return ObjectKey(namespace: namespace, name: name)
+    }
+
+    mutating func edit() -> ObjectEdit? {
+        guard let object = text(), let condition = condition() else { return nil }
+        switch condition {
+        case .none: return ObjectEdit(object: object, checkedAt: nil)
+        case .version(let index): return ObjectEdit(object: object, checkedAt: index)
+        case .absent: return nil
+        }
     }
 
     mutating func act() -> Act? {

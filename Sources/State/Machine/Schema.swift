@@ -97,6 +97,7 @@ enum Schema {
         (DeclaredRouteTable.statements, DeclaredRouteTable.tables),
         (VolumeDataTable.statements, VolumeDataTable.tables),
         (ImportTables.statements, ImportTables.tables),
+        (ObjectEditTable.statements, ObjectEditTable.tables),
     ]
 
     private static let level6Features: [(statements: String, tables: [(name: String, key: String)])] = [

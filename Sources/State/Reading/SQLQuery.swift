@@ -13,7 +13,7 @@ extension StateMachine {
         "api_tokens", "join_tokens", "authorities", "certificates", "registry_logins", "secret_versions",
         "staged_files", "web_certificates", "hub_tokens", "api_token_limits", "notify_targets", "notify_jobs",
         "notify_alerts", "log_targets", "audit_records", "timeline", "web_certificate_renewals", "feature_records",
-        "import_parts",
+        "import_parts", "object_edits",
     ]
 
     /// Runs one SELECT of a user in this process.

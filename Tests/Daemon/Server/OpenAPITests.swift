@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import BaseText
 import Foundation
 import Model
 import Testing
@@ -70,13 +71,27 @@ import Testing
             let found = parameter(method, path, name)
             #expect(found.needed == needed && found.type == type, "\(method) \(path) \(name): \(found)")
         }
-        #expect(parameter("put", "/v1/volumes/{name}", "If-Match").needed == nil)
+        #expect(parameter("post", "/v1/apps/{name}/scale", "If-Match").needed == nil)
         for (path, needed) in [("/v1/apps/{name}/rollback", false), ("/v1/apps/{name}/scale", true)] {
             let body = paths[path]?["post"]?["requestBody"] as? [String: Any]
             #expect(body?["required"] as? Bool == needed, "\(path)")
         }
         let output = paths["/v1/sessions/{id}/output"]?["get"]?["responses"] as? [String: [String: Any]]
         #expect((output?["200"]?["content"] as? [String: Any])?["application/vnd.hivemind.session"] != nil)
+    }
+
+    @Test(arguments: [
+        ("NamespaceQuota", "memory_bytes", "bytes"), ("NamespaceQuota", "cpu_millis", "millicores"),
+        ("StandbyRule", "every_seconds", "seconds"), ("WebRouteSpec", "body_bytes_max", "bytes"),
+        ("APITokenRequest", "ttl", "duration"), ("CronRequest", "schedule", "schedule"),
+        ("RegistryLoginRequest", "password", "password"), ("ClusterJoinRequest", "token", "password"),
+    ])
+    func `a field has the format that a form needs`(type: String, field: String, format: String) async throws {
+        let text = try OpenAPIDocument.make(try await allRoutes(), version: Self.version).text
+        let schemas = try #require(JSONValue(parsing: text)?["components"]?["schemas"])
+        #expect(schemas[type]?["properties"]?[field]?["format"]?.text == format)
+        let role = schemas["APITokenRequest"]?["properties"]?["role"]?["anyOf"]?.array?.first
+        #expect(role?["enum"]?.array?.contains(.text("operator")) == true)
     }
 
     @Test func `real answers have the shape that is promised`() async throws {

@@ -16,7 +16,7 @@ import Testing
         "tasks.reason_cause", "tasks.reason_subject", "task_incidents.reason_cause", "feature_records.namespace",
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
         "declared_routes.path", "imports.id", "import_holds.namespace", "import_holds.import",
-        "import_parts.data",
+        "import_parts.data", "object_edits.object",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {

@@ -113,6 +113,8 @@ public struct IdentityView: Hashable, Codable, Sendable {
     public var node: String?
     /// For a session of single sign-on: `provider`, or `trust:NAME` for a trust rule.
     public var session: String?
+    /// With `?endpoints=true`: the endpoints that the caller may use, such as `PUT /v1/apps/{name}`.
+    public var endpoints: [String]?
 
     public init(
         kind: String, name: String, token: String? = nil, role: String, namespace: String? = nil,

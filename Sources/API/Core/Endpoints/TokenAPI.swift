@@ -19,7 +19,8 @@ public enum TokenAPI {
         .post, "/v1/whoami/renew", access: .read(.identity), group: .access,
         summary: "Renew the secret of the caller's token")
     public static let whoAmI = Endpoint<NoBody, IdentityView>(
-        .get, "/v1/whoami", access: .read(.identity), group: .access, summary: "Show the identity of the caller")
+        .get, "/v1/whoami", access: .read(.identity), group: .access, summary: "Show the identity of the caller",
+        query: ["endpoints"])
     public static let canI = Endpoint<NoBody, PermissionView>(
         .get, "/v1/can-i", access: .read(.identity), group: .access,
         summary: "Check whether the caller may perform an action", query: ["verb", "kind", "namespace"],

@@ -158,10 +158,17 @@ package final class NodeBackend: Sendable {
         for serviceOperator in serviceOperators { try await serviceOperator.provide(for: change, self) }
         var act = context?.carried
         if act != nil, try await !acts.isCarried() { act = nil }
-        let result = try await core.propose(
-            guarded: change, as: authority, request: key, act: act, deadline: Self.writeDeadline)
-        if act != nil { context?.markRecorded() }
-        return result
+        var edit: ObjectEdit? = context?.edit
+        if edit != nil, try await state.read({ try $0.meta().level < .level7 }) { edit = nil }
+        do {
+            let result = try await core.propose(
+                guarded: change, as: authority, request: key, act: act, edit: edit, deadline: Self.writeDeadline)
+            if act != nil { context?.markRecorded() }
+            if edit != nil { context?.continueEdit(after: result.index) }
+            return result
+        } catch let problem as Problem where problem.cause == .editedMeanwhile {
+            throw context?.loseEdit() ?? problem
+        }
     }
 
     package var leaderlessMilliseconds: Int64? { core.consensus.leaderlessMilliseconds }

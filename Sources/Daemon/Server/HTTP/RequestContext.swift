@@ -29,6 +29,7 @@ package final class RequestContext: Requester {
     let isAudited: Bool
     private let state: Mutex<(act: Act, isRecorded: Bool)>
     private let warned = Mutex<[String]>([])
+    private let editing = Mutex<(edit: ObjectEdit?, isLost: Bool)>((nil, false))
     private static let warningsMax: Int = 20
 
     package init(caller: Caller, act: Act, isAudited: Bool = true) {
@@ -62,6 +63,36 @@ package final class RequestContext: Requester {
     }
 
     package func markRecorded() { state.withLock { $0.isRecorded = true } }
+
+    /// It is not a `Problem`, so that no handler takes it for a conflict that a retry can resolve.
+    private struct EditLost: Error {}
+
+    /// The mark for the next command, if the request edits an `EditableObject`.
+    package var edit: ObjectEdit? { editing.withLock { $0.edit } }
+
+    func beginEdit(_ edit: ObjectEdit) { editing.withLock { $0 = (edit, false) } }
+
+    /// A request with several commands must not conflict with its own earlier ones.
+    package func continueEdit(after index: UInt64) {
+        editing.withLock { if let checkedAt = $0.edit?.checkedAt { $0.edit?.checkedAt = max(checkedAt, index) } }
+    }
+
+    /// Notes that another edit came first.
+    /// - Returns: the error that ends the handler.
+    package func loseEdit() -> any Error {
+        editing.withLock { $0.isLost = true }
+        return EditLost()
+    }
+
+    /// Work that outlives the request is not part of the edit.
+    /// - Returns: whether another edit came first.
+    @discardableResult
+    func endEdit() -> Bool {
+        editing.withLock { state in
+            state.edit = nil
+            return state.isLost
+        }
+    }
 
     /// For the header `Hivemind-Warning` of a successful reply.
     package var warnings: [String] { warned.withLock { $0 } }

@@ -31,12 +31,14 @@ extension CoreOwner {
     ///
     /// - Parameter request: id of the request; a change with the same id takes effect once.
     /// - Parameter act: the audit record to store with the change; only from feature level 6 on.
+    /// - Parameter edit: only from feature level 7 on.
     /// - Returns: the entry that took effect, and what it did.
     /// - Throws: `Problem`: what the state refuses, and `busy`, `no_space` and `no_leader`, are certainly without effect;
     ///   `timeout` may still take effect.
     @discardableResult
     package func propose(
-        guarded change: Change, as authority: Authority, request: String?, act: Act?, deadline: Duration
+        guarded change: Change, as authority: Authority, request: String?, act: Act?, edit: ObjectEdit? = nil,
+        deadline: Duration
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         // A duty that is part of a leader's work ends with that leader's term.
         let requiredTerm = authority.term ?? Authority.current?.term
@@ -49,6 +51,7 @@ extension CoreOwner {
         let end = start + Int64(deadline / .milliseconds(1))
         var command = Command(request: request, at: Clock.now(), change: try await fitted(change))
         command.act = act
+        command.edit = edit
         var payload = try command.encoded()
         // Once an answer was lost, no refusal that follows proves that nothing happened.
         var isInDoubt = false

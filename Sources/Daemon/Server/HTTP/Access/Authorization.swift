@@ -68,6 +68,13 @@ package enum Authorization {
         }
     }
 
+    /// The documented endpoints that the caller may use, in its own namespace if it is limited to one.
+    package static func endpoints(of table: RouteTable, openTo caller: Caller) -> [String] {
+        table.routes.filter { (route: Route) -> Bool in
+            route.endpoint.group != nil && (try? judge(caller, route, namespace: caller.namespace)) != nil
+        }.map { "\($0.endpoint.method.rawValue) \(OpenAPIDocument.path(of: $0))" }.sorted()
+    }
+
     /// API tokens, join tokens and the settings of single sign-on. Deleting them extends no access.
     private static func issuesCredentials(_ route: Route) -> Bool {
         let path: String = route.endpoint.original.path

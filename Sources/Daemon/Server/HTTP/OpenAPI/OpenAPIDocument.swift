@@ -49,14 +49,7 @@ enum OpenAPIDocument {
         return (String(decoding: try JSON.encodeExact(document), as: UTF8.self), book.faults)
     }
 
-    private static func path(of route: Route) -> String {
-        route.parts.map { part in
-            switch part {
-            case .text(let text): "/\(text)"
-            case .name(let name), .rest(let name): "/{\(name)}"
-            }
-        }.joined()
-    }
+    static func path(of route: Route) -> String { route.endpoint.path.replacing("...}", with: "}") }
 
     private static func describe(
         _ route: Route, group: String, errors: RouteTable.ErrorFormat?, problem: JSONValue, _ book: SchemaBook
@@ -72,6 +65,7 @@ enum OpenAPIDocument {
         var query = operation.query
         if need.reach == .namespace, !route.isPublic, !query.contains("namespace") { query.append("namespace") }
         if route.reads != nil { query.append("consistency") }
+        if route.listsTags { query.append("etags") }
         for name in query {
             parameters.append(parameter(name, in: "query", isNeeded: operation.requiredQuery.contains(name)))
         }
@@ -121,7 +115,8 @@ enum OpenAPIDocument {
         switch parameter {
         case "consistency":
             ["type": "string", "enum": .array(ReadConsistency.allCases.map { .text($0.rawValue) })]
-        case "all", "dry_run", "end", "exact_size", "follow", "installations", "look", "metrics", "now", "overview",
+        case "all", "dry_run", "end", "endpoints", "etags", "exact_size", "follow", "installations", "look", "metrics",
+            "now", "overview",
             "previous",
             "remove",
             "specs",

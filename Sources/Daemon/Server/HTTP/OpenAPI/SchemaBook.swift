@@ -18,7 +18,8 @@ final class SchemaBook {
         (IPAddress.v4(IPv4Address(value: 0)), ["type": "string"]),
         (IPv4Subnet(IPv4Address(value: 0), prefix: 8), ["type": "string"]),
         (IPSubnet.v4(IPv4Subnet(IPv4Address(value: 0), prefix: 8)), ["type": "string"]),
-        (Secret(""), ["type": "string"]), (SecretBytes([]), ["type": "string"]),
+        (Secret(""), ["type": "string", "format": "password"]),
+        (SecretBytes([]), ["type": "string", "format": "byte", "writeOnly": .bool(true)]),
         (QueryCell.null, [:]), (JSONValue.null, [:]),
         (ServiceSpec(name: "a", image: "a"), ["type": "object"]),
         (JobSpec(service: ServiceSpec(name: "a", image: "a")), ["type": "object"]),
@@ -33,6 +34,13 @@ final class SchemaBook {
         }
     }
 
+    /// The JSON names of an object's fields, sorted.
+    func fieldNames<Value: Decodable>(of type: Value.Type) -> [String] {
+        _ = schema(of: type)
+        guard case .object(let properties)? = definitions[Self.name(of: type)]?["properties"] else { return [] }
+        return properties.keys.sorted()
+    }
+
     fileprivate func look<Value: Decodable>(_ type: Value.Type) throws -> (schema: JSONValue, value: Value) {
         for known in Self.known { if let value = known.value as? Value { return (.object(known.schema), value) } }
         if let all = type as? any CaseIterable.Type, let (words, first) = Self.words(all), let value = first as? Value {
@@ -42,7 +50,7 @@ final class SchemaBook {
         // One that holds itself ends here: lists and what is optional do without.
         guard underWay.insert(name).inserted else { throw Circle() }
         defer { underWay.remove(name) }
-        let page = SchemaPage(book: self)
+        let page = SchemaPage(book: self, typeName: name)
         let value = try Value(from: page)
         let schema = page.schema
         guard page.isObject else { return (schema, value) }
@@ -86,7 +94,12 @@ private final class SchemaPage: Decoder {
     let codingPath: [any CodingKey] = []
     let userInfo: [CodingUserInfoKey: Any] = [:]
 
-    init(book: SchemaBook) { self.book = book }
+    private let typeName: String
+
+    init(book: SchemaBook, typeName: String = "") {
+        self.book = book
+        self.typeName = typeName
+    }
 
     var isObject: Bool { hasKeys && !isMap }
 
@@ -117,7 +130,7 @@ private final class SchemaPage: Decoder {
 
     private func add(_ key: any CodingKey, _ schema: JSONValue, isRequired: Bool) {
         let name = isMap ? Self.any : Self.snakeCase(key.stringValue)
-        properties[name] = schema
+        properties[name] = FieldDetails.adding(to: schema, field: name, of: typeName)
         if isRequired { required.append(name) }
     }
 

@@ -46,6 +46,9 @@ package enum TokenRoutes {
                     node: try await backend.status().node)
                 if !caller.without.isEmpty { view.without = caller.without }
                 view.session = caller.session?.source
+                if try request.flag("endpoints") {
+                    view.endpoints = Authorization.endpoints(of: request.api.routes, openTo: caller)
+                }
                 return try .json(view)
             },
             Route(TokenAPI.canI) { request in
