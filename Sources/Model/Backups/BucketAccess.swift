@@ -39,17 +39,18 @@ public struct BucketAccess: Hashable, Codable, Sendable {
                 .badRequest, "only the cluster can use the keys of its backup target",
                 hint: "omit `cluster`, and name a secret in `credentials`")
         }
-        try Validation.secretName(credentials)
+        try Problem.at("credentials", Validation.secretName(credentials))
         if let region {
             guard (1...64).contains(region.utf8.count),
                 region.utf8.allSatisfy({ Self.isWord($0) || $0 == UInt8(ascii: "-") })
             else {
                 throw Problem(
                     .badRequest, "invalid region \(Validation.shown(region))",
-                    hint: "use a region such as eu-central-1, or omit it")
+                    hint: "use a region such as eu-central-1, or omit it"
+                ).at("region")
             }
         }
-        if let endpoint { _ = try BucketHost(endpoint) }
+        if let endpoint { _ = try Problem.at("endpoint", BucketHost(endpoint)) }
         return self
     }
 

@@ -19,20 +19,25 @@ public struct ClusterTarget: Hashable, Codable, Sendable, CustomStringConvertibl
     public func validated() throws(Problem) -> ClusterTarget {
         let hasOptions: Bool = endpoint != nil || region != nil
         let access: BucketAccess = BucketAccess(credentials: "keys", endpoint: endpoint, region: region)
+        _ = try access.validated()
         var target: ClusterTarget = self
-        target.url = try VolumeBackupOrder.place(url, hasOptions ? access : nil)
+        target.url = try Problem.at("url", VolumeBackupOrder.place(url, hasOptions ? access : nil))
         if target.url.hasPrefix("\(ResticPlace.scheme)/") { target.url.removeFirst(ResticPlace.scheme.count) }
-        guard target.url.utf8.count <= 600 else { throw Problem(.badRequest, "the target is longer than 600 bytes") }
+        guard target.url.utf8.count <= 600 else {
+            throw Problem(.badRequest, "the target is longer than 600 bytes").at("url")
+        }
         guard !target.url.hasPrefix(ResticPlace.scheme + BucketPlace.scheme) else {
             throw Problem(
-                .badRequest, "invalid target \(Validation.shown(url))", hint: "omit `restic:`: use s3://BUCKET/PREFIX")
+                .badRequest, "invalid target \(Validation.shown(url))", hint: "omit `restic:`: use s3://BUCKET/PREFIX"
+            ).at("url")
         }
         guard let endpoint else { return target }
         let host: BucketHost = try BucketHost(endpoint)
         guard host.path.isEmpty, !host.authority.dropFirst().contains("{") else {
             throw Problem(
                 .badRequest, "cluster backups do not support the endpoint \(Validation.shown(endpoint))",
-                hint: "use a URL without a path, and put {bucket} only at the start of the host name")
+                hint: "use a URL without a path, and put {bucket} only at the start of the host name"
+            ).at("endpoint")
         }
         return target
     }

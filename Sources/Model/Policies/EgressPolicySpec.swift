@@ -22,16 +22,18 @@ public struct EgressPolicySpec: Hashable, Codable, Sendable {
         guard (1...Self.goalsMax).contains(goals.count) else {
             throw Problem(
                 .invalidSpec, "an egress policy needs 1 to \(Self.goalsMax) destinations, not \(goals.count)",
-                hint: "list them with --to; to deny all destinations, use `network-policy default deny --egress`")
+                hint: "list them with --to; to deny all destinations, use `network-policy default deny --egress`"
+            ).at("to")
         }
-        let from = try PolicyTarget(caller)
+        let from = try Problem.at("from", PolicyTarget(caller))
         guard from.port == nil else {
             throw Problem(
                 .invalidSpec, "caller \(Validation.shown(caller)) must not have a port",
-                hint: "put the port after the destination: --from shop --to db:5432")
+                hint: "put the port after the destination: --from shop --to db:5432"
+            ).at("from")
         }
         var known: [PolicyGoal] = []
-        for goal in goals { known.append(try PolicyGoal(goal)) }
+        for goal in goals { known.append(try Problem.at("to", PolicyGoal(goal))) }
         self.init(from: from, to: known)
     }
 }

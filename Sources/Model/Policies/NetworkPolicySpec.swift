@@ -21,11 +21,12 @@ public struct NetworkPolicySpec: Hashable, Codable, Sendable {
         guard (1...Self.callersMax).contains(callers.count) else {
             throw Problem(
                 .invalidSpec, "a network policy needs 1 to \(Self.callersMax) callers, not \(callers.count)",
-                hint: "list them with --from; to deny all callers, use `security network-policy default deny`")
+                hint: "list them with --from; to deny all callers, use `security network-policy default deny`"
+            ).at("from")
         }
         var known: [PolicyCaller] = []
-        for caller in callers { known.append(try PolicyCaller(caller)) }
-        self.init(to: try PolicyTarget(target), from: known)
+        for caller in callers { known.append(try Problem.at("from", PolicyCaller(caller))) }
+        self.init(to: try Problem.at("to", PolicyTarget(target)), from: known)
     }
 }
 

@@ -36,15 +36,16 @@ extension ACMESettings {
             throw Problem(
                 .badRequest,
                 "ACME directory \(Validation.shown(directory)) is not an https:// URL",
-                hint: "for Let's Encrypt, use \(Self.letsEncrypt)")
+                hint: "for Let's Encrypt, use \(Self.letsEncrypt)"
+            ).at("directory")
         }
         if let email, !email.contains("@") || email.contains(where: \.isWhitespace) {
-            throw Problem(.badRequest, "invalid email address \(Validation.shown(email))")
+            throw Problem(.badRequest, "invalid email address \(Validation.shown(email))").at("email")
         }
         try validateBinding()
         guard let dnsHook else {
             guard dnsSecret == nil, dnsWaitMilliseconds == nil else {
-                throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds require dns_hook")
+                throw Problem(.badRequest, "dns_secret and dns_wait_milliseconds require dns_hook").at("dns_hook")
             }
             return
         }
@@ -53,15 +54,17 @@ extension ACMESettings {
             dnsHook.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }), !rest.contains("?"), !rest.contains("#")
         else {
             // It is not shown: there may be a password in it.
-            throw Problem(.badRequest, "dns_hook must be a URL such as https://dns.example.com/acme")
+            throw Problem(.badRequest, "dns_hook must be a URL such as https://dns.example.com/acme").at("dns_hook")
         }
         guard !host.contains("@") else {
             throw Problem(
                 .badRequest, "dns_hook must not contain a password, because all users can read the URL",
-                hint: "store user:password in a secret and pass it with --dns-secret NAME")
+                hint: "store user:password in a secret and pass it with --dns-secret NAME"
+            ).at("dns_hook")
         }
         if let dnsWaitMilliseconds, !(0...600_000).contains(dnsWaitMilliseconds) {
             throw Problem(.badRequest, "dns_wait_milliseconds \(dnsWaitMilliseconds) is not between 0 and 10 minutes")
+                .at("dns_wait_milliseconds")
         }
     }
 
@@ -70,11 +73,14 @@ extension ACMESettings {
         guard let eabKeyId, let eabSecret else {
             throw Problem(
                 .badRequest, "external account binding needs both eab_key_id and eab_secret",
-                hint: "specify both: `hivemind route authority --eab-kid ID --eab-secret SECRET`")
+                hint: "specify both: `hivemind route authority --eab-kid ID --eab-secret SECRET`"
+            ).at(eabKeyId == nil ? "eab_key_id" : "eab_secret")
         }
         guard (1...1024).contains(eabKeyId.utf8.count), eabKeyId.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-            throw Problem(.badRequest, "eab_key_id must be 1 to 1024 printable ASCII characters")
+            throw Problem(.badRequest, "eab_key_id must be 1 to 1024 printable ASCII characters").at("eab_key_id")
         }
-        guard !eabSecret.isEmpty else { throw Problem(.badRequest, "eab_secret must be the name of a secret") }
+        guard !eabSecret.isEmpty else {
+            throw Problem(.badRequest, "eab_secret must be the name of a secret").at("eab_secret")
+        }
     }
 }

@@ -67,13 +67,15 @@ public struct VolumeBackupRule: Hashable, Codable, Sendable {
         guard (1...Self.keepMax).contains(keep) else {
             throw Problem(
                 .badRequest, "keep: \(keep) is not between 1 and \(Self.keepMax)",
-                hint: "use 7 to keep a week of daily backups")
+                hint: "use 7 to keep a week of daily backups"
+            ).at("keep")
         }
         var rule = self
         rule.directory = try order.validated().directory
         if let testSchedule {
             do throws(Problem) { rule.testSchedule = try Validation.cronExpression(testSchedule) } catch {
-                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", hint: error.hint)
+                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", hint: error.hint).at(
+                    "test_schedule")
             }
         }
         return rule
@@ -124,15 +126,18 @@ public struct VolumeBackupOrder: Hashable, Codable, Sendable {
             guard !text.isEmpty, text.utf8.count <= 4_096, !text.utf8.contains(0) else {
                 throw Problem(
                     .badRequest, "a command that runs before or after a backup must have 1 to 4096 bytes",
-                    hint: "put a long command into a script in the image")
+                    hint: "put a long command into a script in the image"
+                ).at(text == before ? "before" : "after")
             }
         }
+        try Problem.at("bucket", bucket?.validated())
         var order = self
-        order.directory = try Self.place(directory, bucket)
+        order.directory = try Problem.at("directory", Self.place(directory, bucket))
         guard creates != true || order.directory.hasPrefix(ResticPlace.scheme) else {
             throw Problem(
                 .badRequest, "cannot initialize \(Validation.shown(directory)): it is not a restic repository",
-                hint: "create the directory or bucket first")
+                hint: "create the directory or bucket first"
+            ).at("creates")
         }
         return order
     }

@@ -58,23 +58,27 @@ package struct ScannerSettings: Hashable, Codable, Sendable {
         full.timeout = timeout ?? "10m"
         full.alertOn = alertOn ?? .high
         full.memoryBytes = memoryBytes ?? (2 << 30)
-        try Validation.image(image ?? Self.defaultImage)
+        try Problem.at("image", Validation.image(image ?? Self.defaultImage))
         try Self.check("max_database_age", maxDatabaseAge, from: "1s", to: "3650d")
         try Self.check("every", every, from: "5s", to: "365d")
         try Self.check("timeout", timeout, from: "1s", to: "25m")
-        if let memoryBytes, memoryBytes < (64 << 20) { throw Self.invalid("the memory limit must be at least 64 MiB") }
-        if let volume = databaseVolume { try Validation.name(volume, kind: "volume") }
+        if let memoryBytes, memoryBytes < (64 << 20) {
+            throw Self.invalid("the memory limit must be at least 64 MiB").at("memory_bytes")
+        }
+        if let volume = databaseVolume { try Problem.at("database", Validation.name(volume, kind: "volume")) }
         for source in [database, javaDatabase] {
             guard let source else { continue }
             let isWord: Bool = source.utf8.allSatisfy { $0 > 32 && $0 < 127 }
             guard isWord, (1...512).contains(source.utf8.count), !source.contains("://") else {
                 throw Self.invalid(
                     "invalid database \(Validation.shown(source)): expected a repository such as "
-                        + "registry.example/trivy-db:2, volume:NAME, or a directory of the scanner image")
+                        + "registry.example/trivy-db:2, volume:NAME, or a directory of the scanner image"
+                ).at(source == database ? "database" : "java_database")
             }
         }
         if javaDatabase != nil, isOffline {
             throw Self.invalid("an offline database has its Java index in the directory `java-db`, not in a repository")
+                .at("java_database")
         }
         let variables: [String] = environment ?? []
         let areValid: Bool = variables.allSatisfy { text in
@@ -83,7 +87,7 @@ package struct ScannerSettings: Hashable, Codable, Sendable {
             return !name.isEmpty && hasValue && text.utf8.count <= 4_096 && !text.utf8.contains(0)
         }
         guard areValid, variables.count <= 50 else {
-            throw Self.invalid("the environment takes at most 50 variables, each as NAME=VALUE")
+            throw Self.invalid("the environment takes at most 50 variables, each as NAME=VALUE").at("environment")
         }
         return full
     }
@@ -97,7 +101,7 @@ package struct ScannerSettings: Hashable, Codable, Sendable {
         guard text != nil else { return }
         let value: Int64 = milliseconds(text) ?? -1
         guard value >= (milliseconds(low) ?? 0), value <= (milliseconds(high) ?? 0) else {
-            throw invalid("`\(key)` must be a duration from \(low) to \(high)")
+            throw invalid("`\(key)` must be a duration from \(low) to \(high)").at(key)
         }
     }
 

@@ -26,9 +26,9 @@ public struct PutSecretRequest: Hashable, Codable, Sendable {
     public func content() throws(Problem) -> SecretBytes {
         let bytes = encoding == .base64 ? SecretBytes(base64: data) : SecretBytes(Array(data.text.utf8))
         guard let bytes else {
-            throw Problem(.badRequest, "`data` is not valid Base64", hint: "omit `encoding` to send text")
+            throw Problem(.badRequest, "`data` is not valid Base64", hint: "omit `encoding` to send text").at("data")
         }
-        try Validation.secretData(bytes)
+        try Problem.at("data", Validation.secretData(bytes))
         return bytes
     }
 }

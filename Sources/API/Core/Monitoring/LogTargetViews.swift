@@ -34,42 +34,49 @@ public struct LogTargetRequest: Hashable, Codable, Sendable {
     /// - Returns: where it is.
     /// - Throws: `badRequest`, `invalidName`.
     public func check() throws(Problem) -> LogTargetAddress {
-        let address = try LogTargetAddress(url)
+        let address = try Problem.at("url", LogTargetAddress(url))
         if audit == true, traces == true || !(apps ?? []).isEmpty {
             throw Problem(
                 .badRequest, "a target for the audit log cannot also take traces or the logs of apps",
-                hint: "add a second log target for them")
+                hint: "add a second log target for them"
+            ).at("audit")
         }
         if traces == true {
             guard address.tracesURL != nil else {
                 throw Problem(
                     .badRequest, "\(address.kind.rawValue) targets do not support traces",
-                    hint: "use otlp+http:// or otlp+https://")
+                    hint: "use otlp+http:// or otlp+https://"
+                ).at("traces")
             }
             guard (apps ?? []).isEmpty, (namespaces ?? []).isEmpty else {
                 throw Problem(
                     .badRequest, "traces cover the whole cluster and cannot be limited to apps or namespaces",
-                    hint: "remove the apps and namespaces from the log target")
+                    hint: "remove the apps and namespaces from the log target"
+                ).at("traces")
             }
         }
-        for name in apps ?? [] { try Validation.name(name, kind: "app") }
-        for name in namespaces ?? [] { try Validation.name(name, kind: "namespace") }
+        for name in apps ?? [] { try Problem.at("apps", Validation.name(name, kind: "app")) }
+        for name in namespaces ?? [] { try Problem.at("namespaces", Validation.name(name, kind: "namespace")) }
         guard (apps ?? []).count + (namespaces ?? []).count <= Self.namesMax else {
             throw Problem(
                 .badRequest, "a log target can list at most \(Self.namesMax) apps and namespaces",
-                hint: "list fewer, or list none to send the logs of all apps")
+                hint: "list fewer, or list none to send the logs of all apps"
+            ).at("apps")
         }
         let headers = headers ?? []
         guard headers.isEmpty || address.url != nil else {
-            throw Problem(.badRequest, "syslog targets do not support headers", hint: "remove the headers")
+            throw Problem(.badRequest, "syslog targets do not support headers", hint: "remove the headers").at(
+                "headers")
         }
         guard headers.count <= Self.headersMax else {
-            throw Problem(.badRequest, "too many headers: \(headers.count), the maximum is \(Self.headersMax)")
+            throw Problem(.badRequest, "too many headers: \(headers.count), the maximum is \(Self.headersMax)").at(
+                "headers")
         }
         for (index, header) in headers.enumerated() where Self.header(header) == nil {
             throw Problem(
                 .badRequest, "header \(index + 1) is not valid",
-                hint: "write one header per line, such as `X-Scope-OrgID: team`")
+                hint: "write one header per line, such as `X-Scope-OrgID: team`"
+            ).at("headers")
         }
         return address
     }

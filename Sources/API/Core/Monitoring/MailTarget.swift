@@ -57,24 +57,27 @@ public struct MailTarget: Hashable, Codable, Sendable {
         guard !host.isEmpty, host.utf8.allSatisfy({ $0 > 32 && $0 < 127 }), (1...65_535).contains(port) else {
             throw Problem(
                 .badRequest, "invalid mail server address \(Validation.shown("\(host):\(port)"))",
-                hint: "use HOST:PORT, such as smtp.example.com:587")
+                hint: "use HOST:PORT, such as smtp.example.com:587"
+            ).at("host")
         }
         guard (1...Self.recipientsMax).contains(to.count) else {
             throw Problem(
                 .badRequest, "an email needs 1 to \(Self.recipientsMax) recipients, not \(to.count)",
-                hint: "use a mailing list to reach more people")
+                hint: "use a mailing list to reach more people"
+            ).at("to")
         }
         for address in to + [from] where !Self.isAddress(address) {
             throw Problem(
                 .badRequest, "invalid email address \(Validation.shown(address))",
-                hint: "use an address without a display name, such as ops@example.com")
+                hint: "use an address without a display name, such as ops@example.com"
+            ).at(address == from ? "from" : "to")
         }
         guard (user == nil) == (password == nil), user?.isEmpty != true, password?.text.isEmpty != true else {
-            throw Problem(.badRequest, "the user and the password of a mail server must be set together")
+            throw Problem(.badRequest, "the user and the password of a mail server must be set together").at("password")
         }
         let login = (user ?? "") + (password?.text ?? "")
         guard login.unicodeScalars.allSatisfy({ $0.value != 0 && $0.value != 10 && $0.value != 13 }) else {
-            throw Problem(.badRequest, "the user or password of the mail server contains a line break")
+            throw Problem(.badRequest, "the user or password of the mail server contains a line break").at("password")
         }
     }
 

@@ -63,14 +63,13 @@ public struct VolumeRestoreRequest: Hashable, Codable, Sendable {
     public func validated() throws(Problem) -> Self {
         guard test != true || namesPlace || from == Self.latest else {
             throw Problem(
-                .badRequest, "cannot test `\(from)`: it is not a backup", hint: "specify a backup, or `latest`")
+                .badRequest, "cannot test `\(from)`: it is not a backup", hint: "specify a backup, or `latest`"
+            ).at("from")
         }
-        if !namesPlace {
-            _ = try bucket?.validated()
-            return self
-        }
+        try Problem.at("bucket", bucket?.validated())
+        if !namesPlace { return self }
         var request = self
-        request.from = try VolumeBackupOrder.place(from, bucket)
+        request.from = try Problem.at("from", VolumeBackupOrder.place(from, bucket))
         return request
     }
 }

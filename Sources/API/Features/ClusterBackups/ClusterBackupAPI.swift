@@ -65,33 +65,36 @@ package struct ClusterBackupRequest: Hashable, Codable, Sendable {
 
     /// - Parameter known: the targets that the cluster has used. They supply an endpoint and a region that are omitted.
     package func rule(replacing old: ClusterBackupRule?, known: [ClusterTarget]) throws(Problem) -> ClusterBackupRule {
-        guard var chosen = try target?.validated() ?? old?.target else {
+        guard var chosen = try Problem.at("target", target?.validated()) ?? old?.target else {
             throw Problem(
                 .badRequest, "the cluster has no backup target",
-                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET, --to DIRECTORY or --to restic:LOCATION")
+                hint: "add --to s3://BUCKET/PREFIX --credentials SECRET, --to DIRECTORY or --to restic:LOCATION"
+            ).at("target.url")
         }
         if chosen.endpoint == nil, let saved = known.last(where: { $0.url == chosen.url }) {
             (chosen.endpoint, chosen.region) = (saved.endpoint, chosen.region ?? saved.region)
         }
         if let credentials {
-            try Validation.name(credentials.namespace, kind: "namespace")
-            try Validation.secretName(credentials.name)
+            try Problem.at("credentials.namespace", Validation.name(credentials.namespace, kind: "namespace"))
+            try Problem.at("credentials.name", Validation.secretName(credentials.name))
         }
         var rule: ClusterBackupRule = ClusterBackupRule(
             target: chosen, schedule: old?.schedule, zone: zone ?? old?.zone, keep: keep ?? old?.keep ?? 7)
         if let schedule {
             do throws(Problem) { rule.schedule = try Validation.cronExpression(schedule) } catch {
-                throw Problem(.badRequest, error.detail, hint: error.hint)
+                throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
             }
         } else if let old, old.schedule != nil, old.target.url != chosen.url {
             throw Problem(
                 .conflict, "the cluster is backed up to `\(old.target)` on a schedule, and can have only one target",
-                hint: "omit --to for a backup to that target, or add --schedule to move the schedule to the new one")
+                hint: "omit --to for a backup to that target, or add --schedule to move the schedule to the new one"
+            ).at("target.url")
         }
         guard (1...ClusterBackupRule.keepMax).contains(rule.keep) else {
             throw Problem(
                 .badRequest, "keep: \(rule.keep) is not between 1 and \(ClusterBackupRule.keepMax)",
-                hint: "use 7 to keep a week of daily backups")
+                hint: "use 7 to keep a week of daily backups"
+            ).at("keep")
         }
         return rule
     }

@@ -58,21 +58,23 @@ package struct DatabaseSpec: Hashable, Codable, Sendable {
     package init() {}
 
     package func service(named name: String) throws(Problem) -> ServiceSpec {
-        try DatabaseService.check(engine: engine ?? DatabaseService.engine)
+        try Problem.at("engine", DatabaseService.check(engine: engine ?? DatabaseService.engine))
         var spec: ServiceSpec = ServiceSpec(
             name: name, image: image ?? DatabaseService.defaultImage,
             replicas: replicas ?? DatabaseService.defaultReplicas,
             ports: ports ?? [], resources: resources ?? Resources(),
             placement: constraints.map { Placement(constraints: $0) })
-        try DatabaseService.check(replicas: spec.replicas, least: 1)
+        try Problem.at("replicas", DatabaseService.check(replicas: spec.replicas, least: 1))
         for case let word? in [user, database] where !(1...63).contains(word.utf8.count) {
             throw Problem(
-                .invalidSpec, "invalid user or database name \(Validation.shown(word))", hint: "use 1 to 63 bytes")
+                .invalidSpec, "invalid user or database name \(Validation.shown(word))", hint: "use 1 to 63 bytes"
+            ).at(word == user ? "user" : "database")
         }
         for setting in settings ?? [] where !setting.dropFirst().contains("=") {
             throw Problem(
                 .invalidSpec, "invalid setting \(Validation.shown(setting))",
-                hint: "use NAME=VALUE, such as max_connections=200")
+                hint: "use NAME=VALUE, such as max_connections=200"
+            ).at("settings")
         }
         (spec.environment["POSTGRES_USER"], spec.environment["POSTGRES_DB"]) = (user, database)
         if let settings, !settings.isEmpty { spec.command = ["postgres"] + settings.flatMap { ["-c", $0] } }

@@ -14,19 +14,21 @@ package struct DatabaseRepository: Hashable, Codable, Sendable {
     }
 
     package func validated() throws(Problem) -> DatabaseRepository {
-        let place: BucketPlace = try BucketPlace(url)
-        if let endpoint = try bucket.validated().endpoint {
+        let place: BucketPlace = try Problem.at("url", BucketPlace(url))
+        if let endpoint = try Problem.at("bucket", bucket.validated()).endpoint {
             let host: BucketHost = try BucketHost(endpoint)
             guard host.path.isEmpty, !host.authority.dropFirst().contains("{") else {
                 throw Problem(
                     .badRequest, "database backups do not support the endpoint \(Validation.shown(endpoint))",
-                    hint: "use a URL without a path, and put {bucket} only at the start of the host name")
+                    hint: "use a URL without a path, and put {bucket} only at the start of the host name"
+                ).at("bucket.endpoint")
             }
             guard !["127.", "[::1]", "localhost:"].contains(where: (host.authority + ":").hasPrefix) else {
                 throw Problem(
                     .badRequest,
                     "the database's containers cannot reach \(Validation.shown(endpoint)), a loopback address",
-                    hint: "use an address or a name that containers can reach")
+                    hint: "use an address or a name that containers can reach"
+                ).at("bucket.endpoint")
             }
         }
         if let authority,
@@ -34,6 +36,7 @@ package struct DatabaseRepository: Hashable, Codable, Sendable {
                 || authority.contains("PRIVATE KEY")
         {
             throw Problem(.badRequest, "invalid CA file", hint: "use up to 16 KiB of PEM certificates, without keys")
+                .at("authority")
         }
         return DatabaseRepository(url: place.description, bucket: bucket, authority: authority)
     }
@@ -106,24 +109,26 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
     }
 
     package func rule(replacing old: DatabaseBackupRule?) throws(Problem) -> DatabaseBackupRule {
-        guard let chosen = try repository?.validated() ?? old?.repository else {
+        guard let chosen = try Problem.at("repository", repository?.validated()) ?? old?.repository else {
             throw Problem(
                 .badRequest, "the database has no backup destination",
                 hint: "add --to s3://BUCKET/PREFIX --credentials SECRET; for the cluster's target, run "
-                    + "`hivemind cluster backup --now`")
+                    + "`hivemind cluster backup --now`"
+            ).at("repository.url")
         }
         var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
         (rule.repository, rule.everySeconds, rule.keep) = (chosen, everySeconds ?? rule.everySeconds, keep ?? rule.keep)
         rule.testSchedule = testSchedule ?? rule.testSchedule
         if let testSchedule, testSchedule != DatabaseBackupRule.noTests {
             do throws(Schedule.Fault) { _ = try Schedule(testSchedule) } catch {
-                throw Problem(.badRequest, "the test schedule \(error.message)", hint: error.hint)
+                throw Problem(.badRequest, "the test schedule \(error.message)", hint: error.hint).at("test_schedule")
             }
         }
         guard (60...31_622_400).contains(rule.everySeconds), (1...1_000).contains(rule.keep) else {
             throw Problem(
                 .badRequest, "the backup interval or count is out of range",
-                hint: "use --every from one minute to one year, and --keep from 1 to 1000")
+                hint: "use --every from one minute to one year, and --keep from 1 to 1000"
+            ).at((1...1_000).contains(rule.keep) ? "every_seconds" : "keep")
         }
         return rule
     }
@@ -166,7 +171,7 @@ package struct DatabaseRestoreRequest: Hashable, Codable, Sendable {
         else {
             throw Problem(
                 .badRequest, "invalid time \(Validation.shown(toTime))", hint: "use a time such as 2026-03-01T14:30:00Z"
-            )
+            ).at("to_time")
         }
         return time.milliseconds * 1_000 + part
     }

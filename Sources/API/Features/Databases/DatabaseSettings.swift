@@ -21,12 +21,14 @@ package enum DatabaseSettings {
         for (name, value) in parameters(in: command ?? []).sorted(by: { $0.key < $1.key }) where known[name] != value {
             let subject: String = "a database cannot run with \(Validation.shown("\(name)=\(value)"))"
             if let least = minimums[name], let number = Int(value), number < least {
-                throw Problem(.invalidSpec, "\(subject): replication needs more", hint: "use at least \(least)")
+                throw Problem(.invalidSpec, "\(subject): replication needs more", hint: "use at least \(least)").at(
+                    "settings")
             }
             if name.hasPrefix("recovery_target") || allowed[name]?.contains(value.lowercased()) == false {
                 throw Problem(
                     .invalidSpec, "\(subject): the parameter is managed by Hivemind",
-                    hint: "remove it; replication and backups depend on it")
+                    hint: "remove it; replication and backups depend on it"
+                ).at("settings")
             }
         }
     }

@@ -18,31 +18,34 @@ package struct FleetRequest: Hashable, Codable, Sendable {
     package init(url: String, name: String, token: Secret) { (self.url, self.name, self.token) = (url, name, token) }
 
     package func validate() throws(Problem) {
-        let address: String = try HubAddress.checked(url, allowsHTTP: allowHttp == true)
+        let address: String = try Problem.at("url", HubAddress.checked(url, allowsHTTP: allowHttp == true))
         guard (1...63).contains(name.utf8.count), percentEncoded(name) == name, name.first?.isPunctuation == false
         else {
             throw Problem(
                 .invalidName, "invalid cluster name \(Validation.shown(name))",
-                hint: "use up to 63 letters, digits, `-`, `_` and `.`, and start with a letter or digit")
+                hint: "use up to 63 letters, digits, `-`, `_` and `.`, and start with a letter or digit"
+            ).at("name")
         }
         guard (1...4096).contains(token.text.utf8.count), token.text.utf8.allSatisfy({ (33...126).contains($0) }) else {
             throw Problem(
                 .badRequest, token.text.isEmpty ? "the token is empty" : "the token is not one word of ASCII text",
-                hint: "create one on the hub with `hivemind-fleet token create`")
+                hint: "create one on the hub with `hivemind-fleet token create`"
+            ).at("token")
         }
         guard role != .admin else {
-            throw Problem(.badRequest, "a hub cannot have the role admin", hint: "use viewer or operator")
+            throw Problem(.badRequest, "a hub cannot have the role admin", hint: "use viewer or operator").at("role")
         }
-        if let namespace { try Validation.name(namespace, kind: "namespace") }
+        if let namespace { try Problem.at("namespace", Validation.name(namespace, kind: "namespace")) }
         let texts: [String] = (labels ?? [:]).flatMap { [$0.key, $0.value] }
         guard texts.count <= 64, labels?[""] == nil,
             texts.allSatisfy({ $0.utf8.count <= 128 && !$0.unicodeScalars.contains(where: Validation.isControl) })
         else {
             throw Problem(
                 .badRequest, "invalid labels",
-                hint: "use up to 32 labels, with a name and a value of up to 128 bytes without control characters")
+                hint: "use up to 32 labels, with a name and a value of up to 128 bytes without control characters"
+            ).at("labels")
         }
-        if let ca { try Self.validate(ca: ca, for: address) }
+        if let ca { try Problem.at("ca", Self.validate(ca: ca, for: address)) }
     }
 
     private static func validate(ca: String, for address: String) throws(Problem) {

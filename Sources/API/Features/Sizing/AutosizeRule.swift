@@ -58,16 +58,18 @@ package struct AutosizeRule: Hashable, Codable, Sendable {
                     .invalidSpec,
                     "the \(resource.title) \(name) must be between \(resource.text(range.lowerBound)) and "
                         + resource.text(range.upperBound),
-                    hint: "use a value such as \(resource == .cpu ? "0.5" : "256m")")
+                    hint: "use a value such as \(resource == .cpu ? "0.5" : "256m")"
+                ).at(resource.field(name == "minimum" ? "min" : "max"))
             }
             if let least = self[min: resource], let most = self[max: resource], least > most {
                 throw Problem(
                     .invalidSpec,
                     "the \(resource.title) minimum of \(resource.text(least)) is above the maximum of "
-                        + resource.text(most), hint: "lower the minimum or raise the maximum")
+                        + resource.text(most), hint: "lower the minimum or raise the maximum"
+                ).at(resource.field("min"))
             }
         }
-        try Self.validate(window: window)
+        try Problem.at("window_seconds", Self.validate(window: window))
     }
 
     package static func validate(window seconds: Int64) throws(Problem) {

@@ -6,6 +6,8 @@ package enum SizedResource: String, Hashable, Codable, Sendable, CaseIterable {
     case cpu, memory
 
     package var title: String { self == .cpu ? "CPU" : "memory" }
+    /// The JSON name of a bound in an `AutosizeRule`.
+    func field(_ bound: String) -> String { bound + (self == .cpu ? "_cpu_millis" : "_memory_bytes") }
     /// Computed sizes are multiples of this amount.
     package var step: Int64 { self == .cpu ? 10 : 1 << 20 }
     /// The limits that a service may have.

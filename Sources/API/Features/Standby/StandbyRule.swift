@@ -32,7 +32,8 @@ package struct StandbyRule: Hashable, Codable, Sendable {
         guard (1...7 * 86_400).contains(everySeconds) else {
             throw Problem(
                 .invalidSpec, "the interval of a standby must be between 1 second and 7 days",
-                hint: "use an interval such as 1m")
+                hint: "use an interval such as 1m"
+            ).at("every_seconds")
         }
     }
 }

@@ -27,8 +27,8 @@ struct SecretSource: Codable, Sendable {
     init(_ request: SecretSourceRequest, by caller: Caller) throws(Problem) {
         try Self.checkFields(request)
         self.request = request
-        url = try Self.checkedURL(request)
-        intervalMilliseconds = try Self.interval(request.refresh ?? "5m")
+        url = try Problem.at("url", Self.checkedURL(request))
+        intervalMilliseconds = try Problem.at("refresh", Self.interval(request.refresh ?? "5m"))
         try limit(to: caller)
     }
 
@@ -97,30 +97,32 @@ struct SecretSource: Codable, Sendable {
         for field in fields {
             guard let text: String = field.text else {
                 guard field.isRequired else { continue }
-                throw invalid("a source of kind `\(kind.rawValue)` needs `\(field.name)`")
+                throw invalid("a source of kind `\(kind.rawValue)` needs `\(field.name)`").at(field.name)
             }
-            guard field.isAllowed else { throw invalid("a source of kind `\(kind.rawValue)` has no `\(field.name)`") }
+            guard field.isAllowed else {
+                throw invalid("a source of kind `\(kind.rawValue)` has no `\(field.name)`").at(field.name)
+            }
             guard (1...field.bytesMax).contains(text.utf8.count) else {
-                throw invalid("`\(field.name)` must have 1 to \(field.bytesMax) bytes")
+                throw invalid("`\(field.name)` must have 1 to \(field.bytesMax) bytes").at(field.name)
             }
         }
         let names: String = (request.path ?? "") + (request.field ?? "")
         guard names.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control }) else {
-            throw invalid("`path` and `field` must not contain control characters")
+            throw invalid("`path` and `field` must not contain control characters").at("path")
         }
         let parts: [Substring] = request.path?.split(separator: "/", omittingEmptySubsequences: false) ?? []
         guard kind != .vault || !parts.contains(where: { $0.isEmpty || $0 == "." || $0 == ".." }) else {
-            throw invalid("`path` must be a Vault path such as secret/db")
+            throw invalid("`path` must be a Vault path such as secret/db").at("path")
         }
         guard (request.region ?? "").allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") }) else {
-            throw invalid("`region` must be an AWS region such as eu-west-1")
+            throw invalid("`region` must be an AWS region such as eu-west-1").at("region")
         }
         guard isVisibleASCII(request.vaultNamespace ?? "") else {
-            throw invalid("`vault_namespace` must be a Vault namespace such as admin/shop")
+            throw invalid("`vault_namespace` must be a Vault namespace such as admin/shop").at("vault_namespace")
         }
         let token: [Substring] = words(request.credentials)
         guard kind == .aws || request.credentials == nil || (token.count == 1 && isVisibleASCII(token[0])) else {
-            throw invalid("`credentials` must be one token without spaces")
+            throw invalid("`credentials` must be one token without spaces").at("credentials")
         }
     }
 

@@ -21,13 +21,14 @@ package struct HubSettings: Hashable, Codable, Sendable {
             throw Problem(
                 .badRequest, "the request has no hub setting", hint: "specify `endpoint`, `token` or `sync_interval`")
         }
-        endpoint = try HubAddress(request.endpoint ?? HubAddress.standard).description
+        endpoint = try Problem.at("endpoint", HubAddress(request.endpoint ?? HubAddress.standard)).description
         let text: String = request.syncInterval ?? "24h"
         guard text != "off" else { return }
         guard let milliseconds = try? DurationText.milliseconds(text), milliseconds >= Self.syncMillisecondsMin else {
             throw Problem(
                 .badRequest, "invalid sync interval \(Validation.shown(text))",
-                hint: "use a duration of at least 1m, such as 6h, or `off`")
+                hint: "use a duration of at least 1m, such as 6h, or `off`"
+            ).at("sync_interval")
         }
         syncMilliseconds = milliseconds
     }

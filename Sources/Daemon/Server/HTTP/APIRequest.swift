@@ -102,7 +102,7 @@ extension APIRequest {
         for name in [HTTPField.Name.ifMatch, .ifNoneMatch] where headers[name] != nil {
             throw Problem(
                 .badRequest, "this request does not support \(name.canonicalName): nothing was changed",
-                hint: "remove the header: only apps and configs support conditional writes")
+                hint: "remove the header: only the PUT, PATCH and DELETE of an object take a condition")
         }
     }
 }
@@ -115,21 +115,21 @@ extension APIRequest {
     /// `?namespace=`, nil for all.
     package func namespaceFilter() throws(Problem) -> String? {
         guard let namespace = query["namespace"] else { return nil }
-        try Validation.name(namespace, kind: "namespace")
+        try Problem.at("namespace", Validation.name(namespace, kind: "namespace"))
         return namespace
     }
 
     /// The name of the path in `?namespace=` or the default one.
     package func key(_ kind: String) throws(Problem) -> ObjectKey {
         let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
-        try Validation.name(key.name, kind: kind)
+        try Problem.at("name", Validation.name(key.name, kind: kind))
         return key
     }
 
     /// `?app=`
     package func app() throws(Problem) -> String? {
         guard let app = query["app"] else { return nil }
-        try Validation.name(app, kind: "app")
+        try Problem.at("app", Validation.name(app, kind: "app"))
         return app
     }
 
@@ -195,7 +195,7 @@ extension APIRequest {
     /// The secret that the path names.
     package func secretKey() throws(Problem) -> ObjectKey {
         let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
-        try Validation.secretName(key.name)
+        try Problem.at("name", Validation.secretName(key.name))
         return key
     }
 
@@ -210,7 +210,9 @@ extension APIRequest {
         do {
             return try JSON.decode(type, from: Data(body.readableBytesView))
         } catch let error as DecodingError {
-            throw Problem(.badRequest, Self.text(error))
+            let problem: Problem = Problem(.badRequest, Self.text(error))
+            let path: String = Self.path(Self.keys(of: error))
+            throw path.isEmpty ? problem : problem.at(path)
         } catch {
             throw Problem(.badRequest, "the body is not valid JSON: \(error)")
         }
@@ -230,10 +232,21 @@ extension APIRequest {
         }
     }
 
+    private static func keys(of error: DecodingError) -> [any CodingKey] {
+        switch error {
+        case .keyNotFound(let key, let context): context.codingPath + [key]
+        case .typeMismatch(_, let context), .valueNotFound(_, let context), .dataCorrupted(let context):
+            context.codingPath
+        @unknown default: []
+        }
+    }
+
+    private static func field(_ keys: [any CodingKey]) -> String { keys.isEmpty ? "the body" : "`\(path(keys))`" }
+
     /// `services[0].image_digest`, as the client wrote it.
-    private static func field(_ path: [any CodingKey]) -> String {
+    private static func path(_ keys: [any CodingKey]) -> String {
         var text = ""
-        for key in path {
+        for key in keys {
             if let index = key.intValue {
                 text += "[\(index)]"
             } else {
@@ -243,6 +256,6 @@ extension APIRequest {
                 }
             }
         }
-        return text.isEmpty ? "the body" : "`\(text)`"
+        return text
     }
 }

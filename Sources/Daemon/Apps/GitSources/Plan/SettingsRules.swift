@@ -18,8 +18,8 @@ extension SourceSettings {
     package var secretNames: [String] { [credentials, webhookSecret].compactMap { $0 } + previewCopies.map(\.source) }
 
     package func url() throws(Problem) -> GitURL {
-        guard let git else { throw Self.invalid("a new source needs the URL of its repository (--git)") }
-        return try GitURL(git)
+        guard let git else { throw Self.invalid("a new source needs the URL of its repository (--git)").at("git") }
+        return try Problem.at("git", GitURL(git))
     }
 
     /// The valid settings after a request, without `env` and `previewEnv`.
@@ -63,26 +63,32 @@ extension SourceSettings {
         if scheme == .ssh, credentials == nil {
             throw Problem(
                 .badRequest, "an ssh URL needs a private key",
-                hint: "store it with `hivemind secret set NAME --file KEY`, and add --credentials NAME")
+                hint: "store it with `hivemind secret set NAME --file KEY`, and add --credentials NAME"
+            ).at("credentials")
         }
         if scheme == .git, credentials != nil {
-            throw Self.invalid("the git protocol has no credentials: use https or ssh")
+            throw Self.invalid("the git protocol has no credentials: use https or ssh").at("credentials")
         }
-        if scheme == .file, credentials != nil { throw Self.invalid("a repository on the node needs no credentials") }
-        if scheme != .https, ca != nil { throw Self.invalid("a CA certificate needs an https URL") }
-        if scheme != .ssh, knownHosts != nil { throw Self.invalid("host keys need an ssh URL") }
+        if scheme == .file, credentials != nil {
+            throw Self.invalid("a repository on the node needs no credentials").at("credentials")
+        }
+        if scheme != .https, ca != nil { throw Self.invalid("a CA certificate needs an https URL").at("ca") }
+        if scheme != .ssh, knownHosts != nil { throw Self.invalid("host keys need an ssh URL").at("known_hosts") }
         if let branch, !Branches.isName(branch) {
-            throw Self.invalid("invalid branch name \(Validation.shown(branch))")
+            throw Self.invalid("invalid branch name \(Validation.shown(branch))").at("branch")
         }
         if let path {
             guard !path.hasBytePrefix("/"), !path.splitBytes(at: "/").contains(".."), path.utf8.count <= 1_000,
                 path.utf8.allSatisfy({ $0 >= 32 })
-            else { throw Self.invalid("path \(Validation.shown(path)) must be relative and inside the repository") }
+            else {
+                throw Self.invalid("path \(Validation.shown(path)) must be relative and inside the repository").at(
+                    "path")
+            }
         }
-        try Self.check(interval, "interval", days: 7)
-        try Self.check(deployTimeout, "deploy timeout", days: 1)
+        try Problem.at("interval", Self.check(interval, "interval", days: 7))
+        try Problem.at("deploy_timeout", Self.check(deployTimeout, "deploy timeout", days: 1))
         if let buildMemoryBytes, buildMemoryBytes < 16 << 20 {
-            throw Self.invalid("a build needs at least 16 MiB of memory")
+            throw Self.invalid("a build needs at least 16 MiB of memory").at("build_memory_bytes")
         }
         for name in secretNames + previewCopies.map(\.name) { try Validation.secretName(name) }
     }
@@ -90,18 +96,18 @@ extension SourceSettings {
     private func validatePreviews() throws(Problem) {
         guard let previewDomain else {
             if previewBranches == nil, previewTtl == nil, previewSecrets == nil { return }
-            throw Self.invalid("previews need a domain (--preview-domain)")
+            throw Self.invalid("previews need a domain (--preview-domain)").at("preview_domain")
         }
         guard previewDomain.utf8.count <= 180, (try? WebAddress("a.\(previewDomain)"))?.domain == "a.\(previewDomain)"
         else {
-            throw Self.invalid("invalid preview domain \(Validation.shown(previewDomain))")
+            throw Self.invalid("invalid preview domain \(Validation.shown(previewDomain))").at("preview_domain")
         }
-        try Self.check(previewTtl, "preview TTL", days: 365)
+        try Problem.at("preview_ttl", Self.check(previewTtl, "preview TTL", days: 365))
         guard (previewBranches ?? []).count <= 50, previewCopies.count <= 50 else {
-            throw Self.invalid("previews may have at most 50 branch patterns and 50 secrets")
+            throw Self.invalid("previews may have at most 50 branch patterns and 50 secrets").at("preview_branches")
         }
         for pattern in previewBranches ?? [] where !Branches.isName(pattern.replacingBytes("*", with: "x")) {
-            throw Self.invalid("invalid branch pattern \(Validation.shown(pattern))")
+            throw Self.invalid("invalid branch pattern \(Validation.shown(pattern))").at("preview_branches")
         }
     }
 

@@ -24,7 +24,8 @@ extension NodeBackend {
         if rule.memoryPercent != nil, service.spec.resources.memoryBytes == nil {
             throw Problem(
                 .badRequest, "cannot autoscale on memory: service `\(service.name)` has no memory limit",
-                hint: "set a limit: hivemind app update \(key.name) --memory 256m")
+                hint: "set a limit: hivemind app update \(key.name) --memory 256m"
+            ).at("memory_percent")
         }
         var rule = rule
         rule.service = nil
@@ -79,7 +80,8 @@ extension NodeBackend {
         guard try await !state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
         throw Problem(
             .badRequest, "cannot autoscale on requests: service `\(service.name)` of app `\(key)` has no route",
-            hint: "hivemind route add shop.example.com --app \(key.name)")
+            hint: "hivemind route add shop.example.com --app \(key.name)"
+        ).at("requests_per_second")
     }
 
     package func scaledService(of key: ObjectKey, named name: String?) async throws -> ServiceRow {
@@ -96,7 +98,8 @@ extension NodeBackend {
         else {
             throw Problem(
                 .badRequest, "app `\(key)` has more than one service",
-                hint: "specify a service: \(services.map(\.name).joined(separator: ", "))")
+                hint: "specify a service: \(services.map(\.name).joined(separator: ", "))"
+            ).at("service")
         }
         return service
     }

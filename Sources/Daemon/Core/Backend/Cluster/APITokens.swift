@@ -39,7 +39,8 @@ extension NodeBackend {
         guard let role = APIRole(rawValue: request.role ?? APIRole.viewer.rawValue) else {
             throw Problem(
                 .badRequest, "unknown role \(Validation.shown(request.role ?? ""))",
-                hint: "use \(APIRole.allCases.map(\.rawValue).joined(separator: ", "))")
+                hint: "use \(APIRole.allCases.map(\.rawValue).joined(separator: ", "))"
+            ).at("role")
         }
         let name = request.name ?? ""
         guard name.utf8.count <= Self.apiTokenNameBytesMax,
@@ -47,19 +48,21 @@ extension NodeBackend {
         else {
             throw Problem(
                 .invalidName, "invalid token name \(Validation.shown(name))",
-                hint: "use one line of text of at most \(Self.apiTokenNameBytesMax) bytes")
+                hint: "use one line of text of at most \(Self.apiTokenNameBytesMax) bytes"
+            ).at("name")
         }
         if let namespace = request.namespace {
-            try Validation.name(namespace, kind: "namespace")
+            try Problem.at("namespace", Validation.name(namespace, kind: "namespace"))
             guard role != .admin else {
                 throw Problem(
                     .badRequest, "an admin token cannot be limited to a namespace",
-                    hint: "create an operator token for namespace `\(namespace)` instead")
+                    hint: "create an operator token for namespace `\(namespace)` instead"
+                ).at("namespace")
             }
         }
-        let without = try Self.rights(request.without ?? [], role)
-        let life = try Self.apiTokenLife(request.ttl)
-        let period: Int64? = try Self.rotationPeriod(request.rotate, life: life)
+        let without = try Problem.at("without", Self.rights(request.without ?? [], role))
+        let life = try Problem.at("ttl", Self.apiTokenLife(request.ttl))
+        let period: Int64? = try Problem.at("rotate", Self.rotationPeriod(request.rotate, life: life))
         if period != nil { try await core.require(.level6) }
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }

@@ -126,7 +126,11 @@ extension NodeBackend {
         let milliseconds = try patch.downAfter.map(Self.downAfter)
         if let number = patch.overlayPort { try await setOverlayPort(number) }
         if let milliseconds {
-            try await write(.setCluster(SetCluster(downAfterMilliseconds: milliseconds)))
+            do {
+                try await write(.setCluster(SetCluster(downAfterMilliseconds: milliseconds)))
+            } catch let problem as Problem where problem.code == .badRequest {
+                throw problem.at("down_after")
+            }
         }
         return try await cluster()
     }
@@ -137,7 +141,8 @@ extension NodeBackend {
         do throws(DurationText.Fault) { milliseconds = try DurationText.milliseconds(text) } catch {
             throw Problem(
                 .badRequest, "`down_after` \(Validation.shown(text)) \(error.why)",
-                hint: "use a duration, for example 10s or 1m")
+                hint: "use a duration, for example 10s or 1m"
+            ).at("down_after")
         }
         return milliseconds
     }
@@ -148,7 +153,8 @@ extension NodeBackend {
         guard let port = UInt16(exactly: number), port > 0 else {
             throw Problem(
                 .badRequest, "invalid port \(number) in `overlay_port`",
-                hint: "use a port from 1 to 65535, for example 4790")
+                hint: "use a port from 1 to 65535, for example 4790"
+            ).at("overlay_port")
         }
         try await core.require(.level5)
         guard try await state.read({ try $0.settings().overlayPort }) != port else { return }
@@ -162,7 +168,8 @@ extension NodeBackend {
             throw Problem(
                 .portConflict,
                 "UDP port \(port) is used by another program on \(taken.map { "`\($0)`" }.joined(separator: ", "))",
-                hint: "run `ss -ulnp sport = \(port)` there to find the program, or choose another port")
+                hint: "run `ss -ulnp sport = \(port)` there to find the program, or choose another port"
+            ).at("overlay_port")
         }
         try await write(.setNetwork(SetNetwork(overlayPort: port)))
     }

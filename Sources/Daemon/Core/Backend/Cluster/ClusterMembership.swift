@@ -86,12 +86,14 @@ extension NodeBackend {
         guard let address = IPv4Address(host) else {
             throw Problem(
                 .badRequest, "invalid IPv4 address `\(host)`",
-                hint: "specify an address of this machine, for example --advertise 10.0.0.1")
+                hint: "specify an address of this machine, for example --advertise 10.0.0.1"
+            ).at("advertise")
         }
         guard HostAddresses.all().contains(host) else {
             throw Problem(
                 .badRequest, "this machine does not have the address \(address)",
-                hint: "use one of its addresses: \(HostAddresses.all().joined(separator: ", "))")
+                hint: "use one of its addresses: \(HostAddresses.all().joined(separator: ", "))"
+            ).at("advertise")
         }
         try membership.checkConfiguredAddress(host)
         // A new node answers /ready a moment before it has registered itself.
@@ -114,7 +116,7 @@ extension NodeBackend {
     // MARK: - Joining
 
     package func joinCluster(_ request: ClusterJoinRequest) async throws -> ClusterJoinView {
-        let token = try JoinToken(request.token)
+        let token = try Problem.at("token", JoinToken(request.token))
         if let cluster = membership.cluster {
             if membership.isRemoved() {
                 throw Problem(
@@ -132,7 +134,7 @@ extension NodeBackend {
         }
         if let problem = try await inspect(request, token).findings.problem { throw problem }
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
-            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer")
+            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
         var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
         guard let row = try await state.read({ [id = identity.id] in try $0.node(id) }) else {

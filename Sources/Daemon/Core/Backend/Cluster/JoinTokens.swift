@@ -13,23 +13,26 @@ extension NodeBackend {
     package func createJoinToken(_ request: JoinTokenRequest) async throws -> JoinTokenView {
         _ = try duties()
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
-            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer")
+            throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
         var life = Duration.seconds(86_400)
         if let ttl = request.ttl {
             do { life = .milliseconds(try DurationText.milliseconds(ttl)) } catch {
                 throw Problem(
-                    .badRequest, "ttl `\(ttl)` \(error.why)", hint: "use a number and a unit, for example 24h")
+                    .badRequest, "ttl `\(ttl)` \(error.why)", hint: "use a number and a unit, for example 24h"
+                ).at("ttl")
             }
         }
         guard life >= .seconds(1), life <= Self.tokenLifeMax else {
             throw Problem(
                 .badRequest, "the token lifetime must be between 1 second and 1 year",
-                hint: "use a duration such as 24h")
+                hint: "use a duration such as 24h"
+            ).at("ttl")
         }
         if let uses = request.uses, uses < 1 {
             throw Problem(
-                .badRequest, "`uses` must be at least 1", hint: "omit `uses` to allow any number of machines")
+                .badRequest, "`uses` must be at least 1", hint: "omit `uses` to allow any number of machines"
+            ).at("uses")
         }
         let token = try await freshToken()
         let now = Clock.now()

@@ -85,22 +85,25 @@ extension NodeBackend {
         if let text = patch.availability {
             guard let availability = NodeRow.Availability(rawValue: text) else {
                 throw Problem(.badRequest, "unknown availability `\(text)`", hint: "use active, cordoned or drained")
+                    .at("availability")
             }
             change.availability = availability
         }
         if let text = patch.role {
             guard let pin = NodeRow.Pin(rawValue: text) else {
-                throw Problem(.badRequest, "unknown role `\(text)`", hint: "use auto, voter or observer")
+                throw Problem(.badRequest, "unknown role `\(text)`", hint: "use auto, voter or observer").at("role")
             }
             change.pin = pin
         }
         try Validation.node(patch)
         guard Set(node.labels.keys).union(change.labels.keys).count <= Validation.nodeLabelsMax else {
             throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeLabelsMax) labels")
+                .at("labels")
         }
         (change.addTaints, change.removeTaints) = (patch.addTaints ?? [], patch.removeTaints ?? [])
         guard Set(node.taints).union(change.addTaints).count <= Validation.nodeTaintsMax else {
             throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeTaintsMax) taints")
+                .at("add_taints")
         }
         try await write(.setNode(change))
         return try await self.node(node.id.raw)

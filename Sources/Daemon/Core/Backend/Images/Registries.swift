@@ -55,12 +55,14 @@ extension NodeBackend {
         guard isUser else {
             throw Problem(
                 .badRequest, "invalid registry user \(Validation.shown(login.username))",
-                hint: "use one line of at most \(registryUserBytesMax) bytes without a colon")
+                hint: "use one line of at most \(registryUserBytesMax) bytes without a colon"
+            ).at("username")
         }
         guard (1...registrySecretBytesMax).contains(login.secret.text.utf8.count) else {
             throw Problem(
                 .badRequest, "the password is empty or longer than \(registrySecretBytesMax) bytes",
-                hint: "specify the password or an access token")
+                hint: "specify the password or an access token"
+            ).at("password")
         }
     }
 }

@@ -30,14 +30,15 @@ extension NodeBackend {
     package func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(request.schedule) } catch {
-            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint)
+            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint).at("schedule")
         }
         let zone = request.zone ?? "UTC"
-        let rule = try ZoneFile.rule(of: zone)
+        let rule = try Problem.at("zone", ZoneFile.rule(of: zone))
         guard let next = schedule.next(after: Clock.now(), in: rule) else {
             throw Problem(
                 .badRequest, "the schedule \(Validation.shown(request.schedule)) never matches a date",
-                hint: "use a day that exists in the selected months")
+                hint: "use a day that exists in the selected months"
+            ).at("schedule")
         }
         var spec = request.spec
         // Nothing would check that a digest from a tenant belongs to the name beside it.

@@ -48,12 +48,14 @@ extension NodeBackend {
         guard token.text.utf8.count <= Self.hubTokenBytesMax, token.text.utf8.allSatisfy({ $0 > 32 && $0 < 127 }) else {
             throw Problem(
                 .badRequest, "the hub token is too long, or has spaces or characters that are not ASCII",
-                hint: "copy the token again from the hub")
+                hint: "copy the token again from the hub"
+            ).at("token")
         }
         guard try HubAddress(settings.endpoint).takesToken else {
             throw Problem(
                 .badRequest, "cannot store a token for \(settings.endpoint): tokens are sent only over https",
-                hint: "use an https URL, or omit the token")
+                hint: "use an https URL, or omit the token"
+            ).at("token")
         }
         return try await seal.seal(token)
     }

@@ -42,7 +42,7 @@ extension NodeBackend {
     package func putNotifyTarget(_ name: String, _ request: NotifyRequest) async throws -> Written<NotifyTargetView> {
         let (host, address) = try Self.address(of: request)
         guard request.events?.isEmpty != true else {
-            throw Problem(.badRequest, "`events` must not be empty", hint: "specify alerts, jobs or both")
+            throw Problem(.badRequest, "`events` must not be empty", hint: "specify alerts, jobs or both").at("events")
         }
         try await core.require(.level5)
         let row = NotifyTargetRow(
@@ -62,15 +62,16 @@ extension NodeBackend {
         if request.kind == .mail {
             guard let mail = request.mail else {
                 throw Problem(
-                    .badRequest, "an email target requires a server and addresses", hint: "specify them in `mail`")
+                    .badRequest, "an email target requires a server and addresses", hint: "specify them in `mail`"
+                ).at("mail")
             }
-            try mail.check()
+            try Problem.at("mail", mail.check())
             return (mail.host, Secret(String(decoding: try JSON.encodeExact(mail), as: UTF8.self)))
         }
         guard let text = request.url, let url = URL(string: text.text), ["http", "https"].contains(url.scheme),
             let host = url.host(), !host.isEmpty
         else {
-            throw Problem(.badRequest, "invalid webhook URL", hint: "use a URL that starts with https://")
+            throw Problem(.badRequest, "invalid webhook URL", hint: "use a URL that starts with https://").at("url")
         }
         return (host, text)
     }

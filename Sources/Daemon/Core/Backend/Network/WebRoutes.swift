@@ -114,15 +114,17 @@ extension NodeBackend {
                 if let fault = try KeyPair(content, for: domain).fault(at: Date(Clock.now())) { throw fault }
             } catch {
                 throw Problem(.invalidSpec, "the certificate in secret `\(name)` \(error.message)", hint: error.hint)
+                    .at("certificate")
             }
         }
         if let name = spec.users {
             let file = PasswordFile(SecretBytes(Array(try await text(name).utf8)))
             if let fault = file.fault {
-                throw Problem(.invalidSpec, "in secret `\(name)`, \(fault.message)", hint: fault.hint)
+                throw Problem(.invalidSpec, "in secret `\(name)`, \(fault.message)", hint: fault.hint).at("users")
             }
             guard !file.users.isEmpty else {
-                throw Problem(.invalidSpec, "secret `\(name)` has no users", hint: "write one NAME:HASH per line")
+                throw Problem(.invalidSpec, "secret `\(name)` has no users", hint: "write one NAME:HASH per line").at(
+                    "users")
             }
         }
     }
@@ -133,7 +135,7 @@ extension NodeBackend {
         let services = try await state.read { try $0.services(of: key) }
         try refuseSecluded(spec, services)
         if let port = spec.port { return port }
-        guard !services.isEmpty else { throw Self.unknownApp(key) }
+        guard !services.isEmpty else { throw Self.unknownApp(key).at("app") }
         return try await port(of: spec, key, services)
     }
 
@@ -152,7 +154,8 @@ extension NodeBackend {
             throw Problem(
                 .badRequest,
                 spec.service.map { "app `\(key)` has no service `\($0)`" } ?? "app `\(key)` has more than one service",
-                hint: "specify a service with --service: \(services.map(\.name).joined(separator: ", "))")
+                hint: "specify a service with --service: \(services.map(\.name).joined(separator: ", "))"
+            ).at("service")
         }
         if WebPlan.port(of: spec, service) != nil || built?.contains(service.spec.image) == true { return nil }
         let image = try? await effects.runtime.resolve(image: service.spec.storedImage)
@@ -162,7 +165,8 @@ extension NodeBackend {
         if let port = declared.count == 1 ? declared.first : [80, 8080].first(where: declared.contains) { return port }
         throw Problem(
             .badRequest, "cannot determine the port that service `\(service.name)` of app `\(key)` listens on",
-            hint: "specify the port, for example --port 8080")
+            hint: "specify the port, for example --port 8080"
+        ).at("port")
     }
 
     package func webFronts() async throws -> WebFronts { try await state.read { try $0.webFronts() } }

@@ -128,13 +128,14 @@ extension NodeBackend {
     ) async throws -> Written<VolumeBackupsView> {
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(rule.schedule) } catch {
-            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint)
+            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint).at("schedule")
         }
-        let zone = try ZoneFile.rule(of: rule.zone ?? "UTC")
+        let zone = try Problem.at("zone", ZoneFile.rule(of: rule.zone ?? "UTC"))
         guard let next = schedule.next(after: Clock.now(), in: zone) else {
             throw Problem(
                 .badRequest, "the schedule \(Validation.shown(rule.schedule)) never matches a date",
-                hint: "use a day that exists in the selected months")
+                hint: "use a day that exists in the selected months"
+            ).at("schedule")
         }
         var rule = rule
         rule.schedule = schedule.description
@@ -149,7 +150,8 @@ extension NodeBackend {
         } catch {
             await note(use.undo, of: key)
             if let problem = error as? Problem {
-                throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", hint: problem.hint)
+                throw Problem(problem.code, "node `\(node.name)`: \(problem.detail)", hint: problem.hint).at(
+                    "directory")
             }
             throw Problem(
                 .conflict, "node `\(node.name)`, which has volume `\(key)`, is not responding: \(failureText(error))",
@@ -351,7 +353,8 @@ extension NodeBackend {
             throw Problem(
                 .badRequest, "no credentials are configured for `\(place)`",
                 hint: "add --credentials NAME, where NAME is a secret with \(content): hivemind secret set "
-                    + "NAME\(source)")
+                    + "NAME\(source)"
+            ).at("bucket.credentials")
         }
         let secret = ObjectKey(namespace: key.namespace, name: access.credentials)
         let versions = try await state.read { try $0.secrets(namespace: secret.namespace, name: secret.name) }
@@ -359,7 +362,7 @@ extension NodeBackend {
             throw Problem(
                 .notFound, "no secret `\(secret)`",
                 hint: "create it with \(content): hivemind secret set \(secret.name)\(source)"
-            ).about(Problem.Subject(kind: "secret", secret))
+            ).at("bucket.credentials").about(Problem.Subject(kind: "secret", secret))
         }
         if let record = choice.record { try await writePrerequisite(.changeRecords(ChangeRecords([record]))) }
         if own?.bucket == access { return BucketUse(access: access) }

@@ -54,14 +54,15 @@ extension RestoreSource {
         if target.isBucket, connection.credentials == nil {
             throw Problem(
                 .badRequest, "the keys of `\(target)` are required",
-                hint: "add --credentials-file FILE or --credentials SECRET")
+                hint: "add --credentials-file FILE or --credentials SECRET"
+            ).at("keys")
         }
     }
 
     private static func secret(_ name: String, in namespace: String, _ backend: NodeBackend) async throws
         -> (ObjectKey?, SecretBytes?)
     {
-        try Validation.secretName(name)
+        try Problem.at("credentials", Validation.secretName(name))
         for key in [ObjectKey(namespace: namespace, name: name), ObjectKey(name: name)] {
             let row: SecretVersionRow? = try await backend.state.read { view in
                 try view.newestSecret(key).flatMap { try view.secret(key, version: $0.version) }

@@ -45,8 +45,8 @@ struct RestoreStart: Sendable {
         guard let app = request.app, let into = request.intoNamespace else {
             throw Problem(.badRequest, "`app` and `into_namespace` must be used together", hint: "add the other one")
         }
-        try Validation.name(app, kind: "app")
-        try Validation.name(into, kind: "namespace")
+        try Problem.at("app", Validation.name(app, kind: "app"))
+        try Problem.at("into_namespace", Validation.name(into, kind: "namespace"))
         return .app(ObjectKey(namespace: namespace, name: app), into: into)
     }
 

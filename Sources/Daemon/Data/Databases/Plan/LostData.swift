@@ -32,7 +32,7 @@ extension DatabaseState {
         var next: Order = Order(source: request.source, microseconds: try request.microseconds())
         for case let word? in [request.source, request.dataId] { try Validation.secretName(word) }
         next.dataId = request.dataId
-        next.repository = try request.repository?.validated()
+        next.repository = try Problem.at("repository", request.repository?.validated())
         if next.repository == nil { next.repository = try repository(ofCluster: request.fromCluster == true, view) }
         try restore(next, view, now: now)
     }

@@ -20,6 +20,7 @@ extension Problem {
             problem.detail = "the request conflicts with an object in another namespace"
             problem.hint = "contact an admin"
         }
+        problem.fields = fields?.map { [detail = problem.detail] in Field(path: $0.path, detail: detail) }
         return problem
     }
 

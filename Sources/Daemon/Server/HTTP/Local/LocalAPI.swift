@@ -45,8 +45,11 @@ package final class LocalAPI: Sendable {
                 try await route.endsByItself
                 ? run(route, request)
                 : withDeadline(deadline, drain: limits.drain, on: eventLoop) { try await self.run(route, request) }
+        } catch let problem as Problem {
+            let shown: Problem = request.caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
+            return .failure(route.body == .json ? shown.locatingSubject(in: request) : shown)
         } catch {
-            return .failure(request.caller.namespace.flatMap { (error as? Problem)?.hidingNames(outside: $0) } ?? error)
+            return .failure(error)
         }
         if var act = request.changeContext?.unrecorded, request.dryRun == nil, reply.status.code < 400 {
             act.note(reply)

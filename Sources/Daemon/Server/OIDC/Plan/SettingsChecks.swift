@@ -6,39 +6,45 @@ extension OIDCProvider {
     /// The settings as they are stored: with their defaults, and without the secret.
     package func checked() throws(Problem) -> OIDCProvider {
         try SettingsChecks.issuer(issuer, ca: ca, allowHttp: allowHttp == true)
-        try SettingsChecks.text(clientId, "the client ID")
+        try Problem.at("client_id", SettingsChecks.text(clientId, "the client ID"))
         for secret in [clientSecret, deviceClientSecret] {
             guard let text: String = secret?.text, !text.isEmpty else { continue }
-            try SettingsChecks.text(text, "the client secret", bytesMax: 4_096)
+            try Problem.at("client_secret", SettingsChecks.text(text, "the client secret", bytesMax: 4_096))
         }
-        if let deviceClientId { try SettingsChecks.text(deviceClientId, "the device client ID") }
+        if let deviceClientId {
+            try Problem.at("device_client_id", SettingsChecks.text(deviceClientId, "the device client ID"))
+        }
         guard deviceClientId != nil || deviceClientSecret == nil else {
-            throw Problem(.badRequest, "the device client has a secret but no ID", hint: "add --device-client-id")
+            throw Problem(.badRequest, "the device client has a secret but no ID", hint: "add --device-client-id").at(
+                "device_client_id")
         }
-        if let usernameClaim { try SettingsChecks.text(usernameClaim, "the username claim") }
-        if let groupsClaim { try SettingsChecks.text(groupsClaim, "the groups claim") }
+        if let usernameClaim {
+            try Problem.at("username_claim", SettingsChecks.text(usernameClaim, "the username claim"))
+        }
+        if let groupsClaim { try Problem.at("groups_claim", SettingsChecks.text(groupsClaim, "the groups claim")) }
         var wanted: [String] = scopes ?? []
         // Without these scopes a token has no name for the audit log.
         if !wanted.contains("openid") { wanted = ["profile", "email"].filter { !wanted.contains($0) } + wanted }
         guard wanted.count <= 32, !wanted.contains(where: { $0.contains(" ") }) else {
-            throw Problem(.badRequest, "expected at most 32 scopes, each without spaces")
+            throw Problem(.badRequest, "expected at most 32 scopes, each without spaces").at("scopes")
         }
-        for scope in wanted { try SettingsChecks.text(scope, "a scope") }
+        for scope in wanted { try Problem.at("scopes", SettingsChecks.text(scope, "a scope")) }
         guard (1...200).contains(mappings.count) else {
             throw Problem(
                 .badRequest, "the provider needs 1 to 200 group mappings",
-                hint: "only members of a mapped group can log in, for example: --group platform=admin")
+                hint: "only members of a mapped group can log in, for example: --group platform=admin"
+            ).at("mappings")
         }
         for mapping in mappings {
-            try SettingsChecks.text(mapping.group, "a group")
-            try SettingsChecks.grant(mapping.role, mapping.namespace)
+            try Problem.at("mappings", SettingsChecks.text(mapping.group, "a group"))
+            try Problem.at("mappings", SettingsChecks.grant(mapping.role, mapping.namespace))
         }
         var result: OIDCProvider = self
         (result.clientSecret, result.hasSecret) = (nil, nil)
         (result.deviceClientSecret, result.hasDeviceSecret) = (nil, nil)
         result.scopes = ["openid"] + wanted.filter { $0 != "openid" }
         result.groupsClaim = groupsClaim ?? "groups"
-        result.ttl = try SettingsChecks.lifetime(ttl ?? "8h", hoursMax: 24)
+        result.ttl = try Problem.at("ttl", SettingsChecks.lifetime(ttl ?? "8h", hoursMax: 24))
         return result
     }
 }
@@ -85,14 +91,16 @@ extension TrustRule {
 
     /// The rule as it is stored, with its defaults.
     package func checked(name: String) throws(Problem) -> TrustRule {
-        try Validation.name(name, kind: "trust rule")
+        try Problem.at("name", Validation.name(name, kind: "trust rule"))
         try SettingsChecks.issuer(issuer, ca: ca, allowHttp: allowHttp == true)
-        try SettingsChecks.text(audience, "the audience")
-        guard conditions.count <= 32 else { throw Problem(.badRequest, "a trust rule can have at most 32 conditions") }
+        try Problem.at("audience", SettingsChecks.text(audience, "the audience"))
+        guard conditions.count <= 32 else {
+            throw Problem(.badRequest, "a trust rule can have at most 32 conditions").at("claims")
+        }
         var selective: [(claim: String, pattern: String)] = []
         for (claim, pattern) in conditions {
-            try SettingsChecks.text(claim, "the name of a claim")
-            try SettingsChecks.text(pattern, "the pattern for claim \(Validation.shown(claim))")
+            try Problem.at("claims", SettingsChecks.text(claim, "the name of a claim"))
+            try Problem.at("claims", SettingsChecks.text(pattern, "the pattern for claim \(Validation.shown(claim))"))
             let literal: String = pattern.filter { !"*:/".contains($0) }
             let isGeneral: Bool = pattern.contains("*") && Self.generalPatterns.contains(literal)
             if !isGeneral, !Self.generalClaims.contains(claim) { selective.append((claim, pattern)) }
@@ -102,7 +110,8 @@ extension TrustRule {
                 .badRequest,
                 "trust rule `\(name)` has no condition that selects a job, so it would trust every user "
                     + "of the issuer",
-                hint: "add --subject or --claim, for example: --claim repository=acme/shop")
+                hint: "add --subject or --claim, for example: --claim repository=acme/shop"
+            ).at("subject")
         }
         let isPublic: Bool = Self.publicIssuers.contains(SettingsChecks.withoutSlash(issuer))
         let hasOwner: Bool = selective.contains { claim, pattern in
@@ -115,18 +124,20 @@ extension TrustRule {
                 .badRequest,
                 "trust rule `\(name)` does not name an organization, so any user of \(issuer) could match it",
                 hint: "write its full name before any `*`, for example: --claim 'repository=acme/*' for GitHub "
-                    + "Actions, or --claim project_path=acme/shop for GitLab CI")
+                    + "Actions, or --claim project_path=acme/shop for GitLab CI"
+            ).at("subject")
         }
         var result: TrustRule = self
         result.name = name
         result.role = role ?? .viewer
-        try SettingsChecks.grant(role ?? .viewer, namespace)
+        try Problem.at("namespace", SettingsChecks.grant(role ?? .viewer, namespace))
         let removed: [APIRight] = APIRight.allCases.filter { without?.contains($0) == true }
         guard removed.isEmpty || role != .admin else {
-            throw Problem(.badRequest, "cannot remove permissions from the admin role", hint: "use --role operator")
+            throw Problem(.badRequest, "cannot remove permissions from the admin role", hint: "use --role operator").at(
+                "without")
         }
         result.without = removed.isEmpty ? nil : removed
-        result.ttl = try SettingsChecks.lifetime(ttl ?? "15m", hoursMax: 12)
+        result.ttl = try Problem.at("ttl", SettingsChecks.lifetime(ttl ?? "15m", hoursMax: 12))
         return result
     }
 }
@@ -156,12 +167,14 @@ package enum SettingsChecks {
         guard authority(of: url) != nil, !url.contains("?") else {
             throw Problem(
                 .badRequest, "the issuer must be a URL without a user, a query or a fragment",
-                hint: "use the provider's issuer, such as https://login.example.com/realms/acme")
+                hint: "use the provider's issuer, such as https://login.example.com/realms/acme"
+            ).at("issuer")
         }
         guard isSecure(url, allowHttp: allowHttp) else {
             throw Problem(
                 .badRequest, "the issuer must use https, because anyone on the network could forge its keys",
-                hint: "use an https:// URL; on a trusted network, add --allow-http")
+                hint: "use an https:// URL; on a trusted network, add --allow-http"
+            ).at("issuer")
         }
         guard let ca else { return }
         guard ca.utf8.count <= 65_536, !ca.ranges(of: "-----BEGIN CERTIFICATE-----").isEmpty,
@@ -169,7 +182,8 @@ package enum SettingsChecks {
         else {
             throw Problem(
                 .badRequest, "the CA must be at most 64 KiB of certificates in PEM format, without a private key",
-                hint: "check the file given with --ca")
+                hint: "check the file given with --ca"
+            ).at("ca")
         }
     }
 

@@ -48,7 +48,7 @@ package enum AppRoutes {
                 let key = try request.key("app")
                 let scale = try request.json(for: AppAPI.scale)
                 try Validation.replicas(scale.replicas)
-                if let service = scale.service { try Validation.name(service, kind: "service") }
+                if let service = scale.service { try Problem.at("service", Validation.name(service, kind: "service")) }
                 return try accepted(
                     try await backend.scaleApp(key, scale, idempotencyKey: request.idempotencyKey))
             },
@@ -92,7 +92,7 @@ package enum AppRoutes {
             },
             Route(AppAPI.rename, dryRun: .supported) { request in
                 let key = try request.key("app"), name = try request.json(for: AppAPI.rename).name
-                try Validation.name(name, kind: "app")
+                try Problem.at("name", Validation.name(name, kind: "app"))
                 let written = try await backend.renameApp(key, to: name, idempotencyKey: request.idempotencyKey)
                 return try accepted(written, .ok)
             },

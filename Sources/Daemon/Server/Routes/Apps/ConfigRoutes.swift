@@ -32,7 +32,7 @@ package enum ConfigRoutes {
                 let plain = request.body.withUnsafeReadableBytes { PutConfigRequest(plain: $0) }
                 let body: PutConfigRequest
                 if let plain { body = plain } else { body = try request.json(for: ConfigAPI.put) }
-                try Validation.configData(body.data)
+                try Problem.at("data", Validation.configData(body.data))
                 let written = try await backend.putConfig(key, body.data, condition)
                 // The status is 200 for a new config too, as released clients expect.
                 var config = written.value
@@ -51,7 +51,7 @@ package enum ConfigRoutes {
 extension APIRequest {
     fileprivate func configKey() throws(Problem) -> ObjectKey {
         let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
-        try Validation.configName(key.name)
+        try Problem.at("name", Validation.configName(key.name))
         return key
     }
 }

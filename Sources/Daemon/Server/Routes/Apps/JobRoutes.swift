@@ -45,8 +45,8 @@ package enum JobRoutes {
             Route(JobAPI.create, dryRun: .supported) { request in
                 var body = try request.json(for: JobAPI.create)
                 request.audit(name: body.name)
-                try Validation.jobName(body.name, kind: "job")
-                body.spec = try Validation.job(body.spec, named: body.name)
+                try Problem.at("name", Validation.jobName(body.name, kind: "job"))
+                body.spec = try Problem.at("spec", Validation.job(body.spec, named: body.name))
                 let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
                 try Authorization.judge(request.caller, body.spec, in: namespace)
                 return try created(
@@ -119,8 +119,8 @@ package enum JobRoutes {
             Route(CronAPI.put, dryRun: .supported) { request in
                 let key = try request.key("schedule")
                 var body = try request.json(for: CronAPI.put)
-                try Validation.jobName(key.name, kind: "schedule")
-                body.spec = try Validation.job(body.spec, named: key.name)
+                try Problem.at("name", Validation.jobName(key.name, kind: "schedule"))
+                body.spec = try Problem.at("spec", Validation.job(body.spec, named: key.name))
                 if let window = body.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
                     throw Problem(.badRequest, "window_milliseconds: \(window) is not between 1 second and 1 year")
                 }

@@ -15,7 +15,7 @@ package enum AdmissionRoutes {
                 return try .json(list, index: list.index)
             },
             Route(AdmissionAPI.get, reads: .linearizable) { request in
-                try Validation.name(request.name, kind: "policy")
+                try Problem.at("name", Validation.name(request.name, kind: "policy"))
                 let index: UInt64 = backend.appliedIndex
                 return try .json(
                     try await backend.admissionPolicy(request.name, namespace: try request.namespaceFilter()),
@@ -29,14 +29,14 @@ package enum AdmissionRoutes {
                 try .json(try await backend.planAdmissionPolicy(try policy(in: request)), index: nil)
             },
             Route(AdmissionAPI.delete, dryRun: .supported) { request in
-                try Validation.name(request.name, kind: "policy")
+                try Problem.at("name", Validation.name(request.name, kind: "policy"))
                 return APIReply(.noContent, index: try await backend.deleteAdmissionPolicy(request.name))
             },
         ]
     }
 
     private static func policy(in request: APIRequest) throws(Problem) -> AdmissionPolicy {
-        try Validation.name(request.name, kind: "policy")
+        try Problem.at("name", Validation.name(request.name, kind: "policy"))
         var policy: AdmissionPolicy = try request.json(for: AdmissionAPI.put)
         guard policy.name == nil || policy.name == request.name else {
             throw Problem(.badRequest, "the policy's `name` differs from the name in the path", hint: "omit `name`")
@@ -44,5 +44,6 @@ package enum AdmissionRoutes {
         policy.name = request.name
         guard let fault = policy.faults.first else { return policy }
         throw Problem(.invalidSpec, (fault.key.isEmpty ? "" : "`\(fault.key)` ") + fault.message, hint: fault.hint)
+            .at(policy.faults.filter { !$0.key.isEmpty }.map { Problem.Field(path: $0.key, detail: $0.message) })
     }
 }

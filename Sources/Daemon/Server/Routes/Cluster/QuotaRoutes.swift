@@ -34,7 +34,7 @@ package enum QuotaRoutes {
 extension APIRequest {
     /// Whoever is bound to a namespace sees the quota of that one.
     fileprivate func quotaNamespace() throws(Problem) -> String {
-        try Validation.name(name, kind: "namespace")
+        try Problem.at("name", Validation.name(name, kind: "namespace"))
         guard isVisible(name) else {
             throw Problem(
                 .forbidden,

@@ -51,7 +51,7 @@ package enum AlertRoutes {
                 return try .json(list, index: list.index)
             },
             Route(NotifyAPI.put) { request in
-                try Validation.name(request.name, kind: "target")
+                try Problem.at("name", Validation.name(request.name, kind: "target"))
                 let written = try await backend.putNotifyTarget(
                     request.name, try request.json(for: NotifyAPI.put))
                 return try .json(written.value, written.created ? .created : .ok, index: written.index)

@@ -14,7 +14,7 @@ package enum LogTargetRoutes {
                 return try .json(list, index: list.index)
             },
             Route(LogTargetAPI.put) { request in
-                try Validation.name(request.name, kind: "log target")
+                try Problem.at("name", Validation.name(request.name, kind: "log target"))
                 let written = try await backend.putLogTarget(
                     request.name, try request.json(for: LogTargetAPI.put))
                 return try .json(written.value, written.created ? .created : .ok, index: written.index)

@@ -22,7 +22,7 @@ package enum DomainRoutes {
                 return try .json(route, index: index, version: route.version)
             },
             Route(RouteAPI.put, isImageWork: true, dryRun: .supported) { request in
-                let address = try WebAddress(request.name)
+                let address = try Problem.at("name", WebAddress(request.name))
                 let spec = try request.json(for: RouteAPI.put)
                 if spec.users != nil || spec.certificate != nil { try request.permit(.read, .secret) }
                 try spec.validate()

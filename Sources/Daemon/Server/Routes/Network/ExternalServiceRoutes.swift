@@ -16,7 +16,8 @@ package enum ExternalServiceRoutes {
                 let key = try request.key("service")
                 let wanted = try request.json(for: ExternalServiceAPI.put)
                 let written = try await backend.putExternalService(
-                    key, try ExternalPlace(wanted.external), isBound: request.caller.namespace != nil)
+                    key, try Problem.at("external", ExternalPlace(wanted.external)),
+                    isBound: request.caller.namespace != nil)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
                     version: written.value.version)

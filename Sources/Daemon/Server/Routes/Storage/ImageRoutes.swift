@@ -64,7 +64,7 @@ package enum ImageRoutes {
             },
             Route(ImageAPI.tag) { request in
                 let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
-                try Validation.image(wanted.image)
+                try Problem.at("image", Validation.image(wanted.image))
                 let target = try scope.changed(wanted.target)
                 try await backend.imageNameCheck(for: request.caller)(target)
                 return try .json(
@@ -73,7 +73,7 @@ package enum ImageRoutes {
             },
             Route(ImageAPI.push, isImageWork: true) { request in
                 let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
-                try Validation.image(wanted.image)
+                try Problem.at("image", Validation.image(wanted.image))
                 let target = try scope.changed(wanted.target ?? wanted.image)
                 try await backend.imageNameCheck(for: request.caller)(target)
                 try await requireOwnLogin(toPush: ScopedName(target), backend)

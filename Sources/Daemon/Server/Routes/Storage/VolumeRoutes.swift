@@ -47,7 +47,7 @@ package enum VolumeRoutes {
             },
             Route(VolumeAPI.rename, dryRun: .supported) { request in
                 let key = try request.key("volume"), name = try request.json(for: VolumeAPI.rename).name
-                try Validation.name(name, kind: "volume")
+                try Problem.at("name", Validation.name(name, kind: "volume"))
                 let written = try await backend.renameVolume(key, to: name)
                 return try .json(written.value, index: written.index)
             },
@@ -69,7 +69,7 @@ package enum VolumeRoutes {
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let wanted = try request.json(for: VolumeAPI.clone)
                 let copy = ObjectKey(namespace: key.namespace, name: wanted.name)
-                try Validation.key(copy, kind: "volume")
+                try Problem.at("name", Validation.key(copy, kind: "volume"))
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
                 let (session, node) = try await backend.cloneVolume(key, wanted)
