@@ -124,7 +124,7 @@ class Page(Browser):
         self.settle()
         next_key = f"""((e, at) => {{
             const row = e?.closest('[role=row][id]'), group = e?.closest('[role=tablist]') ?? row?.closest('[role=grid]');
-            if (e === at) return '';
+            if (e === at || e?.matches('.editor') && e.contains(at)) return '';
             if (!group?.contains(at) || row && e.tabIndex >= 0) return e?.compareDocumentPosition(at) & 4 ? 'Back' : 'Tab';
             if (!row) return 'ArrowRight';
             const ahead = row.id.split('-').at(-1) - (group.getAttribute('aria-activedescendant')?.split('-').at(-1) ?? -1);

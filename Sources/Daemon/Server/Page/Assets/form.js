@@ -2,6 +2,7 @@
 // Draws the fields that schema.js describes.
 import { get } from './api.js';
 import { draw, h, hides } from './dom.js';
+import { editorView } from './editor.js';
 import { button, copy } from './parts.js';
 import { draftOf, rowOf } from './schema.js';
 import { all, known, need } from './state.js';
@@ -64,7 +65,8 @@ function area(field, value, set, props, form, path) {
       draw();
     }
   };
-  return [h('textarea.area', { autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', rows: field.rows ?? 6, value: value ?? '', oninput: event => set(event.target.value), ...props }),
+  return [field.language ? editorView({ value, onInput: set, language: field.language, rows: field.rows, marks: field.marks?.(form.values, form.subject), ...props })
+    : h('textarea.area', { autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', rows: field.rows ?? 6, value: value ?? '', oninput: event => set(event.target.value), ...props }),
     field.upload && h('input', { type: 'file', 'aria-label': `Load ${field.label} from a file`, 'data-test': `${props['data-test']}-file`, onchange: load })];
 }
 

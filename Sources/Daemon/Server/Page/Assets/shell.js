@@ -30,33 +30,36 @@ class Shell {
     this.task = task;
     this.typed = [];
     this.control = new AbortController();
-    this.terminal = new Terminal(text => this.type(text), (columns, rows) => this.size(columns, rows));
+    this.terminal = new Terminal();
     this.run();
   }
 
   async run() {
     // Its place on the page says how large it is.
     await new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)));
-    this.terminal.fit();
-    const { columns, rows } = this.terminal;
     try {
+      await this.terminal.open(bytes => this.type(bytes), (columns, rows) => this.size(columns, rows));
+      const { columns, rows } = this.terminal.size;
       const session = await ask('POST', '/v1/sessions', { body: { task: this.task.id, purpose: { run: {
         command: SHELL, terminal: { columns, rows }, has_input: true, environment: { TERM: 'xterm-256color' } } } } });
       this.path = `/v1/sessions/${session.id}`;
       const answer = await send('GET', `${this.path}/output`, { signal: this.control.signal });
-      if (this.terminal.columns !== columns || this.terminal.rows !== rows) this.size(this.terminal.columns, this.terminal.rows);
+      const { size } = this.terminal;
+      if (size.columns !== columns || size.rows !== rows) this.size(size.columns, size.rows);
       this.isOpen = true;
       this.push();
       draw();
-      const reader = answer.body.getReader(), frames = new Frames(), decoder = new TextDecoder();
+      const reader = answer.body.getReader(), frames = new Frames();
       for (;;) {
         const { done, value } = await reader.read();
         if (done) break;
+        let written;
         for (const [kind, bytes] of frames.take(value)) {
-          if (kind === 1 || kind === 2) this.terminal.write(decoder.decode(bytes, { stream: true }));
+          if (kind === 1 || kind === 2) written = this.terminal.write(bytes);
           else if (kind === 3) this.code = Number(new TextDecoder().decode(bytes));
           else if (kind === 4) this.error = problem(new TextDecoder().decode(bytes));
         }
+        await written;
       }
     } catch (error) {
       if (!this.control.signal.aborted) this.error = error;
@@ -66,8 +69,8 @@ class Shell {
     draw();
   }
 
-  type(text) {
-    this.typed.push(...new TextEncoder().encode(text));
+  type(bytes) {
+    for (const byte of bytes) this.typed.push(byte);
     this.push();
   }
 
@@ -158,5 +161,5 @@ export function shellView(app, tasks, wanted) {
     refused(open.error),
     open.isOver && !open.error && note('idle', `The shell exited${open.code === undefined ? '' : ` with code ${open.code}`}.`),
     h('div.host', { key: open.terminal.id ??= Math.random(), 'data-test': 'terminal', island: node => { node.append(terminal.node); },
-      made: () => terminal.field.focus({ preventScroll: true }) }));
+      made: () => terminal.focus() }));
 }

@@ -12,3 +12,6 @@ struct page_file {
 /// In no order.
 /// - Returns: NULL from the first number on that none has.
 const struct page_file *page_file_at(size_t number);
+
+/// The same for the third-party libraries that the page loads on demand.
+const struct page_file *page_library_at(size_t number);

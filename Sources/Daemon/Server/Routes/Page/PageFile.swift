@@ -28,11 +28,24 @@ struct PageFile: Sendable {
     private static let all = Dictionary(
         uniqueKeysWithValues: PageEdition.current.files.map { name, bytes in (name, PageFile(name, bytes)) })
 
+    private static let libraryCount: Int = (0...).first { page_library_at($0) == nil } ?? 0
+    private static let libraryNumbers: [String: Int] = Dictionary(
+        uniqueKeysWithValues: (0..<libraryCount).compactMap { number in
+            page_library_at(number).map { (String(cString: $0.pointee.name), number) }
+        })
+    /// They are larger than the whole page, so they are compressed only when the first of them is requested.
+    private static let libraries: [PageFile] = (0..<libraryCount).compactMap { number in
+        guard let entry = page_library_at(number)?.pointee else { return nil }
+        return PageFile(String(cString: entry.name), Array(UnsafeBufferPointer(start: entry.bytes, count: entry.count)))
+    }
+
     /// People who work on the UI set this, so that a reload shows their edits without a build.
     private static let folder: String? = ProcessInfo.processInfo.environment["HIVEMIND_PAGE_DIR"]
 
     /// - Parameter edition: that in the path; nil for a path that has none.
     static func reply(_ name: String, edition: String?, to headers: HTTPFields) -> APIReply? {
+        // The edition does not cover the libraries, so browsers must revalidate them.
+        if let library = libraryNumbers[name] { return libraries[library].reply(to: headers) }
         guard let folder, !folder.isEmpty else { return all[name]?.reply(to: headers, edition: edition) }
         let isAsset: Bool = !name.utf8.contains(0) && [".html", ".css", ".js", ".svg"].contains(where: name.hasSuffix)
         guard isAsset, !name.utf8.contains(UInt8(ascii: "/")),
