@@ -111,6 +111,7 @@ let targets: [Target] = [
     module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend FeatureAPI"),
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
+    module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
     module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "Backend FeatureAPI"),
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
 
@@ -137,8 +138,8 @@ let targets: [Target] = [
     // Creates the parts of a node and runs them.
     module(
         "Daemon", "Daemon/Wiring", [.loose],
-        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways GitSources "
-            + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects"),
+        uses: "Automation ClusterBackups Compliance Controllers DockerWriting Gateways "
+            + "NodeDiscovery NodeUpgrade OIDCLogin Profiler Routes SecretSources SimulatedEffects Templates"),
 
     // The command line.
     module("Compose", "CLI/Formats/Compose", uses: "BaseText Yams"),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import FeatureAPI
 import Model
 
 @testable import Compose
@@ -25,7 +26,17 @@ extension FuzzTarget {
         FuzzTarget("model-definition", kib: 64) { input in
             try accepted(ModelServeFile.check(ServedModelCheckRequest(text: input.text)).service)
         },
+        FuzzTarget("coolify-template", kib: 64) { try convert(["a.yaml": $0.text]) },
+        FuzzTarget("template-catalog", kib: 64) { try convert(["templates.json": $0.text]) },
     ]
+
+    private static func convert(_ files: [String: String]) throws {
+        for template in try TemplateReader.catalog(of: files).templates.prefix(3) where template.compose != nil {
+            var instance: TemplateInstance = TemplateInstance(template, app: "app")
+            instance.domain = "example.com"
+            _ = try TemplateReader.answer(.convert(instance))
+        }
+    }
 
     private static func check(_ text: String, variables: String) throws {
         let request: ComposeCheckRequest = ComposeCheckRequest(text: text, name: "app", variables: variables)

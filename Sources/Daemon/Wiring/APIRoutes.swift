@@ -21,6 +21,7 @@ internal import ProjectDeploys
 internal import Routes
 internal import SecretSources
 internal import Standby
+internal import Templates
 
 extension RouteTable {
     /// All routes of a node. Each feature has one line here.
@@ -79,6 +80,7 @@ extension RouteTable {
             KubernetesRoutes.routes(backend),
             ComposeRoutes.routes(backend),
             ProjectRoutes.routes(backend, builder: builder),
+            TemplateRoutes.routes(backend, builder: builder),
             HelmRoutes.routes(backend),
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),

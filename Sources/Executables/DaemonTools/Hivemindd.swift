@@ -10,6 +10,7 @@ internal import Model
 internal import ProjectDeploys
 internal import Projects
 internal import Standby
+internal import Templates
 
 /// The root command of `hivemindd`. Every verb has the same path as in `hivemind`, which passes its arguments on unchanged.
 struct Hivemindd: AsyncParsableCommand {
@@ -76,6 +77,7 @@ struct Hivemindd: AsyncParsableCommand {
 /// The entry point of `hivemindd`.
 package func runDaemonProgram() async -> Never {
     ProjectTranslator.serveIfChild(ReceivedProject.translate)
+    TemplateWorker.serveIfChild(TemplateReader.answer)
     CallerInput(.daemon).serveIfChild()
     Watchdog.serveIfChild()
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))

@@ -34,7 +34,7 @@ struct DryRunTests {
         VersionCommand VolumeBackup VolumeClone VolumeImport VolumeListFiles VolumePrune VolumeRestore
         WaitCommand WhyCommand ModelExport PluginInstall PluginRemove AuthTokenRotate ContextSet FleetConnect
         ResourceKinds ResourceExplain ResourceGet ResourceWatchCommand
-        FleetDisconnect NodeSetAddress SecretLink SecretRefresh SecretUnlink
+        FleetDisconnect NodeSetAddress SecretLink SecretRefresh SecretUnlink TemplateSourceAdd TemplateSourceUpdate
         """
 
     private static func would(_ change: String, _ kind: String, _ name: String) -> APIReply {

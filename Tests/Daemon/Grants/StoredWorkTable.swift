@@ -44,6 +44,10 @@ enum StoredWorkTable {
         ("volume_backup_test", report),
         ("docker-network docker-volume", data),
         ("app_project", .inert("a user who deploys it again does so with that user's own permissions")),
+        (
+            "template_source template_part",
+            .inert("each download and deploy runs in a request, with its caller's guards")
+        ),
     ]
 
     /// By the name of the case of `Change`.

@@ -27,6 +27,7 @@ struct DryRunRouteTests {
         DELETE:/v1/oidc/trust-rules/{name} POST:/v1/oidc/device POST:/v1/oidc/device/token POST:/v1/oidc/exchange
         POST:/v1/helm-releases/{name}/begin POST:/v1/helm-releases/{name}/renew POST:/v1/helm-releases/{name}/end
         POST:/v1/helm-releases/{name}/content
+        PUT:/v1/template-sources/{name} POST:/v1/template-sources/{name}/update
         POST:/v1/apps/{name}/source/webhook POST:/v1/apps/{name}/source/plan
         POST:/v1/renew POST:/v1/security/authority/rotate POST:/v1/security/certificates/renew
         POST:/v1/sessions POST:/v1/sessions/{id}/input POST:/v1/sessions/{id}/resize

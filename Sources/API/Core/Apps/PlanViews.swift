@@ -27,6 +27,8 @@ public struct AppPlanView: Hashable, Codable, Sendable {
     public var findings: [ComposeCheckView.Finding]?
     /// For a project: the images that the deploy builds first.
     public var builds: [String]?
+    /// For a project: what its services may do outside their containers, such as mounting a path of the node.
+    public var privileges: [String]?
 
     public init(
         id: String, name: String, namespace: String, version: UInt64?, services: [ServicePlanView],

@@ -12,6 +12,8 @@ public enum EndpointAccess: Sendable {
         case admission
         /// Custom resources, and the definitions of their kinds.
         case resource, definition
+        /// App templates and their sources.
+        case template
         case why
         case image, login
         /// Disk usage and pruning, which cover all namespaces.

@@ -34,7 +34,7 @@ struct Hivemind: AsyncParsableCommand {
                 name: "Apps",
                 subcommands: [
                     ServiceCommand.self, RolloutCommand.self, ShortForm<AppRename>.self, InspectCommand.self,
-                    ImportCommand.self, HelmCommand.self, ModelCommand.self,
+                    TemplateCommand.self, ImportCommand.self, HelmCommand.self, ModelCommand.self,
                 ]),
             CommandGroup(name: "Jobs", subcommands: [JobCommand.self, CronCommand.self]),
             CommandGroup(

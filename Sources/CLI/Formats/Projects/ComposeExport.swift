@@ -42,9 +42,6 @@ package struct ComposeExport: Sendable {
             volumes: Self.volumes(of: services), exports: Self.exports(of: services), files: files)
         var entries: [String: JSONValue] = [:]
         for spec in services {
-            for file in spec[.secret] where file.variable != nil {
-                losses.append("`\(spec.name)`: secret \(file.name) as an environment variable")
-            }
             if spec.hasReplicaVolumes {
                 losses.append("`\(spec.name)`: per-replica volumes, whose names Docker rejects")
             }
@@ -55,7 +52,6 @@ package struct ComposeExport: Sendable {
             if spec.health?.separate != nil { losses.append("`\(spec.name)`: separate liveness and startup probes") }
             if spec.discovery != nil { losses.append("`\(spec.name)`: headless names and forwarded ports") }
             if spec.options?.ordinals != nil { losses.append("`\(spec.name)`: numbered host names") }
-            for name in spec.options?.expand ?? [] { losses.append("`\(spec.name)`: the expansion of $(\(name))") }
             if let role = spec.identity { losses.append("`\(spec.name)`: API access with the role \(role.rawValue)") }
             if spec.placement?.tolerations.isEmpty == false { losses.append("`\(spec.name)`: tolerations") }
             var entry = Self.service(spec, names).merging(OptionExport.entries(of: spec, services: names.services)) {
@@ -67,7 +63,7 @@ package struct ComposeExport: Sendable {
             let mine = routes.filter { route in
                 route.spec.service.map { $0 == spec.name } ?? (services.count == 1 || spec.name == app)
             }
-            var own = ReleaseMapping.entries(of: spec)
+            var own = ReleaseMapping.entries(of: spec).merging(SecretVariableMapping.entries(of: spec, files)) { $1 }
             if spec.options?.dockerSocket?.access == .write { own[DockerSocketMapping.key] = "write" }
             if let database = deployed.first(where: { $0.name == spec.name }).flatMap(DatabaseMapping.entry) {
                 own["database"] = database

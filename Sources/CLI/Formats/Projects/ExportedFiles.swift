@@ -18,7 +18,7 @@ struct ExportedFiles: Sendable {
         for kind in FileKind.allCases {
             var all: Set<String> = []
             for service in services {
-                for file in service[kind] where file.target != nil { all.insert(file.name) }
+                for file in service[kind] { all.insert(file.name) }
             }
             for name in all.sorted() {
                 // Compose has no config that says nothing.

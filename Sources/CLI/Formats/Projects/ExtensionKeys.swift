@@ -4,7 +4,7 @@
 enum ExtensionKeys {
     static let service: [String] = [
         ["routes"],
-        [DockerSocketMapping.key],
+        [DockerSocketMapping.key, SecretVariableMapping.variablesKey, SecretVariableMapping.expandKey],
         AutomationMapping.keys,
         ReleaseMapping.keys,
         ["database"],

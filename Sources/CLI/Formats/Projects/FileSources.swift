@@ -5,6 +5,9 @@ package import Model
 
 /// Secrets and configs a project declares, by their names in it.
 struct FileSources: Sendable {
+    /// `x-hivemind: {once: true}` of a secret: a deploy creates it if it is missing, and never changes it.
+    static let onceKey: String = "once"
+
     private let app: String
     /// What `x-hivemind` of the file calls them here.
     private var given: [FileKind: [String: String]] = [:]
@@ -45,6 +48,10 @@ struct FileSources: Sendable {
                 executables.insert(FileKey(kind, name))
             }
             return
+        case .variable(_, nil) where own != nil:
+            // The file names a stored secret, which keeps its value.
+            names[kind, default: [:]][source.name] = name
+            return
         case .external:
             names[kind, default: [:]][source.name] = source.realName
             return
@@ -65,8 +72,10 @@ struct FileSources: Sendable {
         names[kind, default: [:]][source.name] = name
         // An exported file says what a config said then, for a cluster that lacks it.
         let isShared = kind == .config && own.map { !$0.hasPrefix("\(app).") } ?? false
+        let once: Value? = source[RouteMapping.key]?[Self.onceKey]
+        let isOnce: Bool = once?.bool ?? (once?.text == "true")
         files.append(
-            ProjectPlan.GivenFile(kind: kind, name: name, content: SecretBytes(content), isShared: isShared))
+            ProjectPlan.GivenFile(kind: kind, name: name, content: SecretBytes(content), isShared: isShared || isOnce))
     }
 
     func name(_ kind: FileKind, _ source: String) -> String? { names[kind]?[source] }

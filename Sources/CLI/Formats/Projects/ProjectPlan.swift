@@ -178,6 +178,7 @@ package struct ProjectPlan: Sendable {
             let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
             spec.labels[Self.filesLabel] = deployed?.labels[Self.filesLabel]
         }
+        let variables: [KeyFinding] = SecretVariableMapping.apply(service, to: &spec, mapping.sources)
         let release = ReleaseMapping(service)
         release.apply(to: &spec)
         let database: [KeyFinding] = DatabaseMapping.apply(service, to: &spec, app: app, mapping.mounts)
@@ -188,7 +189,7 @@ package struct ProjectPlan: Sendable {
         }
         services.append(spec)
         pull[spec.name] = service.pull
-        let found = mapping.findings + docker.findings + database + release.findings
+        let found = mapping.findings + docker.findings + variables + database + release.findings
         findings += found
         if !found.contains(where: { $0.verdict == .refused }) {
             // What no key is to blame for alone: a name, a path, two things in one place.

@@ -11,7 +11,7 @@ struct ServiceMapping: Sendable {
     private let project: String
     private let names: [String: String]
     private let containers: [String: String]
-    private let sources: FileSources
+    let sources: FileSources
     private let borrowed: BorrowedMounts
     private(set) var mounts: MountMapping
     private(set) var findings: [KeyFinding] = []

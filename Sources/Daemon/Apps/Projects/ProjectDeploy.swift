@@ -33,6 +33,8 @@ package struct ProjectDeploy: Sendable {
     private static let logBytesMax: Int = 32 << 20
 
     package var options: Deployer.Options = Deployer.Options()
+    /// If false, a plan reports an image that cannot be looked up, instead of failing.
+    package var isStrict: Bool = true
     /// The memory that a step of a build must get.
     package var buildMemoryBytes: Int64?
     /// Rejects a caller that may not build images.
@@ -133,10 +135,12 @@ package struct ProjectDeploy: Sendable {
         func plan(building builds: [ImageBuild]) async throws -> (AppPlanView, [ImageBuild]) {
             if !builds.isEmpty { try permitBuilds() }
             var request: PutAppRequest = Self.request(project, building: builds)
-            request.strict = true
-            return try await (authority ?? Authority.required()).perform {
-                (try await Deployer(backend).plan(request, for: job.app, options), builds)
+            request.strict = isStrict
+            var view: AppPlanView = try await (authority ?? Authority.required()).perform {
+                try await Deployer(backend).plan(request, for: job.app, options)
             }
+            view.privileges = Authorization.privileges(of: request.services)
+            return (view, builds)
         }
         let stored: [ImageSummary] = project.builds.isEmpty ? [] : try await backend.images().items
         let missing: [ImageBuild] = project.builds.filter { build in

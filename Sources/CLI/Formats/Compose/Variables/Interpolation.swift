@@ -110,7 +110,7 @@ struct Interpolation {
     }
 
     /// Place of the brace that closes the first one. A default may hold a brace that nothing closes: then it is the last.
-    private static func closing(_ text: ArraySlice<UInt8>) throws(Failure) -> Int {
+    static func closing(_ text: ArraySlice<UInt8>) throws(Failure) -> Int {
         var depth = 0
         for index in text.indices {
             if text[index] == UInt8(ascii: "{") { depth += 1 }
@@ -121,7 +121,7 @@ struct Interpolation {
         return last
     }
 
-    private static func name(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    static func name(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
         guard let first = text.first, !isDigit(first) else { return text.prefix(0) }
         return text.prefix { isDigit($0) || $0 == UInt8(ascii: "_") || isLetter($0) }
     }

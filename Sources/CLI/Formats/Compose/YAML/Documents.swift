@@ -44,12 +44,15 @@ struct Documents {
     }
 
     /// The documents as values, with variables put in; nil leaves `$` alone.
-    func values(_ interpolation: Interpolation?, _ findings: inout Findings) throws(ComposeError) -> [Value] {
+    func values(_ interpolation: Interpolation?, mergesLists: Bool = false, _ findings: inout Findings)
+        throws(ComposeError) -> [Value]
+    {
         var builder = ValueBuilder(file: file, interpolation: interpolation, findings: findings)
         defer {
             findings = builder.findings
             for use in builder.interpolation?.uses ?? [] { findings.uses.add(use) }
         }
+        builder.mergesLists = mergesLists
         var values: [Value] = []
         // Variables can make the values larger than the text was.
         var total = 0

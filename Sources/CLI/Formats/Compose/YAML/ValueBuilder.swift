@@ -8,6 +8,8 @@ struct ValueBuilder {
     /// Nil: the file has no variables, and scalars are what they look like, whatever their key.
     var interpolation: Interpolation?
     var findings: Findings
+    /// See `TemplateSyntax.read`.
+    var mergesLists: Bool = false
 
     private var trail = Trail()
     /// What has an anchor is built once: uses share it, so a file that multiplies itself costs no memory.
@@ -99,6 +101,8 @@ struct ValueBuilder {
             for (key, value) in other.entries where map[key] == nil { map[key] = value }
         case .list(let list) where list.allSatisfy({ $0.map != nil }):
             for value in list { merge(value, into: &map) }
+        case .list(let list) where mergesLists:
+            for value in list { map["\(TemplateSyntax.mergedPrefix)\(map.count)"] = value }
         default:
             findings.fail(
                 .wrongType, "`<<` requires a map or a list of maps", key: trail, at: value.place,

@@ -40,10 +40,10 @@ package enum Authorization {
         case (.admission, .write): Need(role: .admin, reach: .cluster)
         case (.resource, .read): Need(role: .viewer, reach: .namespace)
         case (.resource, .write): Need(role: .operator, reach: .namespace)
-        case (.definition, .read): Need(role: .viewer, reach: .everyone)
+        case (.definition, .read), (.template, .read): Need(role: .viewer, reach: .everyone)
         case (.definition, .write): Need(role: .admin, reach: .cluster)
         case (.profile, _): Need(role: .admin, reach: .cluster)
-        case (.disk, .write), (.node, .write): Need(role: .operator, reach: .cluster)
+        case (.disk, .write), (.node, .write), (.template, .write): Need(role: .operator, reach: .cluster)
         case (.operation, .write), (.event, .write), (.why, .write), (.timeline, .write),
             (.status, .write), (.cluster, .write), (.network, .write), (.identity, .write), (.query, .write),
             (.metrics, .write), (.quota, .write), (.membership, _), (.security, _), (.snapshot, _), (.token, _),
@@ -185,7 +185,7 @@ extension Authorization.Kind {
     var plural: String {
         switch self {
         case .app, .service, .task, .operation, .volume, .config, .secret, .event, .image, .login, .node, .network,
-            .snapshot, .token, .job, .cron, .alert, .route, .quota:
+            .snapshot, .token, .job, .cron, .alert, .route, .quota, .template:
             rawValue + "s"
         case .query: "queries"
         case .disk: "node disks"

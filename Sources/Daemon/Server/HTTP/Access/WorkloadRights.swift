@@ -75,7 +75,7 @@ extension Authorization {
             try require(.secret, of: caller, to: "deploy `\(service.name)`, which has secrets")
         }
         for service in services.flatMap(\.containers) {
-            let access = nodeAccess(of: service)
+            let access = nodeAccess(of: service).first
             if let own = caller.namespace, let action = access ?? reservation(of: service) {
                 throw Problem(
                     .forbidden, "\(caller) is limited to namespace `\(own)` and may not \(action)",
@@ -87,28 +87,40 @@ extension Authorization {
 
     /// Whether any container of the service can reach its node.
     package static func reachesNode(_ service: ServiceSpec) -> Bool {
-        service.containers.contains { nodeAccess(of: $0) != nil }
+        service.containers.contains { !nodeAccess(of: $0).isEmpty }
     }
 
-    /// The first way in which a container reaches its node, as words that complete "may not".
-    private static func nodeAccess(of service: ServiceSpec) -> String? {
+    /// What the services of a plan may do outside their containers, one sentence for each way.
+    package static func privileges(of services: [ServiceSpec]) -> [String] {
+        services.flatMap { (service: ServiceSpec) -> [String] in
+            var ways: [String] = service.containers.flatMap(nodeAccess)
+            if let socket = service.options?.dockerSocket {
+                let verb: String = socket.access == .write ? "change" : "see"
+                ways.append("\(verb) the containers of its namespace through the Docker socket \(socket.target)")
+            }
+            if let role = service.identity { ways.append("use the API as \(role.phrase)") }
+            return ways.map { "service `\(service.name)` may \($0)" }
+        }
+    }
+
+    /// The ways in which a container reaches its node, as words that complete "may not".
+    private static func nodeAccess(of service: ServiceSpec) -> [String] {
+        var ways: [String] = []
         for mount in service.mounts {
-            if let export = mount.export { return "mount NFS \(Validation.shown(export.source))" }
-            if case .bind(let path) = mount.source { return "mount the host path \(Validation.shown(path))" }
+            if let export = mount.export { ways.append("mount NFS \(Validation.shown(export.source))") }
+            if case .bind(let path) = mount.source { ways.append("mount the host path \(Validation.shown(path))") }
         }
-        let options = service.options
-        if options?.network == .host { return "use the host network" }
-        if let lifted = options?.unconfined?.first { return "run with \(lifted.option)" }
-        if options?.hostProcesses == true { return "use the host PID namespace" }
-        if let shared = options?.hostNamespaces?.first { return "use the host's \(shared.rawValue) namespace" }
-        if let rule = options?.deviceCgroupRules?.first { return "allow the devices \(Validation.shown(rule))" }
-        if options?.evadesOOMKiller == true { return "protect a container from the OOM killer" }
-        if options?.privileged == true { return "run a privileged container" }
-        if options?.hasPrivilegedHook == true { return "run a privileged hook" }
-        if let device = options?.devices?.first?.source {
-            return "use the device \(Validation.shown(device))"
-        }
-        return service.capabilitiesAdd.first.map { "add the capability \($0)" }
+        let options: ContainerOptions = service.options ?? ContainerOptions()
+        if options.network == .host { ways.append("use the host network") }
+        for lifted in options.unconfined ?? [] { ways.append("run with \(lifted.option)") }
+        if options.hostProcesses == true { ways.append("use the host PID namespace") }
+        for shared in options.hostNamespaces ?? [] { ways.append("use the host's \(shared.rawValue) namespace") }
+        for rule in options.deviceCgroupRules ?? [] { ways.append("allow the devices \(Validation.shown(rule))") }
+        if options.evadesOOMKiller { ways.append("protect a container from the OOM killer") }
+        if options.privileged == true { ways.append("run a privileged container") }
+        if options.hasPrivilegedHook { ways.append("run a privileged hook") }
+        for device in options.devices ?? [] { ways.append("use the device \(Validation.shown(device.source))") }
+        return ways + service.capabilitiesAdd.map { "add the capability \($0)" }
     }
 
     private static func reservation(of service: ServiceSpec) -> String? {

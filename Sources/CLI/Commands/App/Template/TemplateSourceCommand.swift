@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import CommandSupport
+internal import Compose
+internal import Console
+internal import FeatureAPI
+internal import Model
+internal import Projects
+
+struct TemplateSourceCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "source", abstract: "Manage the catalogues from which templates come.",
+        subcommands: [
+            TemplateSourceAdd.self, TemplateSourceList.self, TemplateSourceUpdate.self, TemplateSourceDelete.self,
+        ])
+
+    static let timeout: Duration = .seconds(900)
+
+    /// Has the files of a folder or a file of this machine.
+    static func request(forLocal path: String) throws -> TemplateSourceRequest {
+        var request: TemplateSourceRequest = TemplateSourceRequest(location: path)
+        do {
+            switch LocalFiles.real.kind(path) {
+            case .missing:
+                throw CLIError(.notFound, "`\(path)` does not exist", hint: "use a folder, a git URL or an HTTP URL")
+            case .directory: request.files = try TemplateReader.files(in: path)
+            case .file:
+                request.files = [
+                    PathText.name(of: path): String(decoding: try LocalFiles.real.read(path), as: UTF8.self)
+                ]
+            }
+        } catch let problem as Problem {
+            throw CLIError.usage(problem.detail, hint: problem.hint)
+        }
+        return request
+    }
+
+    static func show(_ answer: Answer<TemplateSourceView>, _ output: Output) throws {
+        let view: TemplateSourceView = answer.value
+        for line in view.skipped { output.note("warning: skipped \(line.printable)") }
+        try output.show(json: answer.body, names: [view.name]) { _ in
+            "source `\(view.name)` has \(plural(view.templates, "template"))\n"
+        }
+    }
+}
+
+struct TemplateSourceAdd: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add", abstract: "Add or replace a source of templates.",
+        discussion: """
+            The location has Compose files named NAME.yaml in Coolify's format, or a JSON
+            catalogue of Coolify or Portainer. The cluster keeps a copy of the templates,
+            and reads the location again only for `template source update`.
+
+            Examples:
+              hivemind template source add coolify https://github.com/coollabsio/coolify.git
+              hivemind template source add team ./templates
+            """, aliases: ["set"])
+
+    @Argument(help: "Name of the source.")
+    var name: String
+    @Argument(help: "A git URL, an HTTP URL, or a folder or file of this machine.", completion: .file())
+    var location: String
+    @Option(help: ArgumentHelp("Branch of the repository (default: its default branch).", valueName: "name"))
+    var branch: String?
+    @Option(help: ArgumentHelp("Folder or file with the templates in the repository.", valueName: "path"))
+    var path: String?
+    @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
+    var credentials: String?
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let local: String = PathText.clean(output.terminal.absolutePath(location))
+        let isURL: Bool = LocalFiles.real.kind(local) == .missing && location.prefix { $0 != "/" }.contains(":")
+        // A bare repository has no files to send. The node reads it, as for `app source set`.
+        let isBare: Bool =
+            LocalFiles.real.kind("\(local)/HEAD") == .file && LocalFiles.real.kind("\(local)/objects") == .directory
+        var body: TemplateSourceRequest =
+            try isURL || isBare
+            ? TemplateSourceRequest(location: isURL ? location : local) : TemplateSourceCommand.request(forLocal: local)
+        (body.branch, body.path, body.credentials) = (branch, path, credentials)
+        let answer: Answer<TemplateSourceView> = try await global.client(namespace: scope.namespace).call(
+            TemplateAPI.putSource, name, body: body, timeout: TemplateSourceCommand.timeout)
+        try TemplateSourceCommand.show(answer, output)
+        output.next("template ls")
+    }
+}
+
+struct TemplateSourceList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List the sources of templates.",
+        discussion: "Example:\n  hivemind template source ls", aliases: ["list"])
+
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var read: ReadOption
+
+    func run() async throws {
+        let output: Output = try global.result()
+        let answer: Answer<ItemList<TemplateSourceView>> = try await global.client().call(
+            TemplateAPI.sources, query: read.query)
+        let items: [TemplateSourceView] = answer.value.items
+        let rows: [[Cell]] = items.map { item in
+            [
+                Cell(item.name), Cell(item.kind.rawValue), Cell(item.templates),
+                Cell(item.commit.map { String($0.prefix(12)) }), Cell(item.location.printable),
+            ]
+        }
+        try output.show(json: answer.body, names: items.map(\.name)) {
+            Table(["NAME", "KIND", "TEMPLATES", "COMMIT", "LOCATION"], rows).rendered($0)
+        }
+        output.next(items.isEmpty ? "template source add NAME LOCATION" : "template ls", afterReading: true)
+    }
+}
+
+struct TemplateSourceUpdate: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "update", abstract: "Read a source of templates again.",
+        discussion: """
+            Deployed apps do not change until you deploy them again. A folder is read on
+            this machine, at the path from which it was added.
+
+            Example:
+              hivemind template source update coolify
+            """)
+
+    @Argument(help: "Name of the source.")
+    var name: String
+    @OptionGroup(title: "Common") var global: GlobalOptions
+
+    func run() async throws {
+        let (output, client): (Output, Client) = (try global.result(), global.client())
+        let source: TemplateSourceView = try await client.call(TemplateAPI.source, name).value
+        let answer: Answer<TemplateSourceView>
+        if source.kind == .folder {
+            output.note("reading \(source.location.printable)")
+            answer = try await client.call(
+                TemplateAPI.putSource, name, body: try TemplateSourceCommand.request(forLocal: source.location),
+                timeout: TemplateSourceCommand.timeout)
+        } else {
+            answer = try await client.call(TemplateAPI.updateSource, name, timeout: TemplateSourceCommand.timeout)
+        }
+        try TemplateSourceCommand.show(answer, output)
+        output.next("template ls --source \(name)")
+    }
+}
+
+struct TemplateSourceDelete: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Delete a source and its templates.",
+        discussion: "Apps from its templates keep running.\n\nExample:\n  hivemind template source rm coolify",
+        aliases: ["rm"])
+
+    @Argument(help: "Name of the source.")
+    var name: String
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
+    var yes: Bool = false
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
+
+    func run() async throws {
+        let output: Output = try global.result()
+        // The cluster has only a copy, so a script needs no --yes.
+        if output.terminal.canAsk { try output.terminal.confirm("delete template source `\(name)`", yes: yes) }
+        let reply: APIReply = try await global.client().send(TemplateAPI.deleteSource, name)
+        try output.show(json: reply.body, names: [name]) { _ in "template source `\(name)` deleted\n" }
+        output.next("template source ls")
+    }
+}

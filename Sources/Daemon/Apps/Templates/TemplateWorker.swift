@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
+package import FeatureAPI
+package import FoundationEssentials
+internal import Model
+
+/// Parses templates in child processes (docs/decisions/0040-one-runner.md).
+package enum TemplateWorker {
+    private static let runner: Runner = Runner(of: "templates", slots: 4, perShare: 2, patience: .seconds(60))
+    /// The directory may hold a git checkout.
+    private static let limits: RunLimits = RunLimits(
+        time: .seconds(90), memoryBytes: 512 << 20, diskBytes: 3 << 30, outputBytes: 8 << 20)
+
+    /// Call first in `main`. In a child process, it answers the request and exits. The daemon's modules cannot read
+    /// YAML, so the program supplies `answer`.
+    package static func serveIfChild(_ answer: @escaping @Sendable (TemplateJob) throws -> Data) {
+        function(answer).serveIfCalled()
+    }
+
+    static func run<Answer: Decodable & Sendable>(_ job: TemplateJob, in directory: String = "", for share: String)
+        async throws -> Answer
+    {
+        let child: ChildFunction<TemplateJob> = function { _ in
+            throw Problem(.internal, "this program cannot read templates")
+        }
+        let answer: Data = Data(try await child.call(job, in: directory, on: runner, for: share))
+        return try await Thread.value { Result { try JSON.decodeExact(Answer.self, from: answer) } }.get()
+    }
+
+    private static func function(_ body: @escaping @Sendable (TemplateJob) throws -> Data) -> ChildFunction<TemplateJob>
+    {
+        ChildFunction(
+            name: "template", subject: "reading the templates", hint: "use fewer or smaller templates", limits: limits,
+            body: body)
+    }
+}
