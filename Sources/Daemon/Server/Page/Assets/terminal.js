@@ -20,7 +20,7 @@ export class Terminal {
     await loadLibraries('xterm.js', 'xterm.css', 'xterm-fit.js', 'xterm-canvas.js');
     if (this.isDropped) return;
     const xterm = this.xterm = new window.Terminal({
-      theme: COLOURS, fontFamily: getComputedStyle(document.documentElement).getPropertyValue('--mono'), fontSize: 13, scrollback: 5000,
+      theme: COLOURS, fontFamily: getComputedStyle(document.documentElement).getPropertyValue('--mono'), fontSize: 14, lineHeight: 1.15, scrollback: 5000,
       screenReaderMode: true, macOptionIsMeta: true,
       // The output of a container must not open pages.
       linkHandler: { activate() {} },
@@ -34,6 +34,10 @@ export class Terminal {
     xterm.attachCustomKeyEventHandler(event => this.takes(event));
     // The page's shortcuts must not see these keys.
     this.node.onkeydown = event => event.stopPropagation();
+    // In screen reader mode, xterm.js drops text that comes without a key: from dictation or an emoji picker.
+    let isKeyDown = false;
+    for (const type of ['keydown', 'keyup', 'blur']) xterm.textarea.addEventListener(type, () => { isKeyDown = type === 'keydown'; }, true);
+    xterm.textarea.addEventListener('input', ({ inputType, data }) => { if (inputType === 'insertText' && data && !isKeyDown) send(new TextEncoder().encode(data)); });
     xterm.onData(text => send(new TextEncoder().encode(text)));
     xterm.onBinary(text => send(Uint8Array.from(text, byte => byte.charCodeAt(0))));
     fit.fit();

@@ -1,0 +1,127 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Two users who edit the same object get a conflict, also at the same moment through different nodes."""
+
+import http.server
+import json
+import re
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+from nodes import Cluster, NodeTest, eventually
+
+JOB = {"service": {"name": "", "image": "work:1"}}
+
+
+class Receiver(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(204)
+        self.end_headers()
+
+    def log_message(self, *_):
+        pass
+
+
+def samples(receiver, folder):
+    """For each endpoint a name for its path, and a function that returns a different body for each number."""
+    issuer = {"issuer": receiver, "audience": "a", "allow_http": True}
+    return {
+        "PUT /v1/admission-policies/{name}": ("p", lambda n: {"max_gpus": n}),
+        "PUT /v1/apps/{name}/autoscale": ("web", lambda n: {"min": 1, "max": n, "cpu_percent": 50}),
+        "PUT /v1/apps/{name}/autosize": ("sized", lambda n: {"max_memory_bytes": n << 30}),
+        "PUT /v1/apps/{name}/source": ("git", lambda n: {"git": f"{receiver}/r.git", "env": f"A={n}"}),
+        "PUT /v1/certificate-authority": ("", lambda n: {"directory": f"https://127.0.0.1:1/{n}"}),
+        "PATCH /v1/cluster": ("", lambda n: {"down_after": f"{60 + n}s"}),
+        "PUT /v1/crons/{name}": ("night", lambda n: {"schedule": f"{n} 3 1 1 *", "spec": JOB}),
+        "PUT /v1/egress-policies/{name}": ("out", lambda n: {"from": "a", "to": [f"b{n}"]}),
+        "PUT /v1/external-services/{name}": ("pay", lambda n: {"external": f"192.0.2.1:{n}"}),
+        "PUT /v1/hub/settings": ("", lambda n: {"endpoint": receiver, "sync_interval": f"{n}h"}),
+        "PUT /v1/image-scanner": ("", lambda n: {"image": "trivy:local", "database": "/db", "timeout": f"{n}s"}),
+        "PUT /v1/log-targets/{name}": ("loki", lambda n: {"url": f"loki+{receiver}", "headers": [f"A: {n}"]}),
+        "PUT /v1/network-policies/{name}": ("guard", lambda n: {"to": "a", "from": [f"b{n}"]}),
+        "PATCH /v1/nodes/{id}": ("node2", lambda n: {"labels": {"rack": f"r{n}"}}),
+        "PUT /v1/notify/{name}": ("team", lambda n: {"kind": "webhook", "url": f"{receiver}/{n}"}),
+        "PUT /v1/oidc/trust-rules/{name}": ("ci", lambda n: issuer | {"subject": f"repo:acme/r{n}"}),
+        "PUT /v1/quotas/{name}": ("team", lambda n: {"tasks": n}),
+        "PUT /v1/route-fronts": ("", lambda n: {"trusted_ips": [f"10.0.0.{n}/32"]}),
+        "PUT /v1/routes/{name}": ("a.example", lambda n: {"app": "web", "port": n, "https": "off"}),
+        "PUT /v1/secrets/{name}": ("key", lambda n: {"data": f"value {n}"}),
+        "PUT /v1/volumes/{name}/backups": ("data", lambda n: {"schedule": "@yearly", "directory": folder, "keep": n}),
+        "PUT /v1/volumes/{name}/standby": ("data", lambda n: {"every_seconds": 600 + n}),
+    }
+
+
+class Conflicts(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(Cluster(3, "--min-healthy", "0s", real=True, runtime="simulated"))
+        host = cls.nodes.network.gateway
+        server = cls.enterClassContext(http.server.ThreadingHTTPServer((host, 0), Receiver))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        cls.addClassCleanup(server.shutdown)
+        cls.one = cls.nodes[0]
+        cls.one.cli("deploy", "web", "--image", "web:1")
+        cls.one.cli("deploy", "sized", "--image", "web:1", "--memory", "256m")
+        cls.one.cli("deploy", "store", "--image", "web:1", "--volume", "data:/data")
+        (cls.one.directory / "backups").mkdir()
+        cls.samples = samples(f"http://{host}:{server.server_port}", str(cls.one.directory / "backups"))
+        cls.paths = cls.one.api("GET", "/v1/openapi.json")["paths"]
+
+    def tag(self, pattern, path, node=None):
+        """The tag from the object's GET. Its item in the list, if there is one, must have the same."""
+        node, tags, query = node or self.one, set(), "?consistency=linearizable&etags=true"
+        if "get" in self.paths[pattern]:
+            reply = node.run("curl", "-sfi", "--unix-socket", node.socket, f"http://localhost{path}{query}").stdout
+            tags.add(re.search(r"(?im)^etag: (\S+)", reply)[1])
+        if pattern.endswith("}"):
+            parent, name = path.rsplit("/", 1)
+            items = node.api("GET", parent + query)["items"]
+            tags.add(next(i["etag"] for i in items if name == i.get("name", i.get("domain", i.get("namespace")))))
+        self.assertEqual(len(tags), 1, path)
+        return tags.pop()
+
+    def test_one_of_three_concurrent_edits_succeeds(self):
+        for endpoint, (name, body) in self.samples.items():
+            with self.subTest(endpoint):
+                method, pattern = endpoint.split()
+                path = re.sub(r"\{\w+\}", name, pattern)
+
+                def race(first, condition, method=method, path=path, body=body):
+                    with ThreadPoolExecutor(3) as pool:
+                        replies = list(
+                            pool.map(lambda n: self.nodes[n].http(method, path, body(first + n), condition), range(3))
+                        )
+                    statuses = sorted(status for status, _ in replies)
+                    self.assertTrue(statuses[0] < 300 and statuses[1:] == [412, 412], json.dumps(replies))
+
+                # These exist from the start.
+                if method == "PUT" and pattern != "/v1/route-fronts":
+                    race(2, {"If-None-Match": "*"})
+                tag = self.tag(pattern, path)
+                self.assertEqual(self.tag(pattern, path, self.nodes[2]), tag)
+                race(5, {"If-Match": tag})
+                self.assertEqual(self.one.http(method, path, body(8), {"If-Match": tag})[0], 412)
+
+                tag = self.tag(pattern, path)
+                self.nodes[1].api(method, path, body(9))
+                self.assertEqual(self.one.http(method, path, body(10), {"If-Match": tag})[0], 412)
+                if "delete" in self.paths[pattern] and method == "PUT":
+                    self.assertEqual(self.one.http("DELETE", path, None, {"If-Match": tag})[0], 412)
+                    self.one.api("DELETE", path, None, {"If-Match": self.tag(pattern, path)})
+
+    def test_no_endpoint_ignores_a_condition(self):
+        for pattern, operations in self.paths.items():
+            for method in operations.keys() & {"put", "patch"}:
+                path = re.sub(r"\{\w+\}", "absent", pattern)
+                status, problem = self.one.http(method.upper(), path, {}, {"If-Match": '"1"'})
+                self.assertIn(status, (400, 404, 412, 422), f"{method} {pattern}: {problem}")
+
+    def test_a_change_of_status_is_no_conflict(self):
+        pattern, path = "/v1/crons/{name}", "/v1/crons/status"
+        self.one.api("PUT", path, {"schedule": "0 3 1 1 *", "spec": JOB})
+        tag, node_tag = self.tag(pattern, path), self.tag("/v1/nodes/{id}", "/v1/nodes/node3")
+        self.one.api("POST", f"{path}/trigger")
+        eventually(lambda: self.one.api("GET", path).get("last_job"), "the run")
+        self.one.cli("deploy", "everywhere", "--image", "web:1", "--replicas", "3")
+        self.one.api("PUT", path, {"schedule": "0 4 1 1 *", "spec": JOB}, {"If-Match": tag})
+        self.one.api("PATCH", "/v1/nodes/node3", {"labels": {"a": "b"}}, {"If-Match": node_tag})
