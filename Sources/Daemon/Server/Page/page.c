@@ -3,6 +3,9 @@
 #pragma clang diagnostic ignored "-Wc23-extensions"
 #include "PageFiles.h"
 
+static const unsigned char file_action_js[] = {
+#embed "Assets/action.js"
+};
 static const unsigned char file_alerts_js[] = {
 #embed "Assets/alerts.js"
 };
@@ -18,9 +21,6 @@ static const unsigned char file_app_js[] = {
 static const unsigned char file_apps_js[] = {
 #embed "Assets/apps.js"
 };
-static const unsigned char file_sizing_js[] = {
-#embed "Assets/sizing.js"
-};
 static const unsigned char file_autoscale_js[] = {
 #embed "Assets/autoscale.js"
 };
@@ -35,6 +35,9 @@ static const unsigned char file_checkup_js[] = {
 };
 static const unsigned char file_clusters_js[] = {
 #embed "Assets/clusters.js"
+};
+static const unsigned char file_command_js[] = {
+#embed "Assets/command.js"
 };
 static const unsigned char file_compliance_js[] = {
 #embed "Assets/compliance.js"
@@ -54,6 +57,9 @@ static const unsigned char file_dom_js[] = {
 static const unsigned char file_early_js[] = {
 #embed "Assets/early.js"
 };
+static const unsigned char file_editor_js[] = {
+#embed "Assets/editor.js"
+};
 static const unsigned char file_exposure_js[] = {
 #embed "Assets/exposure.js"
 };
@@ -62,6 +68,9 @@ static const unsigned char file_files_js[] = {
 };
 static const unsigned char file_find_js[] = {
 #embed "Assets/find.js"
+};
+static const unsigned char file_form_js[] = {
+#embed "Assets/form.js"
 };
 static const unsigned char file_helm_js[] = {
 #embed "Assets/helm.js"
@@ -72,11 +81,17 @@ static const unsigned char file_hub_js[] = {
 static const unsigned char file_icons_svg[] = {
 #embed "Assets/icons.svg"
 };
+static const unsigned char file_images_js[] = {
+#embed "Assets/images.js"
+};
 static const unsigned char file_index_html[] = {
 #embed "Assets/index.html"
 };
 static const unsigned char file_jobs_js[] = {
 #embed "Assets/jobs.js"
+};
+static const unsigned char file_libraries_js[] = {
+#embed "Assets/libraries.js"
 };
 static const unsigned char file_library_js[] = {
 #embed "Assets/library.js"
@@ -102,6 +117,9 @@ static const unsigned char file_parts_js[] = {
 static const unsigned char file_places_js[] = {
 #embed "Assets/places.js"
 };
+static const unsigned char file_plan_js[] = {
+#embed "Assets/plan.js"
+};
 static const unsigned char file_policies_js[] = {
 #embed "Assets/policies.js"
 };
@@ -111,23 +129,26 @@ static const unsigned char file_profile_js[] = {
 static const unsigned char file_quotas_js[] = {
 #embed "Assets/quotas.js"
 };
-static const unsigned char file_risks_js[] = {
-#embed "Assets/risks.js"
-};
-static const unsigned char file_resources_js[] = {
-#embed "Assets/resources.js"
-};
 static const unsigned char file_registries_js[] = {
 #embed "Assets/registries.js"
 };
 static const unsigned char file_replica_js[] = {
 #embed "Assets/replica.js"
 };
+static const unsigned char file_resources_js[] = {
+#embed "Assets/resources.js"
+};
+static const unsigned char file_risks_js[] = {
+#embed "Assets/risks.js"
+};
 static const unsigned char file_routes_js[] = {
 #embed "Assets/routes.js"
 };
 static const unsigned char file_scans_js[] = {
 #embed "Assets/scans.js"
+};
+static const unsigned char file_schema_js[] = {
+#embed "Assets/schema.js"
 };
 static const unsigned char file_secrets_js[] = {
 #embed "Assets/secrets.js"
@@ -143,6 +164,9 @@ static const unsigned char file_shell_js[] = {
 };
 static const unsigned char file_signon_js[] = {
 #embed "Assets/signon.js"
+};
+static const unsigned char file_sizing_js[] = {
+#embed "Assets/sizing.js"
 };
 static const unsigned char file_spec_js[] = {
 #embed "Assets/spec.js"
@@ -165,6 +189,9 @@ static const unsigned char file_terminal_js[] = {
 static const unsigned char file_theme_js[] = {
 #embed "Assets/theme.js"
 };
+static const unsigned char file_views_js[] = {
+#embed "Assets/views.js"
+};
 static const unsigned char file_weights_js[] = {
 #embed "Assets/weights.js"
 };
@@ -174,31 +201,36 @@ static const unsigned char file_words_js[] = {
 
 #define FILE_OF(name, bytes) {name, bytes, sizeof(bytes)}
 static const struct page_file files[] = {
+    FILE_OF("action.js", file_action_js),
     FILE_OF("alerts.js", file_alerts_js),
     FILE_OF("api.js", file_api_js),
     FILE_OF("app.css", file_app_css),
     FILE_OF("app.js", file_app_js),
     FILE_OF("apps.js", file_apps_js),
     FILE_OF("autoscale.js", file_autoscale_js),
-    FILE_OF("sizing.js", file_sizing_js),
     FILE_OF("backups.js", file_backups_js),
     FILE_OF("chart.js", file_chart_js),
     FILE_OF("checkup.js", file_checkup_js),
     FILE_OF("clusters.js", file_clusters_js),
+    FILE_OF("command.js", file_command_js),
     FILE_OF("compliance.js", file_compliance_js),
     FILE_OF("compose.js", file_compose_js),
     FILE_OF("definition.js", file_definition_js),
     FILE_OF("discovery.js", file_discovery_js),
     FILE_OF("dom.js", file_dom_js),
     FILE_OF("early.js", file_early_js),
+    FILE_OF("editor.js", file_editor_js),
     FILE_OF("exposure.js", file_exposure_js),
     FILE_OF("files.js", file_files_js),
     FILE_OF("find.js", file_find_js),
+    FILE_OF("form.js", file_form_js),
     FILE_OF("helm.js", file_helm_js),
     FILE_OF("hub.js", file_hub_js),
     FILE_OF("icons.svg", file_icons_svg),
+    FILE_OF("images.js", file_images_js),
     FILE_OF("index.html", file_index_html),
     FILE_OF("jobs.js", file_jobs_js),
+    FILE_OF("libraries.js", file_libraries_js),
     FILE_OF("library.js", file_library_js),
     FILE_OF("logs.js", file_logs_js),
     FILE_OF("main.js", file_main_js),
@@ -207,20 +239,23 @@ static const struct page_file files[] = {
     FILE_OF("overview.js", file_overview_js),
     FILE_OF("parts.js", file_parts_js),
     FILE_OF("places.js", file_places_js),
+    FILE_OF("plan.js", file_plan_js),
     FILE_OF("policies.js", file_policies_js),
     FILE_OF("profile.js", file_profile_js),
     FILE_OF("quotas.js", file_quotas_js),
-    FILE_OF("resources.js", file_resources_js),
-    FILE_OF("risks.js", file_risks_js),
     FILE_OF("registries.js", file_registries_js),
     FILE_OF("replica.js", file_replica_js),
+    FILE_OF("resources.js", file_resources_js),
+    FILE_OF("risks.js", file_risks_js),
     FILE_OF("routes.js", file_routes_js),
     FILE_OF("scans.js", file_scans_js),
+    FILE_OF("schema.js", file_schema_js),
     FILE_OF("secrets.js", file_secrets_js),
     FILE_OF("security.js", file_security_js),
     FILE_OF("settings.js", file_settings_js),
     FILE_OF("shell.js", file_shell_js),
     FILE_OF("signon.js", file_signon_js),
+    FILE_OF("sizing.js", file_sizing_js),
     FILE_OF("spec.js", file_spec_js),
     FILE_OF("state.js", file_state_js),
     FILE_OF("table.js", file_table_js),
@@ -228,6 +263,7 @@ static const struct page_file files[] = {
     FILE_OF("targets.js", file_targets_js),
     FILE_OF("terminal.js", file_terminal_js),
     FILE_OF("theme.js", file_theme_js),
+    FILE_OF("views.js", file_views_js),
     FILE_OF("weights.js", file_weights_js),
     FILE_OF("words.js", file_words_js),
 };
