@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Sources of templates, the permissions of a template, and its secrets in real containers."""
+
+import base64
+import json
+
+from app_templates import WIKI, TemplateTest
+from git_servers import Repository
+from nodes import Node, eventually
+
+STACK = """\
+services:
+  web:
+    image: web:1
+    environment: [ADMIN_PASSWORD, "MODE=${MODE:-dev}"]
+    volumes: [./site.conf:/etc/site.conf]
+"""
+
+
+class Sources(TemplateTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node("--min-healthy", "0s", tls=True))
+
+    def names(self, source):
+        return [item["name"] for item in self.one.json("template", "ls", "--source", source)["items"]]
+
+    def as_token(self, *flags):
+        token = self.one.json("auth", "token", "create", *flags)["token"]
+        return {"Authorization": f"Bearer {token}"}
+
+    def test_a_repository_is_read_and_updated_with_its_credentials(self):
+        repo = self.keep(Repository())
+        commit = repo.push({"templates/compose/wiki.yaml": WIKI, "docker-compose.yml": STACK})
+        url = repo.serve_http(login="ana:s3cret")
+        self.assertIn("credentials", self.one.cli("template", "source", "add", "git", url, code=1).stderr)
+        self.one.cli("secret", "set", "login", stdin="ana:s3cret")
+        self.assertEqual(self.add("git", url, "--credentials", "login")["commit"], commit)
+        repo.push({"templates/compose/blog.yaml": WIKI, "templates/compose/old.yaml": "# ignore: true\n" + WIKI})
+        self.assertEqual(self.names("git"), ["wiki"])
+        self.one.cli("template", "source", "update", "git")
+        self.assertEqual(self.names("git"), ["blog", "wiki"])
+
+        repo.push({f"templates/compose/{name}.yaml": "services: [" for name in ("wiki", "blog", "old")})
+        self.assertIn("no templates", self.one.cli("template", "source", "update", "git", code=2).stderr)
+        self.assertEqual(self.names("git"), ["blog", "wiki"])
+        self.one.cli("template", "source", "rm", "git")
+        rows = self.one.json("query", "SELECT name FROM feature_records WHERE kind LIKE 'template%'")["rows"]
+        self.assertEqual(rows, [])
+
+    def test_json_catalogues_are_downloaded_and_a_stack_comes_from_its_repository(self):
+        repo = self.keep(Repository())
+        repo.push({"stacks/site/compose.yml": STACK, "stacks/site/site.conf": "listen $PORT\n"})
+        stack = {"type": 3, "title": "My Site", "env": [{"name": "ADMIN_PASSWORD"}]}
+        stack["repository"] = {"url": repo.url, "stackfile": "stacks/site/compose.yml"}
+        outside = stack | {"title": "outside", "repository": {"url": repo.url, "stackfile": "../../../../etc/passwd"}}
+        container = {"type": 1, "title": "Cache", "image": "cache:1", "volumes": [{"container": "/data"}]}
+        (repo.directory / "p.json").write_text(json.dumps({"version": "3", "templates": [stack, outside, container]}))
+        wiki = {"compose": base64.b64encode(WIKI.encode()).decode(), "port": "8080"}
+        (repo.directory / "coolify").write_text(json.dumps({"wiki": wiki}))
+        root = repo.serve_http(static=True).removesuffix("shop.git")
+        self.assertEqual(self.add("p", f"{root}p.json?token=hidden")["location"], f"{root}p.json")
+        self.assertEqual((self.add("c", f"{root}coolify")["kind"], self.names("c")), ("url", ["wiki"]))
+        self.assertIn("404", self.one.cli("template", "source", "add", "x", f"{root}none.json", code=1).stderr)
+
+        self.one.cli("template", "deploy", "p/cache", "--name", "cache")
+        self.one.cli("template", "deploy", "my-site", "--name", "site", "-e", "MODE=live")
+        web = self.specs("site")["web"]
+        self.assertEqual((web["environment"], list(self.secrets("site"))), ({"MODE": "live"}, ["site_ADMIN_PASSWORD"]))
+        self.assertEqual(self.one.api("GET", f"/v1/configs/{web['configs'][0]['name']}")["data"], "listen $PORT\n")
+        refused = self.one.cli("template", "deploy", "outside", "--name", "outside", code=2)
+        self.assertIn("outside the repository", refused.stderr)
+
+    def test_a_template_gets_only_the_permissions_of_its_user(self):
+        mounts = "[/srv:/host, /var/run/docker.sock:/var/run/docker.sock]"
+        host = f"services: {{web: {{image: web, privileged: true, volumes: {mounts}}}}}"
+        self.add("team", self.folder("rights", {"host.yaml": host, "wiki.yaml": WIKI}))
+        plan = self.one.cli("template", "deploy", "host", "--name", "host", "--dry-run").stdout
+        for words in ("host path `/srv`", "privileged container", "Docker socket"):
+            self.assertIn(words, plan)
+
+        tenant = self.as_token("--role", "operator", "--namespace", "shop")
+        no_secrets = self.as_token("--role", "operator", "--without", "secret")
+        viewer = self.as_token("--role", "viewer")
+        deploy, source = "/v1/apps/mine/template?namespace=shop", "/v1/template-sources/other"
+        cases = [
+            (tenant, "POST", deploy, {"template": "host"}, 403),
+            (tenant, "POST", f"{deploy}&dry_run=true", {"template": "host"}, 403),
+            (no_secrets, "POST", deploy, {"template": "wiki"}, 403),
+            (viewer, "POST", deploy, {"template": "wiki"}, 403),
+            (tenant, "PUT", source, {"location": "x", "files": {"wiki.yaml": WIKI}}, 403),
+            (no_secrets, "PUT", source, {"location": "http://127.0.0.1:1/templates.json"}, 403),
+            (no_secrets, "PUT", source, {"location": str(self.one.directory)}, 403),
+            (tenant, "GET", "/v1/templates", None, 200),
+            (tenant, "POST", deploy, {"template": "wiki"}, 202),
+        ]
+        for token, method, path, body, status in cases:
+            with self.subTest(method=method, path=path, body=body):
+                self.assertEqual(self.one.http(method, path, body, token)[0], status)
+
+    def test_another_app_is_replaced_only_on_request_and_secrets_outlast_an_app(self):
+        self.add("team", self.folder("again", {"wiki.yaml": WIKI}))
+        self.add("copy", self.one.directory / "again")
+        self.one.cli("deploy", "taken", "--image", "web:1")
+        self.assertIn("team/wiki", self.one.cli("template", "deploy", "wiki", "--name", "taken", code=None).stderr)
+        deploy = ["template", "deploy", "team/wiki", "--name"]
+        self.assertIn("--replace", self.one.cli(*deploy, "taken", code=None).stderr)
+        self.one.cli(*deploy, "taken", "--replace")
+        secrets = self.secrets("taken")
+        self.one.cli("rm", "taken", "--yes")
+        self.one.cli(*deploy, "taken")
+        self.assertEqual(self.secrets("taken"), secrets)
+        self.one.cli("app", "rename", "taken", "moved")
+        self.one.cli(*deploy, "moved")
+        self.assertEqual((self.secrets("taken"), self.secrets("moved")), (secrets, {}))
+
+
+class Containers(TemplateTest):
+    def test_containers_get_the_generated_values_that_no_reply_shows(self):
+        cluster = self.real_cluster(1, "--min-healthy", "0s")
+        self.one, image = cluster[0], cluster.import_image()
+        check = '    healthcheck: {test: [CMD-SHELL, "test $SERVICE_PASSWORD_DB = $$PASSWORD"], interval: 1s}\n'
+        self.add("team", self.folder("team", {"wiki.yaml": WIKI + check}))
+        deploy = ["template", "deploy", "wiki", "--name", "notes", "-e", f"IMAGE={image}"]
+
+        def shell(service, script):
+            return self.one.cli("exec", f"notes/{service}", "--", "sh", "-c", script).stdout.strip()
+
+        self.one.cli(*deploy)
+        password = shell("db", "echo $PASSWORD")
+        self.assertRegex(password, r"^\w{32}$")
+        self.assertRegex(shell("web", "echo $DATABASE_URL"), rf"^postgres://\w{{16}}:{password}@db/wiki$")
+        self.assertEqual(shell("web", "cat /etc/wiki.conf"), "home $HOME")
+        shown = [self.one.cli(*deploy, "--dry-run", "-o", "json").stdout, self.one.cli("app", "export", "notes").stdout]
+        shown += [str(self.one.api("GET", f"/v1/apps/notes{part}")) for part in ("", "/releases", "/project")]
+        self.assertNotIn(password, "".join(shown) + self.one.log)
+
+        self.one.cli(*deploy, "-e", "TITLE=New")
+        eventually(lambda: shell("web", "echo $TITLE") == "New", "the new release")
+        self.assertIn(password, shell("web", "echo $DATABASE_URL"))
