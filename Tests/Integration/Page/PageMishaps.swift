@@ -31,15 +31,15 @@ extension BlackBox.Page.Ways {
     /// Two people change the same app: neither applying nor undoing takes away what the other one did.
     func meet() async throws {
         try await go("apps/default/chat/settings")
-        try await shows("settings", "")
-        _ = try await browser.run("document.querySelector('[data-test=settings] details').open = true")
-        try await browser.fill("memory", "64")
+        try await browser.click("advanced")
+        try await browser.fill("memory", "64Mi")
         try await browser.click("review")
         try await shows("apply", "")
         let image: String = try await daemon.ask("/v1/apps/chat")["image"].string ?? ""
         try await put(image, limits: #""cpu_millis": 500"#)
         try await browser.click("apply")
-        try await shows("settings", "Another user changed this app")
+        try await browser.click("merge")
+        try await holds("cpu", "0.5")
         try await browser.click("review")
         try await browser.click("apply")
         try await shows("sentence", "")

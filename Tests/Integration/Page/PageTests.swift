@@ -219,7 +219,8 @@ extension BlackBox {
             let places = [
                 "", "alerts", "checkup", "logs", "apps", "apps/default/web", "apps/default/web/logs",
                 "apps/default/web/timeline",
-                "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "new/compose", "jobs",
+                "apps/default/web/releases", "apps/default/web/shell", "apps/default/web/settings", "new/compose",
+                "jobs",
                 "schedules", "volumes", "volumes/default/data", "secrets", "secrets/default/door", "configs", "images",
                 "models", "weights", "library", "registries", "network", "routes", "nodes", "security",
                 "security/certificates", "settings/hub", "settings/gpus",
@@ -253,7 +254,7 @@ extension BlackBox {
             try await holds("the list has it back", "document.activeElement.matches('.rows')")
             try await browser.press("k", code: 75, control: true)
             try await holds("there is a field", "document.activeElement.matches('[data-test=find-field]')")
-            try await browser.type("deploy an app")
+            try await browser.type("new secret")
             try await browser.press("Enter", code: 13)
             try await holds("a window takes the focus", "document.activeElement.matches('dialog [data-test=name]')")
             try await browser.press("Escape", code: 27)

@@ -66,7 +66,7 @@ extension BlackBox.Page {
             try await go("apps/default/web/settings")
             try await browser.fill("image", image)
             try await browser.click("review")
-            try await shows("changes", "crash")
+            try await shows("plan", "crash")
             try await browser.click("apply")
             try await shows("sentence", "")
             try await shows("drawer", "keeps crashing")

@@ -168,7 +168,7 @@ class ModelViews(NodeTest):
 
         page.press("deploy-weights")
         self.assertIn("runtime: llama.cpp", page.value("definition"))
-        page.press("validate")
+        page.press("confirm")
         page.shows("report", "fits on node1")
         page.inspect("deploy")
         self.assertEqual(self.first.http("GET", "/v1/apps/tiny")[0], 404, "validation changes nothing")

@@ -225,7 +225,7 @@ class Simulated(NodeTest):
         page.on("sizing", "e.scrollIntoView()")
         page.inspect("sizing")
         page.press("begin-autosize")
-        page.fill("max_memory_bytes", "512")
+        page.fill("max_memory_bytes", "512Mi")
         page.inspect("autosize-form")
         page.press("css dialog button[type=submit]")
         page.shows("sizing", "Sized automatically: Memory up to 512 MiB")

@@ -127,7 +127,7 @@ async function request(form, isDryRun, options = {}) {
   const [method] = endpoint.split(' '), target = await operation(endpoint);
   const condition = form.etag ? { 'If-Match': form.etag } : valueOf(description.creates, subject) || form.isAbsent ? { 'If-None-Match': '*' } : {};
   const answer = await send(method, pathOf(form, endpoint, options.path), {
-    query: { ...isMain ? queryOf(form, target) : 'namespace' in target.query && { namespace: values.namespace ?? subject?.namespace }, ...options.query, ...isDryRun && { dry_run: true } },
+    query: { ...isMain ? queryOf(form, target) : 'namespace' in target.query && { namespace: values.namespace ?? subject?.namespace }, ...isDryRun && { dry_run: true }, ...options.query },
     body: 'body' in options || !isMain ? options.body : await bodyOf(form),
     headers: { ...method === 'POST' && !isDryRun && once(), ...isMain && { ...target.isConditional && condition, ...description.headers?.(values, subject, current) }, ...options.headers } });
   if (options.stream) return answer;

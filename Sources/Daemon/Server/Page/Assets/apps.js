@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of apps, and what one may do with each.
-import { ask, at, get, once } from './api.js';
+import { action, flags, inNamespace } from './action.js';
+import { at, get } from './api.js';
 import { h } from './dom.js';
-import { askDelete, askFirst, askName, attempt, button, empty, field, input, open, overtaken, tell } from './parts.js';
-import { editor, formOf, specWith } from './spec.js';
-import { all, forget, isRead, keep, keyOf, known, may } from './state.js';
+import { button, empty, facts, note, overtaken, why } from './parts.js';
+import { planView } from './plan.js';
+import { all, can, forget, isRead, keep, keyOf } from './state.js';
 import { table } from './table.js';
-import { answering, appState, expected, hostText, imagesOf, needsLook, plural, prose, readyText, shortImage, state, when } from './words.js';
+import { buttons } from './views.js';
+import { answering, appState, expected, hostText, imagesOf, needsLook, plural, readyText, shortImage, state, when } from './words.js';
 
 export const appLink = (app, ...rest) => `#/apps/${[app.namespace ?? 'default', app.name, ...rest].map(encodeURIComponent).join('/')}`;
 
@@ -34,74 +36,123 @@ function imageCell(app) {
   return h('span', { title: images.join('\n') }, shortImage(app.image), images.length > 1 && ` (+${images.length - 1} more)`);
 }
 
-const act = (app, verb, done, body) => attempt(`${verb}/${keyOf(app)}`, async () => {
-  const answer = await ask('POST', at('apps', app, verb), { query: { namespace: app.namespace }, headers: once(), body });
-  if (answer?.name) keep('app', answer);
-}, done);
+const isAlive = app => app.status !== 'deleting';
 
-export const restart = app => act(app, 'restart', `Restarting \`${app.name}\`, one replica at a time.`);
-export const start = app => act(app, 'start', `Starting \`${app.name}\`.`);
-export const scale = (app, service, replicas) => {
-  const before = app.services.find(other => other.name === service), text = `Scaling \`${service}\` to ${plural(replicas, 'replica')}.`;
-  // One that slept does so again by itself.
-  const canUndo = before && !(before.reason && !before.replicas.desired);
-  const undo = () => attempt(`undo/${keyOf(app)}`, async () => {
-    const now = await get(at('apps', app), { namespace: app.namespace });
-    if (now.services.find(other => other.name === service)?.replicas.desired !== replicas) throw overtaken(service);
-    await scale(now, service, before.replicas.desired);
-  });
-  return act(app, 'scale', canUndo ? { text, action: 'Undo', run: undo } : text, { service, replicas });
+/** Keeps the reply, so that the page does not wait for the event. */
+const kept = message => (app, values, subject) => {
+  keep('app', app);
+  return message(subject, values, app);
 };
-export const rollback = (app, release) => askFirst({
-  title: `Roll back to ${release ? `release ${release}` : 'the previous release'}?`, action: release ? `Roll back to ${release}` : 'Roll back', text: `\`${app.name}\` will use the image, environment variables and ports of ${release ? `release ${release}` : 'the previous release'}.`,
-  run: async () => {
-    keep('app', await ask('POST', at('apps', app, 'rollback'), { query: { namespace: app.namespace }, headers: once(), body: release ? { to: release } : {} }));
-    tell(`Rolling back \`${app.name}\` to ${release ? `release ${release}` : 'the previous release'}.`);
-  } });
-export const stop = app => askFirst({
-  title: `Stop ${app.name}?`, action: 'Stop', kind: 'danger', text: `${app.asleep ? 'Requests will no longer wake the app' : `${plural(app.replicas.running, 'replica')} will be stopped`}, and clients will get no response until you start the app again. Its data is kept.`,
-  run: async () => {
-    keep('app', await ask('POST', at('apps', app, 'stop'), { query: { namespace: app.namespace }, headers: once() }));
-    tell({ text: `Stopping \`${app.name}\`.`, action: 'Start again', run: () => start(app) });
-  } });
-export const rename = app => askName({ title: `Rename ${app.name}`, action: 'Rename', name: app.name, text: 'The app keeps running. Its old name also resolves until its next release is rolled out.', run: async name => {
-  const renamed = await ask('POST', at('apps', app, 'rename'), { query: { namespace: app.namespace }, body: { name } });
-  forget('app', keyOf(app));
-  keep('app', renamed);
-  location.hash = appLink(renamed);
-} });
-export const remove = app => askDelete({
-  what: 'app', name: app.name, text: 'This deletes the app\'s replicas, releases and logs. Its volumes are kept.',
-  run: async () => {
-    await ask('DELETE', at('apps', app), { query: { namespace: app.namespace } });
-    location.hash = '#/apps';
-    tell(`Deleting \`${app.name}\`.`);
-  } });
 
-export function deploy() {
-  open({
-    title: 'Deploy an app', action: 'Deploy', wide: true, test: 'deploy-form',
-    form: { name: '', namespace: known.me?.namespace ?? 'default', ...formOf() },
-    body: form => [
-      h('div.fields', field('Name', input(form, 'name', { placeholder: 'web', autofocus: true, 'data-test': 'name' }), 'Letters `a-z`, digits and `-`.'),
-        !known.me?.namespace && field('Namespace', input(form, 'namespace'))),
-      editor(form, { isNew: true }),
-    ],
-    submit: async form => {
-      const name = form.name.trim(), namespace = form.namespace.trim() || 'default';
-      if (!name) throw new Error('Enter a name for the app.');
-      const spec = specWith({ name, image: '' }, form);
-      try {
-        keep('app', await ask('PUT', at('apps', name), { query: { namespace }, headers: { 'If-None-Match': '*' }, body: { services: [spec] } }));
-      } catch (error) {
-        if (error.status !== 412) throw error;
-        throw Object.assign(new Error(`App \`${name}\` already exists.`), { hint: 'Choose another name, or edit the existing app\'s settings.' });
-      }
-      tell(`Deploying \`${name}\`.`);
-      location.hash = appLink({ name, namespace });
-    },
-  });
+/** With a `service` in the subject, these three apply to that service alone. */
+const targetOf = app => app.service ?? app.name;
+const isStopped = app => app.stopped || app.services.find(service => service.name === app.service)?.stopped;
+const lifecycle = verb => ({
+  test: verb, endpoint: `POST /v1/apps/{name}/${verb}`, query: (_, app) => ({ service: app.service }),
+  command: (_, app) => ['app', verb, app.name, flags({ service: app.service }), inNamespace(app)],
+});
+
+export const start = action({ ...lifecycle('start'), label: 'Start', icon: 'play', kind: 'primary', when: app => isAlive(app) && isStopped(app),
+  done: kept(app => `Starting \`${targetOf(app)}\`.`) });
+
+export const restart = action({ ...lifecycle('restart'), label: 'Restart', icon: 'restart', when: app => isAlive(app) && !isStopped(app),
+  done: kept(app => `Restarting \`${targetOf(app)}\`, one replica at a time.`) });
+
+export const stop = action({ ...lifecycle('stop'), label: 'Stop', title: app => `Stop ${targetOf(app)}?`, icon: 'stop', when: app => isAlive(app) && !isStopped(app),
+  loses(app) {
+    const { replicas } = app.services?.find(service => service.name === app.service) ?? app;
+    return `${app.asleep ? 'Requests will no longer wake it' : `${plural(replicas.running, 'replica')} will be stopped`}, and clients get no response until you start it again. Its data is kept.`;
+  },
+  done: kept(app => ({ text: `Stopping \`${targetOf(app)}\`.`, action: 'Start again', run: () => start.run(app) })) });
+
+/** Its preset has the `service` and the `replicas`. An undo also has the number that it expects to find. */
+export const scale = action({
+  label: 'Scale', test: 'scale', kind: 'primary', endpoint: 'POST /v1/apps/{name}/scale', when: app => isAlive(app) && !app.stopped,
+  async run({ service, expected: wanted }, app, request) {
+    const now = wanted !== undefined && await get(at('apps', app), { namespace: app.namespace });
+    if (now && now.services.find(other => other.name === service)?.replicas.desired !== wanted) throw overtaken(service);
+    return request();
+  },
+  done: kept((app, { service, replicas }, after) => {
+    const before = app.services.find(other => other.name === service), text = `Scaling \`${service}\` to ${plural(replicas, 'replica')}.`;
+    // A service that was scaled to zero while idle returns to zero automatically.
+    if (before.reason && !before.replicas.desired) return text;
+    return { text, action: 'Undo', run: () => scale.run(after, { service, replicas: before.replicas.desired, expected: replicas }) };
+  }),
+  command: ({ service, replicas }, app) => ['app', 'scale', app.name, replicas, flags({ service: service !== app.name && service }), inNamespace(app)],
+  example: { values: { service: 'db', replicas: 2 } },
+});
+
+/** Its preset may have the release to go back `to`. */
+export const rollback = action({
+  label: 'Roll back', title: app => `Roll back ${app.name}?`, submit: 'Roll back', icon: 'undo', test: 'rollback', wide: true, endpoint: 'POST /v1/apps/{name}/rollback', when: isAlive,
+  // The previous release may be another one by the time the user confirms.
+  run: ({ to }, _, request) => request({ body: { to: request.plan?.release ?? to } }),
+  preview: ({ release, losses, spec_changes: changes, warnings }) => [
+    h('p', `The app returns to release ${release}, with the exact images that it had. The number of replicas and the data in volumes do not change.`),
+    planView({ losses, changes, warnings, services: [] })],
+  done: kept(app => `Rolling back \`${app.name}\`.`),
+  command: ({ to }, app) => ['app', 'rollback', app.name, flags({ to }), inNamespace(app)],
+});
+
+const rolloutStep = (step, words, message, more) => action({
+  label: step[0].toUpperCase() + step.slice(1), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
+  command: (_, app) => [words, step, app.name, inNamespace(app)], ...more });
+
+const rolloutSteps = [
+  rolloutStep('promote', 'app', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
+  rolloutStep('resume', 'rollout', 'Rollout resumed.', { icon: 'play', kind: 'primary', when: app => app.rollout.rest === 'paused' }),
+  rolloutStep('pause', 'rollout', 'Rollout paused.', { icon: 'pause', when: app => !app.rollout.rest }),
+  rolloutStep('abort', 'app', 'Rolling back to the previous release.', { icon: 'undo', title: 'Abort the rollout?', when: app => app.rollout.release > 1,
+    loses: 'The replicas of the new release are stopped, and the app returns to the settings of the previous release.' }),
+];
+
+/** How far a release is, and what a person can do about it. */
+export function progress(app) {
+  const { rollout } = app;
+  if (!rollout) return null;
+  if (rollout.kept_until && new Date(rollout.kept_until) > Date.now()) {
+    return note('busy', h('p', `Release ${rollout.release} receives all traffic. The previous release's replicas are kept for an instant rollback and stop `, when(rollout.kept_until), '.'),
+      h('div.tools', rollback.button(app, { 'data-test': 'give-back' })));
+  }
+  if (rollout.state !== 'running') return null;
+  return h('section', { 'aria-label': 'Release', 'data-test': 'rollout' }, h('div.progress', { role: 'progressbar', 'aria-valuemax': rollout.total, 'aria-valuenow': rollout.updated, 'aria-label': 'Release' },
+    h('i', { style: { width: `${rollout.total ? rollout.updated / rollout.total * 100 : 0}%` } }), h('span', `Release ${rollout.release}: ${rollout.updated} of ${plural(rollout.total, 'replica')} updated`)),
+  rollout.rest === 'canary' && h('p', 'The canary is healthy. Promote it to update the other replicas.'), rollout.rest === 'paused' && h('p', 'The rollout is paused.'), why(rollout.waits_for, 'busy'),
+  h('div.tools', buttons(rolloutSteps, app)));
 }
+
+export const rename = action({
+  label: 'Rename', title: app => `Rename ${app.name}`, submit: 'Rename', kind: 'quiet', test: 'rename', endpoint: 'POST /v1/apps/{name}/rename', when: isAlive,
+  text: 'The app keeps running. Its old name also resolves until its next release is rolled out.',
+  fields: { name: { label: 'New name', test: 'new-name' } }, values: app => ({ name: app.name }), path: (_, app) => ({ name: app.name }),
+  done(renamed, _, app) {
+    forget('app', keyOf(app));
+    keep('app', renamed);
+    location.hash = appLink(renamed);
+  },
+  command: (values, app) => ['app', 'rename', app.name, values.name, inNamespace(app)],
+});
+
+const partNames = { route: 'Routes', cron: 'Schedules', secret: 'Secrets', config: 'Configs', service: 'Services' };
+
+/** The objects that go with an app. Kinds without a name here are part of the app for a user. */
+const deletedParts = ({ changes }) => facts(Object.entries(partNames).map(([kind, label]) => {
+  const names = changes.filter(item => item.kind === kind && item.change === 'deleted').map(item => item.name);
+  return names.length > 0 && [`${label} to delete`, names.join(', ')];
+}));
+
+export const remove = action({
+  label: 'Delete', title: app => `Delete app ${app.name}?`, submit: 'Delete', icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/apps/{name}', when: isAlive, confirm: app => app.name,
+  loses: 'The app\'s replicas, releases and logs are deleted, and its backup schedules end. Its volumes are kept.', preview: deletedParts,
+  done(_, __, app) {
+    location.hash = '#/apps';
+    return `Deleting \`${app.name}\`.`;
+  },
+  command: (_, app) => ['app', 'delete', app.name, inNamespace(app)],
+});
+
+const newApp = test => can('PUT /v1/apps/{name}') && button('New app', { icon: 'plus', kind: 'primary', 'data-test': test, onclick: () => { location.hash = '#/new'; } });
 
 export function appList() {
   return table({
@@ -116,7 +167,7 @@ export function appList() {
       { id: 'ports', name: 'Ports', width: 'minmax(80px, 1fr)', by: app => app.ports[0]?.host_port ?? 0, cell: app => portLinks(app) },
       { id: 'changed', name: 'Updated', width: '110px', by: app => app.updated_at, cell: app => when(app.updated_at) },
     ],
-    tools: [button('Helm releases', { 'data-test': 'helm', onclick: () => { location.hash = '#/helm'; } }), may('operator') && button('Compose file', { 'data-test': 'compose', onclick: () => { location.hash = '#/compose'; } }), may('operator') && button('Deploy', { icon: 'plus', kind: 'primary', 'data-test': 'deploy', onclick: deploy })],
-    none: empty('No apps yet.', h('p.dim', prose('Deploy a Compose file with `hivemind up` or '), h('a', { href: '#/compose' }, 'paste it here'), '. Or deploy an image:'), may('operator') && button('Deploy an app', { kind: 'primary', icon: 'plus', onclick: deploy })),
+    tools: [button('Helm releases', { 'data-test': 'helm', onclick: () => { location.hash = '#/helm'; } }), newApp('deploy')],
+    none: empty('No apps yet.', h('p.dim', 'Deploy a git repository, a Compose file, an image or a template.'), newApp()),
   });
 }

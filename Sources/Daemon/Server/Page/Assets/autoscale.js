@@ -1,58 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 // Services whose replicas follow what they use.
-import { ask, at, get } from './api.js';
+import { action, flags, inNamespace, millisecondsText } from './action.js';
+import { at, get } from './api.js';
 import { h } from './dom.js';
-import { askFirst, button, choice, field, input, open, refused, tell } from './parts.js';
-import { may, need, renew } from './state.js';
-import { plural, span } from './words.js';
+import { refused } from './parts.js';
+import { join, ownHints } from './spec.js';
+import { need } from './state.js';
+import { buttons } from './views.js';
+import { plural, prose, span } from './words.js';
 
 const key = app => `autoscale/${app.namespace}/${app.name}`;
+const lineOf = words => (words?.length === 3 && words[1] === '-c' ? words[2] : join(words) || undefined);
+const ruleOf = (subject, current) => current?.items.find(rule => rule.service === subject.service);
 
-/** @param min of what is right: empty is none. */
-function whole(text, what, min, max) {
-  const number = Number(text.trim());
-  if (text.trim() === '') return undefined;
-  if (!Number.isInteger(number) || number < min || number > max) throw new Error(`${what} must be a number from ${min} to ${max}, not \`${text}\`.`);
-  return number;
-}
-
-const change = (app, services, rule) => open({
-  title: rule ? `Autoscaling of ${rule.service}` : `Enable autoscaling for ${app.name}`, action: rule ? 'Save' : 'Enable', test: 'autoscale-form',
-  form: { service: rule?.service ?? services[0], min: String(rule?.min ?? 1), idle: String((rule?.idle_milliseconds ?? 600_000) / 60_000), max: String(rule?.max ?? 5), cpu: String(rule ? rule.cpu_percent ?? '' : 70), memory: String(rule?.memory_percent ?? ''), requests: String(rule?.requests_per_second ?? '') },
-  body: form => [
-    !rule && services.length > 1 && field('Service', choice(form, 'service', services.map(name => [name, name]))),
-    h('div.fields', field('Minimum replicas', input(form, 'min', { inputmode: 'numeric', autofocus: true, 'data-test': 'min' })), field('Maximum replicas', input(form, 'max', { inputmode: 'numeric', 'data-test': 'max' })),
-      form.min.trim() === '0' && field('Idle timeout (minutes)', input(form, 'idle', { inputmode: 'decimal', 'data-test': 'idle' }))),
-    form.min.trim() === '0' && h('p.dim', 'The app scales to zero when its domains receive no request for this long. The next request wakes it and waits until it is ready.'),
-    h('div.fields', field('Target CPU (%)', input(form, 'cpu', { inputmode: 'numeric', placeholder: 'not set', 'data-test': 'cpu' })), field('Target memory (%)', input(form, 'memory', { inputmode: 'numeric', placeholder: 'not set' })), field('Target requests per second', input(form, 'requests', { inputmode: 'numeric', placeholder: 'not set' }))),
-    h('p.dim', 'Targets are per replica: a percentage of its CPU or memory allowance, or the requests that it receives through domains. Replicas are added above the target and removed below it.'),
-  ],
-  submit: async form => {
-    const min = whole(form.min, 'Minimum replicas', 0, 1000), max = whole(form.max, 'Maximum replicas', 1, 1000), cpu = whole(form.cpu, 'CPU', 1, 1000), memory = whole(form.memory, 'Memory', 1, 1000), requests = whole(form.requests, 'Requests', 1, 1_000_000);
-    if (min === undefined || !max || max < min) throw new Error('Enter a minimum and a maximum number of replicas. The maximum must not be less than the minimum.');
-    if (!cpu && !memory && !requests && !rule?.command) throw new Error('Enter at least one target: CPU, memory or requests per second.');
-    const idle = Math.round(Number(form.idle) * 60_000);
-    if (min === 0 && !(idle >= 60_000 && idle <= 604_800_000)) throw new Error(`The idle timeout must be from 1 to 10080 minutes, not \`${form.idle}\`.`);
-    await ask('PUT', at('apps', app, 'autoscale'), { query: { namespace: app.namespace }, body: { service: form.service, min, max, cpu_percent: cpu, memory_percent: memory, requests_per_second: requests, command: rule?.command, per_replica: rule?.per_replica, command_service: rule?.command_service, idle_milliseconds: min === 0 ? idle : undefined } });
-    renew(key(app));
-    tell(`\`${form.service}\` now autoscales between ${min} and ${plural(max, 'replica')}.`);
+/** The subject is an app with a `service`, or with the `free` services that have no rule. */
+const ruleForm = {
+  endpoint: 'PUT /v1/apps/{name}/autoscale', formTest: 'autoscale-form', edits: true, renew: 'autoscale/', when: app => !app.stopped,
+  text: 'Targets are per replica: a percentage of its CPU or memory allowance, or the requests that it receives through domains. Replicas are added above the target and removed below it.',
+  fields: app => ownHints({
+    service: app.free?.length > 1 && { label: 'Service', options: app.free, required: true },
+    min: { label: 'Minimum replicas', min: 0 }, max: { label: 'Maximum replicas', min: 1 },
+    idle_milliseconds: { label: 'Idle timeout', placeholder: '10m', short: false, when: values => values.min === 0,
+      hint: 'The app scales to zero when its domains receive no request for this long. The next request wakes it.' },
+    cpu_percent: { label: 'Target CPU (%)', placeholder: 'not set', test: 'cpu' }, memory_percent: { label: 'Target memory (%)', placeholder: 'not set' },
+    requests_per_second: { label: 'Target requests per second', placeholder: 'not set' },
+    line: { label: 'Command that prints the amount of work', mono: true, advanced: true, errorOf: 'command', hint: 'For example, the length of a queue. It runs every 10 seconds.' },
+    per_replica: { label: 'Work per replica', advanced: true, required: true, when: values => values.line },
+    command_service: { label: 'Service that runs the command', advanced: true, placeholder: 'This service', options: (app.services ?? []).map(service => service.name), when: values => values.line },
+  }),
+  values(app, current) {
+    const rule = ruleOf(app, current) ?? { service: app.service ?? app.free?.[0], min: 1, max: 5, cpu_percent: 70 };
+    return { ...rule, line: lineOf(rule.command) };
   },
-});
+  body: ({ line, app, namespace, replicas, reason, ...rule }) => ({ ...rule, command: line === lineOf(rule.command) ? rule.command : line && ['/bin/sh', '-c', line] }),
+  done: rule => `\`${rule.service}\` now autoscales between ${rule.min} and ${plural(rule.max, 'replica')}.`,
+  command: (rule, app) => ['app', 'autoscale', app.name, inNamespace(app), flags({ service: rule.service !== app.name && rule.service, min: rule.min, max: rule.max, cpu: rule.cpu_percent,
+    memory: rule.memory_percent, requests: rule.requests_per_second, idle: millisecondsText(rule.idle_milliseconds), command: rule.line, 'per-replica': rule.per_replica, 'command-in': rule.command_service })],
+  example: { current: { items: [] } },
+};
 
-const end = (app, rule) => askFirst({ title: `Disable autoscaling for ${rule.service}?`, action: 'Disable', text: `The service keeps its ${plural(rule.replicas, 'replica')} until you scale it.`, run: async () => {
-  await ask('DELETE', at('apps', app, 'autoscale'), { query: { namespace: app.namespace, service: rule.service } });
-  renew(key(app));
-} });
+const enable = action({ ...ruleForm, label: 'Enable autoscaling', submit: 'Enable', icon: 'plus', kind: 'quiet', test: 'begin-autoscale', when: app => !app.stopped && app.free.length });
+const edit = action({ ...ruleForm, label: 'Edit', title: app => `Autoscaling of ${app.service}`, kind: 'quiet', test: 'edit-autoscale' });
+
+const disable = action({
+  label: 'Disable', title: app => `Disable autoscaling for ${app.service}?`, kind: 'quiet', test: 'end-autoscale', endpoint: 'DELETE /v1/apps/{name}/autoscale', renew: 'autoscale/',
+  loses: 'The rule is deleted. The service keeps its present replicas until you scale it.', query: (_, app) => ({ service: app.service }),
+  command: (_, app) => ['app', 'autoscale', app.name, '--off', flags({ service: app.service }), inNamespace(app)],
+});
 
 const follows = rule => [rule.cpu_percent && `${rule.cpu_percent} % CPU`, rule.memory_percent && `${rule.memory_percent} % memory`, rule.requests_per_second && `${plural(rule.requests_per_second, 'request')} per second`, rule.command && `${rule.per_replica} as reported by \`${rule.command.at(-1)}\``].filter(Boolean).join(' or ');
 
 /** A part of the app's view. */
 export function autoscaling(app) {
   const found = need(key(app), () => get(at('apps', app, 'autoscale'), { namespace: app.namespace }), { stamp: app.version, every: 15_000 }), rules = found.value?.items ?? [];
-  const free = app.services.filter(service => service.spec.mode !== 'global' && !rules.some(rule => rule.service === service.name)).map(service => service.name), canAct = may('operator') && !app.stopped;
+  const free = app.services.filter(service => service.spec.mode !== 'global' && !rules.some(rule => rule.service === service.name)).map(service => service.name);
   if (!found.value) return refused(found.error);
-  if (!rules.length && !(canAct && free.length)) return null;
-  return h('section', { 'data-test': 'autoscale' }, h('header.split', h('h3', 'Autoscaling'), canAct && free.length > 0 && button('Enable autoscaling', { icon: 'plus', kind: 'quiet', 'data-test': 'begin-autoscale', onclick: () => change(app, free) })),
-    rules.length ? rules.map(rule => h('div.split', { key: rule.service }, h('p', app.services.length > 1 && [h('b', rule.service), ': '], `${rule.min} to ${plural(rule.max, 'replica')}; scales up above ${follows(rule)} per replica`, rule.min === 0 && `; scales to zero after ${span((rule.idle_milliseconds ?? 600_000) / 1000)} without requests`),
-      canAct && h('div.tools', button('Edit', { kind: 'quiet', onclick: () => change(app, [rule.service], rule) }), button('Disable', { kind: 'quiet', 'data-test': 'end-autoscale', onclick: () => end(app, rule) })))) : h('p.dim', 'Autoscaling is disabled.'));
+  const adding = enable.button({ ...app, free });
+  return (rules.length > 0 || adding) && h('section', { key: 'autoscale', 'data-test': 'autoscale' }, h('header.split', h('h3', 'Autoscaling'), adding),
+    rules.length ? rules.map(rule => h('div.split', { key: rule.service }, h('p', app.services.length > 1 && [h('b', rule.service), ': '], prose(`${rule.min} to ${plural(rule.max, 'replica')}; scales up above ${follows(rule)} per replica`), rule.min === 0 && `; scales to zero after ${span((rule.idle_milliseconds ?? 600_000) / 1000)} without requests`),
+      h('div.tools', buttons([edit, disable], { ...app, service: rule.service })))) : h('p.dim', 'Autoscaling is disabled.'));
 }

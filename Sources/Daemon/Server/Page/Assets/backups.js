@@ -3,7 +3,6 @@
 import { ask, at, get } from './api.js';
 import { draw, h } from './dom.js';
 import { askFirst, attempt, button, check, facts, field, input, note, open, refused, small, tell, why } from './parts.js';
-import { keepSecret } from './secrets.js';
 import { follow } from './shell.js';
 import { keep, may, need, one, renew } from './state.js';
 import { bytes, prose, when } from './words.js';
@@ -53,7 +52,7 @@ const isPlace = form => form.directory.trim() && !(isRepository(form) && form.pa
 async function target(volume, form) {
   const directory = form.directory.trim(), credentials = form.credentials.trim();
   if (isRepository(form) && form.password) {
-    await keepSecret(credentials, volume.namespace, form.password);
+    await ask('PUT', at('secrets', credentials), { query: { namespace: volume.namespace }, headers: { 'If-None-Match': '*' }, body: { data: form.password } });
     form.password = '';
   }
   const bucket = credentials && (isBucket(form) ? { credentials, endpoint: form.endpoint.trim() || undefined } : isRepository(form) ? { credentials } : undefined);

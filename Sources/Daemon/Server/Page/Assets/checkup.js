@@ -2,7 +2,7 @@
 // The findings of `hivemind doctor`. A check inspects containers, so it runs only when asked.
 import { overviewTabs, subject } from './alerts.js';
 import { get } from './api.js';
-import { findingCard } from './app.js';
+import { findingCard } from './timeline.js';
 import { h } from './dom.js';
 import { button, empty, refused, waiting } from './parts.js';
 import { need, renew } from './state.js';

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Validates and deploys a model definition, like `hivemind model validate` and `hivemind model apply`.
-import { ask, at, get } from './api.js';
-import { draw, h } from './dom.js';
+import { action, flags, inNamespace } from './action.js';
+import { at, get } from './api.js';
+import { h } from './dom.js';
 import { modelLink } from './models.js';
-import { area, attempt, button, choice, close, field, input, note, open, refused, small, tell } from './parts.js';
-import { keep, keyOf, known, may } from './state.js';
+import { note, open, small } from './parts.js';
+import { namespaceField } from './secrets.js';
+import { can, keep, keyOf } from './state.js';
 import { installed, isReady, readWeights } from './weights.js';
 import { plural, prose, state } from './words.js';
+
+const CHECK = 'POST /v1/models/check', PLAN = 'POST /v1/apps/{name}/plan';
 
 export const isModel = app => app.services.some(service => service.spec.labels?.['hivemind.model']);
 
@@ -22,10 +26,10 @@ function results(items) {
 }
 
 /** Plans the deploy, which checks policies, quotas, the image and the placement. */
-async function placement(name, namespace, body) {
-  if (!may('operator')) return [item('node', 'warn', { message: 'checking the image and the placement requires the operator role' })];
+async function placement(request, name, body) {
+  if (!can(PLAN)) return [item('node', 'warn', { message: 'checking the image and the placement requires the operator role' })];
   try {
-    const plan = await ask('POST', at('apps', name, 'plan'), { query: { namespace }, body });
+    const plan = await request({ endpoint: PLAN, path: { name }, body });
     return [...plan.services.flatMap(({ image, nodes, unplaced, reason }) => {
       const names = nodes.filter(node => node.starts + node.stays > 0).map(node => node.node);
       return [image && item('image', image.reason ? 'fail' : 'pass', image.reason ?? { message: image.name }),
@@ -39,83 +43,75 @@ async function placement(name, namespace, body) {
 }
 
 /** The cluster does not keep the YAML of a served model, so this checks its weights and its service. */
-export const validateServed = (model, app) => attempt(`validate/${keyOf(model)}`, async () => {
-  const copies = (await get('/v1/weights', { namespace: model.namespace })).items.flatMap(weights => weights.volumes).filter(copy => copy.used_by.includes(model.name));
-  const items = [...copies.map(copy => item('weights', copy.phase === 'ready' ? 'pass' : 'fail', copy.reason ?? { message: `volume \`${copy.volume}\` on \`${copy.node}\` is ${copy.phase}` })),
-    ...await placement(model.name, model.namespace, { services: app.services.map(service => service.spec) })];
-  open({ title: `Validation of ${model.name}`, wide: true, test: 'validation', body: () => results(items) });
+export const validateServed = action({
+  label: 'Validate', icon: 'check', test: 'validate-served', endpoint: PLAN, when: app => app.status !== 'deleting',
+  async run(_, app, request) {
+    const copies = (await get('/v1/weights', { namespace: app.namespace })).items.flatMap(weights => weights.volumes).filter(copy => copy.used_by.includes(app.name));
+    const items = [...copies.map(copy => item('weights', copy.phase === 'ready' ? 'pass' : 'fail', copy.reason ?? { message: `volume \`${copy.volume}\` on \`${copy.node}\` is ${copy.phase}` })),
+      ...await placement(request, app.name, { services: app.services.map(service => service.spec) })];
+    open({ title: `Validation of ${app.name}`, wide: true, test: 'validation', body: () => results(items) });
+  },
+  done: () => undefined, noCommand: 'The CLI validates only a definition file, which the cluster does not keep.',
 });
 
-/** Survives a closed dialog, so that Esc does not lose the text. */
-const draft = { text: '', namespace: '', canary: '', source: '', proposal: null, report: null, error: null };
-const namespaceOf = () => known.me?.namespace ?? (draft.namespace.trim() || 'default');
-const inputs = () => JSON.stringify([draft.text, namespaceOf(), draft.canary]);
-const currentReport = () => (draft.report?.inputs === inputs() ? draft.report : null);
-
-async function validate() {
-  const report = { inputs: inputs(), namespace: namespaceOf() }, query = { namespace: report.namespace }, canary = draft.canary || undefined;
-  Object.assign(draft, { report: null, error: null });
-  const { model: name, items, service } = await ask('POST', '/v1/models/check', { query: { ...query, strict: true }, body: { text: draft.text } });
-  if (service) {
-    report.body = { services: [service], canary };
-    report.old = await get(at('apps', name), query).catch(error => { if (error.status !== 404) throw error; });
-    if (report.old && !isModel(report.old)) items.push(item('name', 'fail', { message: `app \`${name}\` exists and is not a model`, hint: 'choose another name' }));
-    else items.push(...await placement(name, report.namespace, report.body));
-  }
-  Object.assign(draft, { report: Object.assign(report, { name, items }) });
-  return report;
+/** The checks of a definition, with the request that would deploy it and the model that it would replace. */
+async function validate(values, weights, request) {
+  const namespace = values.namespace ?? weights?.namespace;
+  const { model: name, items, service } = await request({ endpoint: CHECK, query: { strict: true, dry_run: undefined }, body: { text: values.text } });
+  if (!service) return { items };
+  const old = await get(at('apps', name), { namespace }).catch(error => { if (error.status !== 404) throw error; }), body = { services: [service], canary: old && values.canary };
+  if (old && !isModel(old)) items.push(item('name', 'fail', { message: `app \`${name}\` exists and is not a model`, hint: 'choose another name' }));
+  else items.push(...await placement(request, name, body));
+  return { name, items, old, body };
 }
 
-async function deploy() {
-  const seen = currentReport(), { name, namespace, items, body, old } = await validate();
-  // An existing model is replaced only after the user has seen the note about it.
-  if (!body || having(items, 'fail') || (old && !seen?.old)) return;
-  const app = await ask('PUT', at('apps', name), { query: { namespace }, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' }, body });
-  keep('app', app);
-  Object.assign(draft, { text: '', canary: '', source: '', proposal: null, report: null });
-  close();
-  tell(`Deploying \`${name}\`.`);
-  location.hash = modelLink(app);
-}
+/** The last failed validation of a deploy. It is shown below the definition until that changes. */
+let report = {};
 
-/** Shows an error inside the dialog, which covers the toasts. */
-const inDialog = run => attempt('definition', () => run().catch(error => { draft.error = error; }));
+const definitionForm = { formTest: 'definition-form', wide: true };
+const definitionField = { label: 'Definition (YAML)', widget: 'area', language: 'yaml', rows: 11, upload: true, required: true, test: 'definition', hint: values => (values.reason ? `Proposed because ${values.reason}.` : 'The same format as for `hivemind model apply`.'),
+  placeholder: 'name: chat\nruntime: vllm\nweights: qwen3-0-6b\ncontext: 8192' };
 
-async function propose(weights) {
-  const { proposal } = await readWeights(weights);
-  if (!proposal) throw new Error('This node cannot propose a definition. Upgrade it, or run `hivemind model init`.');
-  // The leading comments give the reason, which the dialog shows, and CLI commands.
-  const text = proposal.definition.replace(/^(#.*\n)+/, '');
-  Object.assign(draft, { text, namespace: weights.namespace, source: keyOf(weights), proposal: { text, reason: proposal.reason }, error: null });
-}
+export const validateDefinition = action({
+  ...definitionForm, label: 'Validate', title: 'Validate a model definition', submit: 'Validate', icon: 'check', test: 'validate-definition', endpoint: CHECK, sometimes: [PLAN],
+  fields: () => ({ namespace: namespaceField(), text: definitionField }), run: validate, result: ({ items }) => results(items),
+  command: values => ['model', 'validate', '--file', 'model.yaml', inNamespace(values)],
+});
 
-function editor() {
-  const sources = (installed().value?.items ?? []).filter(isReady), report = currentReport();
-  const pick = event => {
-    const weights = sources.find(one => keyOf(one) === event.target.value);
-    draft.source = event.target.value;
-    if (weights) inDialog(() => propose(weights)); else draw();
-  };
-  return [h('div.fields', sources.length > 0 && field('Start from weights', choice(draft, 'source', [['', 'none'], ...sources.map(one => [keyOf(one), one.namespace === 'default' ? one.name : keyOf(one)])], { onchange: pick, 'data-test': 'definition-source' })),
-    !known.me.namespace && field('Namespace', input(draft, 'namespace', { placeholder: 'default' })),
-    may('operator') && (draft.canary || draft.report?.old) && field('Canary', choice(draft, 'canary', [['', 'none: update all replicas'], ['1', '1 replica'], ['25%', '25 % of the replicas'], ['50%', '50 % of the replicas']], { 'data-test': 'canary' }))),
-  field('Definition (YAML)', area(draft, 'text', { key: 'text', rows: 11, autofocus: true, placeholder: 'name: chat\nruntime: vllm\nweights: qwen3-0-6b\ncontext: 8192', 'data-test': 'definition',
-    onkeydown: event => { if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) { event.preventDefault(); event.target.form.requestSubmit(); } } }),
-  draft.proposal?.text === draft.text ? `Proposed because ${draft.proposal.reason}.` : 'The same format as for `hivemind model apply`.'),
-  report?.old && isModel(report.old) && note('warn', h('p', { 'data-test': 'replaces' }, prose(`Model \`${report.name}\` already exists. Deploying this definition replaces it.`))),
-  report && results(report.items), refused(draft.error)];
-}
+/** Choosing weights opens the form again, with the definition that the cluster proposes for them. */
+const weightsField = { label: 'Start from weights', test: 'definition-source', short: true, widget(value, _, props) {
+  const sources = (installed().value?.items ?? []).filter(isReady);
+  return h('select', { ...props, placeholder: undefined, value: value ?? '', onchange: event => deployModel.open(sources.find(one => keyOf(one) === event.target.value)) },
+    h('option', { value: '' }, 'None'), sources.map(one => h('option', { value: keyOf(one) }, one.namespace === 'default' ? one.name : keyOf(one))));
+} };
 
-const show = options => {
-  Object.assign(draft, { report: null, error: null });
-  open({ wide: true, stays: true, test: 'definition-form', ready: () => draft.text.trim(), body: editor, ...options });
-};
-
-export const validateDefinition = () => show({ title: 'Validate a model definition', action: 'Validate', submit: async () => { await validate(); } });
-
-/** With `weights`, starts from the definition that the cluster proposes for them. */
-export const deployModel = weights => attempt('propose', async () => {
-  if (weights) await propose(weights);
-  show({ title: 'Deploy a model', action: 'Deploy', submit: deploy,
-    tools: () => button('Validate', { busy: 'definition', 'data-test': 'validate', onclick: () => inDialog(validate) }) });
+/** The subject, if any, is the weights to serve. */
+export const deployModel = action({
+  ...definitionForm, label: 'Deploy', title: 'Deploy a model', submit: 'Deploy', icon: 'plus', kind: 'primary', test: 'deploy-model', endpoint: 'PUT /v1/apps/{name}', also: [CHECK, PLAN],
+  fields: weights => ({ source: weightsField, namespace: namespaceField(weights), text: definitionField,
+    canary: { label: 'Canary, if the model exists', advanced: true, hint: undefined, placeholder: 'None: update all replicas', options: [['1', '1 replica'], ['25%', '25% of the replicas'], ['50%', '50% of the replicas']] } }),
+  async values(weights) {
+    report = {};
+    const proposal = weights?.volumes && (await readWeights(weights)).proposal;
+    // The leading comments give the reason, which the hint shows, and CLI commands.
+    return proposal && { source: keyOf(weights), text: proposal.definition.replace(/^(#.*\n)+/, ''), reason: proposal.reason };
+  },
+  async run(values, weights, request) {
+    if (request.plan) {
+      const { name, old, body } = request.plan;
+      return request({ path: { name }, body, headers: old ? { 'If-Match': `"${old.version}"` } : { 'If-None-Match': '*' } });
+    }
+    const found = await validate(values, weights, request);
+    report = found.body && !having(found.items, 'fail') ? {} : { ...found, text: values.text };
+    if (report.items) throw new Error('Correct the definition. Nothing was deployed.');
+    return found;
+  },
+  preview: ({ name, old, items }) => [old && note('warn', h('p', { 'data-test': 'replaces' }, prose(`Model \`${name}\` already exists. Deploying this definition replaces it.`))), results(items)],
+  view: values => report.items && report.text === values.text && results(report.items),
+  done(app) {
+    keep('app', app);
+    location.hash = modelLink(app);
+    return `Deploying \`${app.name}\`.`;
+  },
+  command: (values, weights) => ['model', 'apply', '--file', 'model.yaml', flags({ canary: values.canary }), inNamespace({ namespace: values.namespace ?? weights?.namespace })],
 });

@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // Ctrl-K: every object and every action, a few letters away.
-import { appLink, deploy, remove, restart, start, stop } from './apps.js';
+import { appLink, remove, restart, start, stop } from './apps.js';
 import { selectCluster } from './clusters.js';
 import { deployModel, validateDefinition } from './definition.js';
 import { draw, h, icon } from './dom.js';
-import { cronLink, jobLink, run, trigger } from './jobs.js';
+import { cronLink, jobLink, newSchedule, runJob, trigger } from './jobs.js';
 import { modelLink, modelState, served } from './models.js';
 import { activate, addNode, drain, nodeLink } from './nodes.js';
 import { focused, giveBack, isOpen } from './parts.js';
-import { images } from './images.js';
+import { imageLink, images } from './images.js';
 import { logIn } from './registries.js';
-import { add as addRoute, nameOf, read as readRoutes, routeLink, routeState } from './routes.js';
+import { addRoute, nameOf, read as readRoutes, routeLink, routeState } from './routes.js';
 import { link, newConfig, newSecret, read } from './secrets.js';
 import { all, may, mayAll } from './state.js';
-import { place } from './table.js';
 import { install, installed, weightsLink } from './weights.js';
 import { appState, dot, jobState, nodeState, shortImage } from './words.js';
 
@@ -31,7 +30,7 @@ const close = choice => {
 };
 
 const views = [['Overview', '#/', 'overview'], ['Alerts', '#/alerts', 'alert'], ['Checkup', '#/checkup', 'alert'], ['Logs of all apps', '#/logs', 'logs'], ['Apps', '#/apps', 'apps'], ['Jobs', '#/jobs', 'jobs'], ['Schedules', '#/schedules', 'jobs'], ['Volumes', '#/volumes', 'volumes'], ['Secrets', '#/secrets', 'security'], ['Configs', '#/configs', 'logs'], ['Custom resources', '#/resources', 'volumes'], ['Images', '#/images', 'images'],
-  ['Models', '#/models', 'models'], ['Weights', '#/weights', 'weights'], ['Library', '#/library', 'library'], ['Registries', '#/registries', 'images'], ['Scans', '#/scans', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Log targets', '#/settings/logs', 'logs'], ['Theme', '#/settings/browser', 'theme'], ['Alert rules', '#/alerts', 'alert'], ['Notification targets', '#/alerts', 'alert'],
+  ['Models', '#/models', 'models'], ['Weights', '#/weights', 'weights'], ['Library', '#/library', 'library'], ['Registries', '#/registries', 'images'], ['Scans', '#/scans', 'images'], ['Network', '#/network', 'network'], ['Routes', '#/routes', 'network'], ['HTTPS, Let\'s Encrypt and proxies', '#/https', 'network'], ['Nodes', '#/nodes', 'nodes'], ['Security', '#/security', 'security'], ['Settings', '#/settings', 'settings'], ['Quotas', '#/settings/quotas', 'settings'], ['Log targets', '#/settings/logs', 'logs'], ['Theme', '#/settings/browser', 'theme'], ['Alert rules', '#/alerts', 'alert'], ['Notification targets', '#/alerts', 'alert'],
   ['Helm releases', '#/helm', 'apps'],
   ['Compose file', '#/compose', 'apps'], ['Certificates', '#/security/certificates', 'security'], ['Audit log', '#/security/audit', 'security'], ['Compliance', '#/security/compliance', 'security'], ['Model hub', '#/settings/hub', 'settings']];
 /** Those of what is in no namespace. */
@@ -63,19 +62,13 @@ function choices(query) {
   const canAct = may('operator'), canActOnAll = mayAll('operator'), isBound = !mayAll('viewer');
   for (const [name, href, sign] of views) if ((!isBound || !wide.includes(href)) && (may('admin') || href !== '#/settings/logs')) add(name, 'View', to(href), { sign, first: true, bonus: 2 });
   add('Switch cluster', 'Action', selectCluster, { sign: 'nodes' });
-  add('Validate a model definition', 'Action', validateDefinition, { sign: 'check' });
+  const offer = (name, each, subject, more) => each.allowed(subject) && add(name, 'Action', () => each.open(subject), { sign: each.description.icon, ...more });
+  for (const [name, each] of [['Add a route', addRoute], ['New secret', newSecret], ['New config', newConfig], ['Run a job', runJob], ['New schedule', newSchedule], ['Log in to a registry', logIn],
+    ['Install a model', install], ['Deploy a model', deployModel], ['Validate a model definition', validateDefinition]]) offer(name, each);
   if (canAct) {
-    add('Deploy an app', 'Action', deploy, { sign: 'plus', first: true });
+    add('Deploy an app', 'Action', to('#/new'), { sign: 'plus', first: true });
     add('Deploy a Compose file', 'Action', to('#/compose'), { sign: 'plus' });
-    add('Add a route', 'Action', addRoute, { sign: 'plus' });
-    add('New secret', 'Action', newSecret, { sign: 'plus' });
-    add('New config', 'Action', newConfig, { sign: 'plus' });
-    add('Install a model', 'Action', () => install(), { sign: 'plus' });
-    add('Deploy a model', 'Action', () => deployModel(), { sign: 'plus' });
     add('Search models', 'Action', to('#/library'), { sign: 'search' });
-    if (canActOnAll) add('Log in to a registry', 'Action', logIn, { sign: 'plus' });
-    add('Run a job', 'Action', () => run(false), { sign: 'plus' });
-    add('New schedule', 'Action', () => run(true), { sign: 'plus' });
   }
   if (may('admin')) add('Add a node', 'Action', addNode, { sign: 'plus', first: true });
   for (const app of all('app')) {
@@ -87,16 +80,14 @@ function choices(query) {
     if (!canAct) continue;
     add(`${name} shell`, 'App', to(appLink(app, 'shell')), { sign: 'shell' });
     add(`${name} settings`, 'App', to(appLink(app, 'settings')), { sign: 'apps' });
-    if (app.stopped) add(`Start ${name}`, 'Action', () => start(app), { sign: 'play' });
-    else { add(`Restart ${name}`, 'Action', () => restart(app), { sign: 'restart' }); add(`Stop ${name}`, 'Action', () => stop(app), { sign: 'stop' }); }
-    add(`Delete ${name}`, 'Action', () => remove(app), { sign: 'delete', bonus: -5 });
+    for (const each of [start, restart, stop, remove]) offer(`${each.description.label} ${name}`, each, app, { bonus: each === remove ? -5 : 0 });
   }
   for (const node of all('node')) {
     add(node.name, 'Node', to(nodeLink(node)), { tone: nodeState(node).tone });
     if (canActOnAll && query.length > 1) { add(`Drain ${node.name}`, 'Action', () => drain(node), { sign: 'leave' }); add(`Uncordon ${node.name}`, 'Action', () => activate(node), { sign: 'play' }); }
   }
   for (const job of all('job')) add(job.id, 'Job', to(jobLink(job)), { tone: jobState(job).tone, bonus: -3 });
-  for (const cron of all('cron')) { add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' }); if (canAct && query.length > 1) add(`Run ${cron.name} now`, 'Action', () => trigger(cron), { sign: 'play' }); }
+  for (const cron of all('cron')) { add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' }); if (query.length > 1) offer(`Run ${cron.name} now`, trigger, cron); }
   for (const volume of all('volume')) add(volume.name, 'Volume', to(`#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`), { sign: 'volumes' });
   // Asked for now, and found once they are here.
   const items = found => found.value?.items ?? [];
@@ -104,7 +95,7 @@ function choices(query) {
   for (const route of items(readRoutes())) add(nameOf(route), 'Route', to(routeLink(route)), { tone: routeState(route).tone });
   for (const model of items(served())) add(named(model), 'Model', to(modelLink(model)), { tone: modelState(model).tone, bonus: 4 });
   for (const weights of items(installed())) add(named(weights), 'Weights', to(weightsLink(weights)), { sign: 'weights' });
-  if (!isBound) for (const image of items(images())) add(shortImage(image.name), 'Image', () => { Object.assign(place('images'), { query: image.name, chip: '' }); location.hash = '#/images'; }, { sign: 'images', bonus: -3 });
+  if (!isBound) for (const image of items(images())) add(shortImage(image.name), 'Image', to(imageLink(image)), { sign: 'images', bonus: -3 });
   return found.sort((a, b) => b.score - a.score || a.name.length - b.name.length).slice(0, 16);
 }
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The models of a hub. The list comes from the node's cache; only a search, a refresh or a model's details contact the hub.
-import { ask, get } from './api.js';
+import { action, flags } from './action.js';
+import { get } from './api.js';
 import { draw, h, icon } from './dom.js';
-import { attempt, button, check, choice, empty, facts, input, note, refused, small, tell, waiting } from './parts.js';
-import { may, need, renew, revision } from './state.js';
-import { fileList, hubField, install, installed, isReady, proposalView, weightsLink } from './weights.js';
+import { attempt, button, check, choice, empty, facts, field, input, note, refused, small, waiting } from './parts.js';
+import { need, renew, revision } from './state.js';
+import { fileList, install, installed, isReady, proposalView, weightsLink } from './weights.js';
 import { bytes, count, plural, state, when } from './words.js';
 
 const SHOWN = 100;
@@ -17,21 +18,30 @@ export const hubCache = () => need('library/count', () => get('/v1/hub/cache', {
 const collections = () => need('library/collections', () => get('/v1/hub/collections'), live());
 const cached = () => need('library/cache', () => get('/v1/hub/cache', { q: form.query.trim(), limit: SHOWN }), { ...live(), stamp: `${revision('hub')}/${form.query.trim()}` });
 
+const searchHub = action({ label: 'Search the hub', endpoint: 'POST /v1/hub/search', example: { values: { query: 'tiny' } },
+  command: values => ['model', 'search', values.query, flags({ limit: values.limit, endpoint: values.endpoint })] });
+
+const readModel = action({ label: 'Show a model of the hub', endpoint: 'POST /v1/hub/model', example: { values: { model: 'acme/tiny' } },
+  command: values => ['model', 'info', values.model, flags({ endpoint: values.endpoint })] });
+
+const refresh = action({
+  label: 'Refresh', icon: 'restart', test: 'refresh-hub', endpoint: 'POST /v1/hub/refresh', renew: 'library/', values: () => ({ top: true, endpoint: endpoint() }),
+  done({ items }) {
+    const failure = items.find(item => item.reason)?.reason;
+    if (failure) throw failure;
+    return 'Refreshed the hub cache.';
+  },
+  command: values => ['model', 'refresh', flags(values)],
+});
+
 const search = () => attempt('hub-search', async () => {
   const query = form.query.trim();
   Object.assign(form, { found: null, error: null, collection: '' });
   try {
-    const found = await ask('POST', '/v1/hub/search', { body: { query, limit: SHOWN, endpoint: endpoint() } });
+    const found = await searchHub.call(undefined, { query, limit: SHOWN, endpoint: endpoint() });
     Object.assign(form, { found: { ...found, query } });
     renew('library/');
   } catch (error) { Object.assign(form, { error }); }
-});
-
-const refresh = () => attempt('hub-refresh', async () => {
-  const { items } = await ask('POST', '/v1/hub/refresh', { body: { top: true, endpoint: endpoint() } }), failure = items.find(item => item.reason)?.reason;
-  renew('library/');
-  if (failure) throw failure;
-  tell('Refreshed the hub cache.');
 });
 
 const results = () => (form.found?.query === form.query.trim() ? form.found : null);
@@ -53,13 +63,13 @@ const options = (label, values, chosen) => [['', label], ...[...new Set([...valu
 
 export function libraryList() {
   const lists = collections(), cache = hubCache(), all = knownModels(), found = results(), words = form.query.toLowerCase().split(/\s+/).filter(Boolean);
-  const collection = lists.value?.items.find(item => item.name === form.collection), canSearch = may('operator');
+  const collection = lists.value?.items.find(item => item.name === form.collection), canSearch = searchHub.allowed();
   const matches = item => words.every(word => `${item.model} ${item.task ?? ''}`.toLowerCase().includes(word));
   const source = collection ? collection.models.map(item => all.get(item.model)).filter(matches) : found?.items ?? [...all.values()].filter(matches).sort((a, b) => (b.downloads ?? 0) - (a.downloads ?? 0));
   const shown = source.filter(item => (!form.task || item.task === form.task) && (!form.runtime || item.runtimes?.includes(form.runtime)) && (!form.isCompatible || item.runtimes?.length));
   const chip = (name, title) => h('button.chip', { key: name, type: 'button', 'aria-pressed': String(form.collection === name), 'data-test': `collection-${name || 'all'}`, onclick: () => { form.collection = name; draw(); } }, title);
   return h('div.page.library', h('header.split', h('h1', 'Library'), h('div.tools', cache.value && h('span.dim', { 'data-test': 'hub-cache' }, `${plural(cache.value.count, 'model')} cached`, cache.value.refreshed_at && [', updated ', when(cache.value.refreshed_at)]),
-    canSearch && button('Refresh', { icon: 'restart', busy: 'hub-refresh', 'data-test': 'refresh-hub', onclick: refresh }))),
+    refresh.button())),
   h('form.bar', { role: 'search', onsubmit: event => { event.preventDefault(); if (canSearch && words.length) search(); } },
     h('label.filter', icon('search'), input(form, 'query', { type: 'search', placeholder: 'Search models', 'aria-label': 'Search models', 'data-search': true, 'data-test': 'model-words' }), h('kbd', '/')),
     canSearch && button('Search the hub', { type: 'submit', kind: 'primary', busy: 'hub-search', 'data-test': 'search-models', ...(words.length ? {} : { disabled: true }) }),
@@ -69,7 +79,7 @@ export function libraryList() {
   refused(form.error ?? lists.error ?? cache.error), found?.answered_at && note('warn', h('p', 'The hub is not responding. These results were cached ', when(found.answered_at), '.')),
   !lists.value && !lists.error ? waiting() : h('section', { 'data-test': 'library' }, h('p.dim', { role: 'status' }, collection?.description ?? `${plural(shown.length, 'model')} from ${found ? 'the hub' : 'the collections and the cache'}.`),
     shown.length ? h('ul.cards', shown.map(card)) : empty(words.length && !found && canSearch ? 'No cached model matches. Press Enter to search the hub.' : 'No model matches.')),
-  canSearch && h('details', h('summary', 'Use another hub', endpoint() && `: ${endpoint()}`), h('div.fields', hubField(form, 'hub'))));
+  canSearch && h('details', h('summary', 'Use another hub', endpoint() && `: ${endpoint()}`), h('div.fields', field('Hub', input(form, 'endpoint', { placeholder: 'the default hub', class: 'mono', 'data-test': 'hub' }), 'A node contacts the hub, not your browser.'))));
 }
 
 /** A GGUF repository has one file for each quantisation; a large one is split into numbered parts. */
@@ -78,17 +88,17 @@ const yesNo = (value, text) => (value === undefined ? text : state({ tone: value
 
 export function libraryView(...parts) {
   const model = parts.join('/'), item = knownModels().get(model) ?? {}, key = `hub-model/${endpoint()}/${model}`;
-  const found = may('operator') ? need(key, () => ask('POST', '/v1/hub/model', { body: { model, endpoint: endpoint() } })) : {}, details = found.value;
+  const found = readModel.allowed() ? need(key, () => readModel.call(undefined, { model, endpoint: endpoint() })) : {}, details = found.value;
   const copies = copiesOf(model), number = n => (typeof n === 'number' ? count(n) : undefined);
   return {
     title: model, label: `Model ${model}`, head: (details ?? item).is_gated && h('span.tag.warn', 'gated'),
-    tools: may('operator') && button('Install', { icon: 'save', kind: 'primary', 'data-test': 'take-model', onclick: () => install({ model, endpoint: endpoint() ?? '', include: includeOf(details?.proposal) }) }),
+    tools: install.button(undefined, { label: 'Install', icon: 'save', 'data-test': 'take-model', preset: { model, endpoint: endpoint(), include: includeOf(details?.proposal) } }),
     body: h('div.pad', found.error && [refused(found.error), h('div.tools', button('Try again', { 'data-test': 'try-again', onclick: () => renew(key) }))],
       details?.answered_at && note('warn', h('p', 'The hub is not responding. These details were cached ', when(details.answered_at), '.')),
       facts([['Task', item.task ?? details?.proposal?.task], ['Library', item.library], ['Architecture', details?.proposal?.architecture], ['License', details?.license], ['Size', details && bytes(details.size_bytes)],
         ['GPU memory, estimated', details?.gpu_memory_bytes && bytes(details.gpu_memory_bytes)], ['Downloads', number(item.downloads)], ['Likes', number(item.likes)], !details && ['Runtimes', runtimes(item)],
         copies.length > 0 && ['Installed as', copies.map(weights => h('div', h('a', { href: weightsLink(weights) }, weights.name)))]]),
-      !may('operator') ? h('p.dim', 'Files and compatibility details come from the hub, which requires the operator role.') : !details && !found.error && waiting(),
+      !readModel.allowed() ? h('p.dim', 'Files and compatibility details come from the hub, which requires the operator role.') : !details && !found.error && waiting(),
       details && [proposalView(details.proposal), h('section', h('h3', 'Nodes'), small(['Node', 'Free disk space', 'GPUs'], details.nodes.map(node => ({ key: node.node, cells: [node.node, yesNo(node.has_room, bytes(node.free_bytes)),
         node.gpu_count ? yesNo(node.has_gpu_memory, `${node.gpu_count} (${bytes(node.gpu_memory_bytes)})`) : 'none'] })), { label: 'Nodes' })), fileList(details.files)]),
   };

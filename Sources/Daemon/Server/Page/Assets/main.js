@@ -3,48 +3,26 @@
 import { alertPage } from './alerts.js';
 import { ask, whenWarned } from './api.js';
 import { appList } from './apps.js';
-import { appView } from './app.js';
 import { clusterName, selectCluster } from './clusters.js';
 import { composePage } from './compose.js';
 import { draw, h, onDraw, patch, plain } from './dom.js';
 import { find, finder, isFinding } from './find.js';
-import { imageList } from './images.js';
-import { cronList, cronView, jobList, jobView } from './jobs.js';
-import { libraryList, libraryView } from './library.js';
-import { modelList, modelView } from './models.js';
 import { nodeList, nodeView } from './nodes.js';
 import { logPage, overview } from './overview.js';
-import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell, waiting } from './parts.js';
+import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './parts.js';
 import { network, volumeList, volumeView } from './places.js';
-import { registryList } from './registries.js';
-import { routeList, routeView } from './routes.js';
-import { configList, configView, secretList, secretView } from './secrets.js';
 import { settingsPage, turnTheme } from './settings.js';
 import { endSession, finishSignOn, signOnButton } from './signon.js';
 import { all, begin, known } from './state.js';
 import { isNarrow } from './table.js';
-import { weightsList, weightsView } from './weights.js';
+import { onDemand } from './views.js';
 import { moment, needsLook, nodeState, span } from './words.js';
 
 const inDrawer = body => ({ title: 'Loading', body });
 
-/** A view whose file is loaded when it is first shown, which keeps the first screen small. */
-function onDemand(file, name, wrap = body => body) {
-  let view = null;
-  return (...names) => {
-    if (!view) {
-      view = () => wrap(waiting());
-      // A browser does not retry a failed import until the page is reloaded.
-      const failed = () => wrap(h('p.note', 'This view could not be loaded. Reload the page.'));
-      import(file).then(module => module[name], () => failed).then(loaded => { view = loaded; draw(); });
-    }
-    return view(...names);
-  };
-}
-
 const main = document.getElementById('main'), side = document.getElementById('side'), over = document.getElementById('over'), nav = document.getElementById('nav');
 
-const modelTabs = here => tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library');
+const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library'), list()];
 
 /** The list behind, and what is open of it. */
 const views = {
@@ -52,7 +30,7 @@ const views = {
   alerts: { nav: 'overview', title: 'Alerts', list: alertPage },
   checkup: { nav: 'overview', title: 'Checkup', list: onDemand('./checkup.js', 'checkupPage') },
   logs: { nav: 'overview', title: 'Logs', list: logPage },
-  apps: { title: 'Apps', list: appList, detail: appView, size: 2 },
+  apps: { title: 'Apps', list: appList, detail: onDemand('./app.js', 'appView', inDrawer), size: 2 },
   compose: { nav: 'apps', title: 'Compose file', list: composePage },
   new: { nav: 'apps', title: 'New app', list: onDemand('./deploy.js', 'newAppPage') },
   templates: { title: 'Templates', list: onDemand('./templates.js', 'templateList'), detail: onDemand('./templates.js', 'templateView', inDrawer), size: 2 },
@@ -60,21 +38,22 @@ const views = {
   databases: { title: 'Databases', list: onDemand('./databases.js', 'databaseList'), detail: onDemand('./databases.js', 'databaseView', inDrawer), size: 2 },
   cluster: { nav: 'nodes', title: 'Cluster', list: onDemand('./cluster.js', 'clusterPage') },
   helm: { nav: 'apps', title: 'Helm releases', list: onDemand('./helm.js', 'releaseList'), detail: onDemand('./helm.js', 'releaseView', inDrawer), size: 2 },
-  jobs: { title: 'Jobs', list: jobList, detail: jobView, size: 2 },
-  schedules: { nav: 'jobs', title: 'Schedules', list: cronList, detail: cronView, size: 2 },
+  jobs: { title: 'Jobs', list: onDemand('./jobs.js', 'jobList'), detail: onDemand('./jobs.js', 'jobView', inDrawer), size: 2 },
+  schedules: { nav: 'jobs', title: 'Schedules', list: onDemand('./jobs.js', 'cronList'), detail: onDemand('./jobs.js', 'cronView', inDrawer), size: 2 },
   volumes: { title: 'Volumes', list: volumeList, detail: volumeView, size: 2 },
-  secrets: { nav: 'volumes', title: 'Secrets', list: secretList, detail: secretView, size: 2 },
-  configs: { nav: 'volumes', title: 'Configs', list: configList, detail: configView, size: 2 },
+  secrets: { nav: 'volumes', title: 'Secrets', list: onDemand('./secrets.js', 'secretList'), detail: onDemand('./secrets.js', 'secretView', inDrawer), size: 2 },
+  configs: { nav: 'volumes', title: 'Configs', list: onDemand('./secrets.js', 'configList'), detail: onDemand('./secrets.js', 'configView', inDrawer), size: 2 },
   resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
   risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
-  images: { title: 'Images', list: imageList },
-  models: { title: 'Models', list: () => [modelTabs('models'), modelList()], detail: modelView, size: 2 },
-  weights: { nav: 'models', title: 'Weights', list: () => [modelTabs('weights'), weightsList()], detail: weightsView, size: 2 },
-  library: { nav: 'models', title: 'Library', list: () => [modelTabs('library'), libraryList()], detail: libraryView, size: 1 },
-  registries: { nav: 'images', title: 'Registries', list: registryList },
+  images: { title: 'Images', list: onDemand('./images.js', 'imageList'), detail: onDemand('./images.js', 'imageView', inDrawer), size: 2 },
+  models: { title: 'Models', list: withModelTabs('models', onDemand('./models.js', 'modelList')), detail: onDemand('./models.js', 'modelView', inDrawer), size: 2 },
+  weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('./weights.js', 'weightsList')), detail: onDemand('./weights.js', 'weightsView', inDrawer), size: 2 },
+  library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('./library.js', 'libraryList')), detail: onDemand('./library.js', 'libraryView', inDrawer), size: 1 },
+  registries: { nav: 'images', title: 'Registries', list: onDemand('./registries.js', 'registryList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('./scans.js', 'scanList') },
   network: { title: 'Network', list: network },
-  routes: { nav: 'network', title: 'Routes', list: routeList, detail: routeView, size: 2 },
+  https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('./https.js', 'httpsPage') },
+  routes: { nav: 'network', title: 'Routes', list: onDemand('./routes.js', 'routeList'), detail: onDemand('./routes.js', 'routeView', inDrawer), size: 2 },
   nodes: { title: 'Nodes', list: nodeList, detail: nodeView, size: 1 },
   security: { title: 'Security', list: onDemand('./security.js', 'security') },
   settings: { title: 'Settings', list: settingsPage },

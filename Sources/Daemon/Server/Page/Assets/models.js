@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Served models. Each is an app whose service has the label `hivemind.model`.
-import { ask, at, get, once } from './api.js';
-import { progress, timeline } from './app.js';
-import { appLink } from './apps.js';
+import { action, inNamespace } from './action.js';
+import { get } from './api.js';
+import { appLink, progress } from './apps.js';
 import { deployModel, isModel, validateDefinition, validateServed } from './definition.js';
 import { h } from './dom.js';
 import { logView } from './logs.js';
-import { askDelete, askFirst, attempt, button, copyable, empty, facts, refused, small, tabs, tell, waiting, why } from './parts.js';
-import { all, isRead, keep, keyOf, may, need, one, revision, tasks } from './state.js';
+import { copyable, empty, facts, refused, small, tabs, waiting, why } from './parts.js';
+import { all, can, isRead, keep, keyOf, need, one, revision, tasks } from './state.js';
 import { table } from './table.js';
+import { timeline } from './timeline.js';
+import { buttons } from './views.js';
 import { installed, weightsLink } from './weights.js';
 import { answering, bytes, cores, readyText, shortImage, state, taskState, when } from './words.js';
 
@@ -30,25 +32,26 @@ export function modelStamp() {
 const none = { value: { items: [] } };
 export const served = () => (!isRead('app') ? {} : modelStamp() ? need('models', () => get('/v1/models'), { stamp: modelStamp(), retries: true }) : none);
 
-const busyKey = model => `model/${keyOf(model)}`;
-async function change(model, verb, done, body) {
-  keep('app', await ask('POST', at('apps', model, verb), { query: { namespace: model.namespace }, headers: once(), body }));
-  tell(done);
-}
-const activate = model => attempt(busyKey(model), () => change(model, 'start', `Loading \`${model.name}\`.`));
-const deactivate = model => askFirst({
-  title: `Deactivate ${model.name}?`, action: 'Deactivate', kind: 'danger', text: 'The model\'s replicas are stopped, and requests get no response until you activate it. Its definition and files are kept.',
-  run: () => change(model, 'stop', { text: `Deactivating \`${model.name}\`.`, action: 'Activate', run: () => activate(model) }) });
-const promote = model => attempt(busyKey(model), () => change(model, 'rollout', `Promoting version ${model.version} of \`${model.name}\` to all replicas.`, { step: 'promote' }));
-const remove = model => askDelete({ what: 'model', name: model.name, text: 'This deletes the model\'s replicas, versions and logs. Its weights are kept.', run: async () => {
-  await ask('DELETE', at('apps', model), { query: { namespace: model.namespace } });
-  location.hash = '#/models';
-  tell(`Deleting \`${model.name}\`.`);
-} });
+const modelAction = (verb, endpoint, message, more) => action({
+  label: verb[0].toUpperCase() + verb.slice(1), test: `${verb}-model`, endpoint, command: (_, model) => ['model', verb, model.name, inNamespace(model)],
+  done(app, _, model) {
+    if (app?.name) keep('app', app); else location.hash = '#/models';
+    return message(model);
+  },
+  ...more });
 
-const canChange = model => may('operator') && model.state !== 'deleting';
-const tool = (model, label, run, kind) => button(label, { key: label, kind, busy: busyKey(model), 'aria-label': `${label} ${model.name}`, 'data-test': `${label.toLowerCase()}-model`, onclick: () => run(model) });
-const toggle = (model, kind) => (model.state === 'inactive' ? tool(model, 'Activate', activate, kind) : tool(model, 'Deactivate', deactivate, kind));
+const activate = modelAction('activate', 'POST /v1/apps/{name}/start', model => `Loading \`${model.name}\`.`, { when: model => model.state === 'inactive' });
+
+const deactivate = modelAction('deactivate', 'POST /v1/apps/{name}/stop', model => ({ text: `Deactivating \`${model.name}\`.`, action: 'Activate', run: () => activate.run(model) }), {
+  title: model => `Deactivate ${model.name}?`, when: model => !['inactive', 'deleting'].includes(model.state),
+  loses: 'The model\'s replicas are stopped, and requests get no response until you activate it. Its definition and files are kept.' });
+
+const promote = modelAction('promote', 'POST /v1/apps/{name}/rollout', model => `Promoting version ${model.version} of \`${model.name}\` to all replicas.`, {
+  when: model => model.state === 'canary', body: () => ({ step: 'promote' }) });
+
+const remove = modelAction('delete', 'DELETE /v1/apps/{name}', model => `Deleting \`${model.name}\`.`, {
+  title: model => `Delete model ${model.name}?`, icon: 'delete', test: 'delete', when: model => model.state !== 'deleting', confirm: model => model.name,
+  loses: 'The model\'s replicas, versions and logs are deleted. Its weights are kept.' });
 
 /** A model names a volume. With a copy for each replica, the name contains a placeholder, so the volume's users are compared. */
 function weightsOf(model) {
@@ -68,10 +71,10 @@ export function modelList() {
       { id: 'ready', name: 'Ready', width: '56px', narrow: '50px', by: model => model.replicas.ready, cell: model => readyText(model.replicas) },
       { id: 'runtime', name: 'Runtime', width: 'minmax(60px, 1fr)', by: model => model.runtime, cell: model => model.runtime },
       { id: 'weights', name: 'Weights', width: 'minmax(60px, 2fr)', by: model => model.weights ?? model.fetch, cell: weightsOf },
-      may('operator') && { id: 'tools', width: '170px', class: 'number', by: () => '', cell: model => canChange(model) && [model.state === 'canary' && tool(model, 'Promote', promote, 'quiet'), toggle(model, 'quiet')] },
+      can('POST /v1/apps/{name}/stop') && { id: 'tools', width: '170px', class: 'number', by: () => '',
+        cell: model => [promote, activate, deactivate].map(each => each.button(model, { key: each.description.label, kind: 'quiet', 'aria-label': `${each.description.label} ${model.name}` })) },
     ].filter(Boolean),
-    tools: [button('Validate', { icon: 'check', 'data-test': 'validate-definition', onclick: validateDefinition }),
-      may('operator') && button('Deploy', { icon: 'plus', kind: 'primary', 'data-test': 'deploy-model', onclick: () => deployModel() })],
+    tools: buttons([validateDefinition, deployModel]),
     none: empty('No models are served.', h('p.dim', 'Install a model from the ', h('a', { href: '#/library' }, 'Library'), ', then deploy its ', h('a', { href: '#/weights' }, 'weights'), '.')),
   })];
 }
@@ -111,8 +114,7 @@ export function modelView(namespace, name, tab) {
   const [here, , body] = pages.find(([id]) => id === tab) ?? pages[0];
   return {
     title: name, label: `Model ${name}`, head: state(modelState(model)), isFull: here === 'logs', body: body(model, app),
-    tools: canChange(model) && [button('Validate', { icon: 'check', busy: `validate/${keyOf(model)}`, 'data-test': 'validate-served', onclick: () => validateServed(model, app) }), toggle(model),
-      button('Delete', { icon: 'delete', bare: true, kind: 'quiet', 'data-test': 'delete', onclick: () => remove(model) })],
+    tools: [validateServed.button(app), buttons([activate, deactivate], model), remove.button(model, { bare: true, kind: 'quiet' })],
     tabs: tabs(pages.map(([id, title]) => [id, title, modelLink(model, id)]), here, name),
   };
 }

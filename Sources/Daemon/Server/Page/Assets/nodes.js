@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The machines: how they are, what runs there, and how more of them come.
 import { ask, at, get } from './api.js';
-import { findingCard } from './app.js';
+import { findingCard } from './timeline.js';
 import { appLink } from './apps.js';
 import { nodeCharts } from './chart.js';
 import { discovery } from './discovery.js';

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // How everything is, in one sentence and at one look.
 import { alertItems, isOpenAlert, overviewTabs, subject } from './alerts.js';
-import { timeline } from './app.js';
+import { timeline } from './timeline.js';
 import { appLink } from './apps.js';
 import { h } from './dom.js';
 import { jobLink } from './jobs.js';

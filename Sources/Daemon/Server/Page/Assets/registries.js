@@ -1,29 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 // The logins with which nodes pull images.
-import { ask, at, get } from './api.js';
+import { action, flags } from './action.js';
 import { h } from './dom.js';
-import { attempt, button, empty, field, input, open, refused, small, tabs, tell, waiting } from './parts.js';
-import { mayAll, need, renew } from './state.js';
+import { tabs } from './parts.js';
+import { ownHints } from './spec.js';
+import { can, known } from './state.js';
+import { section } from './views.js';
 
-export const imageTabs = here => tabs([mayAll('viewer') && ['images', 'Images', '#/images'], ['scans', 'Scans', '#/scans'], mayAll('operator') && ['registries', 'Registries', '#/registries']].filter(Boolean), here, 'Images, scans and registries');
+export const imageTabs = here => tabs([can('GET /v1/images') && ['images', 'Images', '#/images'], ['scans', 'Scans', '#/scans'], can('GET /v1/registries') && ['registries', 'Registries', '#/registries']], here, 'Images, scans and registries');
 
-export const logIn = () => open({
-  title: 'Log in to a registry', action: 'Log in', test: 'registry-form', form: { registry: '', username: '', password: '' }, ready: form => form.username.trim() && form.password,
-  body: form => [field('Registry', input(form, 'registry', { autofocus: true, placeholder: 'docker.io', class: 'mono' }), 'Every node uses these credentials to pull images from this registry.'),
-    h('div.fields', field('User name', input(form, 'username', { autocomplete: 'off' })), field('Password or access token', input(form, 'password', { type: 'password', autocomplete: 'off' })))],
-  submit: async form => {
-    const registry = form.registry.trim() || 'docker.io';
-    await ask('PUT', at('registries', registry), { body: { username: form.username.trim(), password: form.password } });
-    renew('registries');
-    tell(`Logged in to \`${registry}\`.`);
+/** Images and logins belong to the cluster or to one namespace. A token that is limited to a namespace has no choice. */
+export const ownerField = () => !known.me.namespace && { label: 'Only for namespace', pick: 'namespace', placeholder: 'the whole cluster', advanced: true, hint: undefined };
+export const ownerFlag = owner => owner && ['--namespace', owner];
+
+export const logIn = action({
+  label: 'Log in', title: 'Log in to a registry', submit: 'Log in', icon: 'plus', kind: 'primary', test: 'log-in-registry', formTest: 'registry-form', endpoint: 'PUT /v1/registries/{name}', renew: '/v1/registries',
+  text: 'Every node uses these credentials to pull images from this registry. They replace an earlier login to it.',
+  fields: () => ownHints({ name: { label: 'Registry', value: 'docker.io', mono: true }, username: 'User name', password: { label: 'Password or access token', widget: 'secret' }, owner: ownerField() }),
+  done(login) {
     location.hash = '#/registries';
+    return `Logged in to \`${login.registry}\`.`;
   },
+  command: values => ['image', 'login', values.name, flags({ username: values.username }), ownerFlag(values.owner)],
 });
 
-export function registryList() {
-  const found = need('registries', () => get('/v1/registries'), { every: 30_000 });
-  return [imageTabs('registries'), h('div.page', h('header.split', h('h1', 'Registries'), mayAll('operator') && button('Log in', { icon: 'plus', kind: 'primary', 'data-test': 'log-in-registry', onclick: logIn })),
-    refused(found.error), !found.value && !found.error && waiting(), found.value && (found.value.items.length ? small(['Registry', 'User name', 'Namespace', ''], found.value.items.map(login => ({ key: `${login.namespace}/${login.registry}`, cells: [h('b', login.registry), login.username, login.namespace ?? 'all',
-      button('Log out', { kind: 'quiet', busy: `registry/${login.registry}`, onclick: () => attempt(`registry/${login.registry}`, async () => { await ask('DELETE', at('registries', login.registry), { query: login.namespace ? { owner: login.namespace } : {} }); renew('registries'); }, `Logged out of \`${login.registry}\`.`) })] })), { label: 'Registries' })
-      : empty('No registry logins. Public images do not need one.')))];
-}
+const logOut = action({
+  label: 'Log out', title: login => `Log out of ${login.registry}?`, test: 'log-out-registry', endpoint: 'DELETE /v1/registries/{name}', renew: '/v1/registries',
+  loses: 'The credentials are deleted. Nodes can no longer pull private images from this registry.',
+  path: (_, login) => ({ name: login.registry }), query: (_, login) => ({ owner: login.namespace, namespace: undefined }),
+  command: (_, login) => ['image', 'logout', login.registry, ownerFlag(login.namespace)], example: { subject: { registry: 'ghcr.io' } },
+});
+
+export const registryList = () => [imageTabs('registries'), h('div.page', section({
+  title: 'Registries', heading: 'h1', path: '/v1/registries', key: login => `${login.namespace ?? ''}/${login.registry}`, actions: [logIn], rowActions: [logOut], none: 'No registry logins. Public images do not need one.',
+  columns: [['Registry', login => h('b', login.registry)], ['User name', login => login.username], ['Namespace', login => login.namespace ?? 'all']] }))];

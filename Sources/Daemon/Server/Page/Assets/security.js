@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Who may enter, what vouches for the nodes, and who did what.
 import { ask, at, get } from './api.js';
-import { timeline } from './app.js';
+import { timeline } from './timeline.js';
 import { auditExport, compliance } from './compliance.js';
 import { h } from './dom.js';
 import { askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, refused, small, tabs, waiting } from './parts.js';

@@ -1,48 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 // The recommended CPU and memory of an app's services, and vertical autoscaling.
-import { ask, at, get } from './api.js';
+import { action, coresText, flags, inNamespace, secondsText, sizeText } from './action.js';
+import { at, get } from './api.js';
 import { chart } from './chart.js';
 import { h } from './dom.js';
-import { askFirst, button, copyable, field, input, note, open, refused, small, tell } from './parts.js';
-import { may, need, renew } from './state.js';
+import { copyable, note, refused, small } from './parts.js';
+import { need } from './state.js';
 import { bytes, prose, span } from './words.js';
 
 const key = app => `recommendation/${app.namespace}/${app.name}`;
 const cores = millis => `${+(millis / 1000).toFixed(3)} ${millis === 1000 ? 'core' : 'cores'}`;
 const RESOURCES = [
-  { name: 'cpu', title: 'CPU', format: cores, suffix: 'cpu_millis', unit: 'cores', scale: 1000 },
-  { name: 'memory', title: 'Memory', format: bytes, suffix: 'memory_bytes', unit: 'MiB', scale: 2 ** 20 },
+  { name: 'cpu', title: 'CPU', format: cores, suffix: 'cpu_millis' },
+  { name: 'memory', title: 'Memory', format: bytes, suffix: 'memory_bytes' },
 ];
-const BOUNDS = RESOURCES.flatMap(({ title, suffix, unit, scale }) =>
-  [['min', 'minimum'], ['max', 'maximum']].map(([end, word]) => ({ name: `${end}_${suffix}`, label: `${title} ${word} (${unit})`, scale })));
 
-const edit = (app, { service, automatic }) => open({
-  title: `Vertical autoscaling of ${service}`, action: automatic ? 'Save' : 'Enable', test: 'autosize-form',
-  form: Object.fromEntries(BOUNDS.map(({ name, scale }) => [name, automatic?.rule[name] ? String(automatic.rule[name] / scale) : ''])),
-  body: form => [
-    [BOUNDS.slice(0, 2), BOUNDS.slice(2)].map(pair => h('div.fields', pair.map(({ name, label }) =>
-      field(label, input(form, name, { inputmode: 'decimal', placeholder: 'not set', 'data-test': name }))))),
-    h('p.dim', 'Limits follow the recommendation within these bounds, without a restart. A resource without a bound keeps its size.'),
-  ],
-  submit: async form => {
-    const body = { service, window_seconds: automatic?.rule.window_seconds };
-    for (const { name, label, scale } of BOUNDS.filter(bound => form[bound.name].trim() !== '')) {
-      body[name] = Math.round(Number(form[name]) * scale);
-      if (!Number.isSafeInteger(body[name]) || body[name] <= 0) throw new Error(`${label} must be a positive number, not \`${form[name]}\`.`);
-    }
-    if (!BOUNDS.some(({ name }) => body[name])) throw new Error('Enter at least one bound.');
-    await ask('PUT', at('apps', app, 'autosize'), { query: { namespace: app.namespace }, body });
-    renew(key(app));
-    tell(`\`${service}\` is now sized automatically.`);
-  },
+/** The subject of both actions is an app with a `service`, and its rule in `automatic`. */
+const edit = action({
+  label: app => (app.automatic ? 'Edit' : 'Enable vertical autoscaling'), title: app => `Vertical autoscaling of ${app.service}`, kind: 'quiet', test: 'begin-autosize', formTest: 'autosize-form',
+  endpoint: 'PUT /v1/apps/{name}/autosize', edits: true, renew: 'recommendation/',
+  text: 'Limits follow the recommendation within these bounds, without a restart. A resource without a bound keeps its size.',
+  fields: { ...Object.fromEntries(RESOURCES.flatMap(({ title, suffix }) => [['min', 'minimum'], ['max', 'maximum']].map(([end, word]) => [`${end}_${suffix}`, { label: `${title} ${word}`, placeholder: 'not set' }]))),
+    window_seconds: { label: 'Period to measure', advanced: true } },
+  values: ({ service }, current) => ({ ...current?.items.find(item => item.service === service)?.rule, service }),
+  done: ({ service }) => `\`${service}\` is now sized automatically.`,
+  command: (rule, app) => ['app', 'autosize', app.name, inNamespace(app), flags({ service: rule.service !== app.name && rule.service, 'min-cpu': coresText(rule.min_cpu_millis), 'max-cpu': coresText(rule.max_cpu_millis),
+    'min-memory': sizeText(rule.min_memory_bytes), 'max-memory': sizeText(rule.max_memory_bytes), window: secondsText(rule.window_seconds) })],
+  example: { current: { items: [] } },
 });
 
-const disable = (app, { service }) => askFirst({
-  title: `Disable vertical autoscaling for ${service}?`, action: 'Disable', text: 'The service keeps its size until the next deploy.',
-  run: async () => {
-    await ask('DELETE', at('apps', app, 'autosize'), { query: { namespace: app.namespace, service } });
-    renew(key(app));
-  },
+const disable = action({
+  label: 'Disable', title: app => `Disable vertical autoscaling for ${app.service}?`, kind: 'quiet', test: 'end-autosize', endpoint: 'DELETE /v1/apps/{name}/autosize', renew: 'recommendation/',
+  when: app => app.automatic, loses: 'The bounds are deleted. The service keeps its size until the next deploy.', query: (_, app) => ({ service: app.service }),
+  command: (_, app) => ['app', 'autosize', app.name, '--off', flags({ service: app.service }), inNamespace(app)],
 });
 
 const bounds = rule => RESOURCES.flatMap(({ title, suffix, format }) => {
@@ -60,9 +50,7 @@ function serviceView(app, found) {
   const { service, automatic } = found, plotted = RESOURCES.filter(({ name }) => found[name].usage && found[name].recommended);
   return h('section', { key: service },
     h('div.split', h('p', app.services.length > 1 && [h('b', service), ': '], automatic ? `Sized automatically: ${bounds(automatic.rule)}.` : 'Vertical autoscaling is disabled.'),
-      may('operator') && !found.note && h('div.tools',
-        button(automatic ? 'Edit' : 'Enable vertical autoscaling', { kind: 'quiet', 'data-test': 'begin-autosize', onclick: () => edit(app, found) }),
-        automatic && button('Disable', { kind: 'quiet', 'data-test': 'end-autosize', onclick: () => disable(app, found) }))),
+      !found.note && h('div.tools', [edit, disable].map(each => each.button({ ...app, service, automatic })))),
     automatic?.obstacle && note('warn', h('p', prose(automatic.obstacle))),
     small(['Resource', 'Current', 'P50', 'P95', 'Peak', 'Recommended'], RESOURCES.map(({ name, title, format }) => {
       const { current, usage, recommended, action } = found[name];

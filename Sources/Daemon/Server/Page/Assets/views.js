@@ -1,13 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 // Lists and detail pages from descriptions.
 import { get } from './api.js';
-import { h } from './dom.js';
+import { draw, h } from './dom.js';
 import { empty, facts, refused, small, tabs, waiting } from './parts.js';
 import { keyOf, need } from './state.js';
 import { table } from './table.js';
 import { prose } from './words.js';
 
 const NO_ITEMS = [];
+
+/** A view whose file is loaded when it is first shown, which keeps the first screen small. */
+export function onDemand(file, name, wrap = body => body) {
+  let view = null;
+  return (...names) => {
+    if (!view) {
+      view = () => wrap(waiting());
+      // A browser does not retry a failed import until the page is reloaded.
+      const failed = () => wrap(h('p.note', 'This view could not be loaded. Reload the page.'));
+      import(file).then(module => module[name], () => failed).then(loaded => { view = loaded; draw(); });
+    }
+    return view(...names);
+  };
+}
 
 /** Reads a path, and again when the cluster changes. The path is the key for `renew`. */
 export const live = (path, query) => need(`${path}?${JSON.stringify(query ?? {})}`, () => get(path, query), { every: 15_000, isLive: true, retries: true });

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // The files of installed models.
-import { ask, at, get } from './api.js';
+import { action, flags, inNamespace } from './action.js';
+import { at, get } from './api.js';
 import { appLink } from './apps.js';
 import { deployModel } from './definition.js';
 import { draw, h } from './dom.js';
 import { volumeLink } from './files.js';
 import { jobLink } from './jobs.js';
 import { modelStamp } from './models.js';
-import { askDelete, attempt, button, choice, empty, facts, field, input, note, open, refused, small, tell, waiting, why } from './parts.js';
-import { all, keyOf, known, may, need, one, renew, revision } from './state.js';
+import { empty, facts, note, refused, small, waiting, why } from './parts.js';
+import { namespaceField } from './secrets.js';
+import { ownHints } from './spec.js';
+import { all, can, keyOf, need, one, revision } from './state.js';
 import { table } from './table.js';
+import { buttons } from './views.js';
 import { bytes, plural, prose, state, when } from './words.js';
 
 const FILES_SHOWN = 200;
@@ -31,43 +35,48 @@ export function weightsState({ volumes, size_bytes: size }) {
   return { tone, word: tone === 'busy' ? `${word} ${share(volumes.reduce((sum, copy) => sum + (copy.received_bytes ?? 0), 0), size * volumes.length)} %` : word };
 }
 
-export const hubField = (form, test) => field('Hub', input(form, 'endpoint', { placeholder: 'the default hub', class: 'mono', 'data-test': test }), 'A node contacts the hub, not your browser.');
+const patterns = text => text?.split(/[\s,]+/).filter(Boolean);
 
-export const install = (given = {}) => open({
-  title: 'Install a model', action: 'Install', test: 'model-form', form: { model: '', name: '', namespace: '', node: '', revision: '', include: '', token: '', endpoint: '', ...given }, ready: form => form.model.trim(),
-  body: form => [field('Model', input(form, 'model', { autofocus: true, placeholder: 'Qwen/Qwen3-0.6B-GGUF', class: 'mono', 'data-test': 'model' }), 'The model\'s name on the hub.'),
-    h('div.fields', field('File filter', input(form, 'include', { placeholder: 'all files, or *Q4_K_M*', class: 'mono', 'data-test': 'include' })), field('Revision', input(form, 'revision', { placeholder: 'main' }))),
-    h('div.fields', field('Install as', input(form, 'name', { placeholder: 'from the model\'s name', 'data-test': 'name' })), !known.me.namespace && field('Namespace', input(form, 'namespace', { placeholder: 'default' })),
-      all('node').length > 1 && field('Node', choice(form, 'node', [['', 'with the most free space'], ...all('node').map(node => [node.name, node.name])]))),
-    field('Token', input(form, 'token', { type: 'password', placeholder: 'for a gated model, if none is stored' })), hubField(form, 'install-hub')],
-  submit: async form => {
-    const include = form.include.split(/[\s,]+/).filter(Boolean), text = name => form[name].trim() || undefined;
-    const weights = await ask('POST', '/v1/weights', { query: { namespace: text('namespace') }, body: { model: text('model'), name: text('name'), revision: text('revision'), token: text('token'), endpoint: text('endpoint'),
-      include: include.length ? include : undefined, nodes: form.node ? [form.node] : undefined } });
-    renew('weights');
-    tell(isReady(weights) ? `\`${weights.name}\` is installed.` : `Installing \`${weights.name}\` (${bytes(weights.size_bytes)}).`);
+export const install = action({
+  label: 'Install a model', submit: 'Install', icon: 'plus', kind: 'primary', test: 'install-model', formTest: 'model-form', endpoint: 'POST /v1/weights', renew: 'weights',
+  fields: () => ownHints({
+    model: { label: 'Model', placeholder: 'Qwen/Qwen3-0.6B-GGUF', mono: true, hint: 'The model\'s name on the hub.' },
+    include: { label: 'File filter', widget: 'text', placeholder: 'all files, or *Q4_K_M*', mono: true, short: true }, revision: { label: 'Revision', placeholder: 'main', short: true },
+    token: { label: 'Token', widget: 'secret', placeholder: 'for a gated model, if none is stored' },
+    name: { label: 'Install as', placeholder: 'from the model\'s name', short: true }, namespace: namespaceField(),
+    endpoint: { label: 'Hub', placeholder: 'the default hub', mono: true, test: 'install-hub', hint: 'A node contacts the hub, not your browser.' },
+    exclude: { label: 'Files to skip', widget: 'text', placeholder: 'such as *.bin', mono: true, advanced: true },
+    nodes: all('node').length > 1 && { label: 'Nodes', add: 'Add node', advanced: true, item: { pick: 'node' }, hint: 'By default, the node with the most free space.' },
+  }),
+  body: values => ({ ...values, namespace: undefined, include: patterns(values.include), exclude: patterns(values.exclude) }),
+  done(weights) {
     location.hash = weightsLink(weights);
+    return isReady(weights) ? `\`${weights.name}\` is installed.` : `Installing \`${weights.name}\` (${bytes(weights.size_bytes)}).`;
   },
+  command: values => ['model', 'install', values.model, inNamespace(values),
+    flags({ name: values.name, revision: values.revision, include: patterns(values.include), exclude: patterns(values.exclude), node: values.nodes, endpoint: values.endpoint })],
 });
 
-const verify = weights => attempt(`verify/${keyOf(weights)}`, async () => {
-  await ask('POST', at('weights', weights, 'verify'), { query: { namespace: weights.namespace } });
-  renew('weights');
-  location.hash = weightsLink(weights);
-}, `Verifying the checksums of \`${weights.name}\`.`);
+const verify = action({
+  label: 'Verify', icon: 'check', test: 'verify', endpoint: 'POST /v1/weights/{name}/verify', renew: 'weights', when: weights => weights.volumes.some(copy => copy.phase === 'ready'),
+  done(_, __, weights) {
+    location.hash = weightsLink(weights);
+    return `Verifying the checksums of \`${weights.name}\`.`;
+  },
+  command: (_, weights) => ['model', 'verify', weights.name, inNamespace(weights)],
+});
 
-const retry = weights => attempt(`retry/${keyOf(weights)}`, async () => {
-  await ask('POST', at('jobs', `${weights.name}.install`, 'retry'), { query: { namespace: weights.namespace } });
-  renew('weights');
-}, `Downloading the missing files of \`${weights.name}\`.`);
+const retry = action({
+  label: 'Download again', icon: 'restart', kind: 'primary', test: 'retry-weights', endpoint: 'POST /v1/jobs/{name}/retry', renew: 'weights', when: weights => weights.volumes.some(copy => copy.phase === 'failed'),
+  path: (_, weights) => ({ name: `${weights.name}.install` }), body: () => undefined, done: (_, __, weights) => `Downloading the missing files of \`${weights.name}\`.`,
+  command: (_, weights) => ['job', 'retry', `${weights.name}.install`, inNamespace(weights)],
+});
 
-const remove = weights => askDelete({ what: 'weights', name: weights.name, text: 'The files are deleted from every node. You can download them again.', run: async () => {
-  await ask('DELETE', at('weights', weights), { query: { namespace: weights.namespace } });
-  renew('weights');
-  location.hash = '#/weights';
-} });
+const remove = action({
+  label: 'Delete', title: weights => `Delete weights ${weights.name}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/weights/{name}', renew: 'weights', confirm: weights => weights.name,
+  loses: 'The files are deleted from every node. You can download them again.', done() { location.hash = '#/weights'; }, command: (_, weights) => ['model', 'rm', weights.name, inNamespace(weights)],
+});
 
-const canVerify = weights => weights.volumes.some(copy => copy.phase === 'ready');
 const users = weights => (usersOf(weights).length ? usersOf(weights).map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: weights.namespace }) }, name)]) : h('span.dim', 'none'));
 const lastUse = weights => (weights.last_used_at ? when(weights.last_used_at) : h('span.dim', 'never'));
 
@@ -84,11 +93,11 @@ export function weightsList() {
       { id: 'size', name: 'Size', width: '70px', narrow: '70px', class: 'number', by: weights => weights.size_bytes, cell: weights => bytes(weights.size_bytes) },
       { id: 'users', name: 'Used by', width: 'minmax(54px, 1.5fr)', by: weights => usersOf(weights)[0] ?? '~', cell: users },
       { id: 'used', name: 'Last used', width: '80px', by: weights => weights.last_used_at, cell: lastUse },
-      may('operator') && { id: 'tools', width: '130px', class: 'number', by: () => '', cell: weights => [
-        canVerify(weights) && button('Verify', { kind: 'quiet', busy: `verify/${keyOf(weights)}`, 'aria-label': `Verify ${weights.name}`, onclick: () => verify(weights) }),
-        isReady(weights) && button('Deploy', { kind: 'quiet', 'aria-label': `Deploy ${weights.name}`, onclick: () => deployModel(weights) })] },
+      can('POST /v1/weights') && { id: 'tools', width: '130px', class: 'number', by: () => '', cell: weights => [
+        verify.button(weights, { kind: 'quiet', icon: undefined, 'aria-label': `Verify ${weights.name}`, 'data-test': undefined }),
+        isReady(weights) && deployModel.button(weights, { kind: 'quiet', icon: undefined, 'aria-label': `Deploy ${weights.name}`, 'data-test': undefined })] },
     ].filter(Boolean),
-    tools: may('operator') && button('Install a model', { icon: 'plus', kind: 'primary', 'data-test': 'install-model', onclick: () => install() }),
+    tools: install.button(),
     none: empty('No weights are installed.', h('a', { href: '#/library' }, 'Browse the Library')),
   })];
 }
@@ -125,10 +134,7 @@ export function weightsView(namespace, name) {
   const isUsed = usersOf(weights).length > 0, job = one('job', `${namespace}/${name}.install`);
   return {
     title: name, label: `Weights ${name}`, head: state(weightsState(weights)),
-    tools: may('operator') && [isReady(weights) && button('Deploy', { icon: 'play', kind: 'primary', busy: 'propose', 'data-test': 'deploy-weights', onclick: () => deployModel(weights) }),
-      weights.volumes.some(copy => copy.phase === 'failed') && button('Download again', { icon: 'restart', kind: 'primary', busy: `retry/${keyOf(weights)}`, 'data-test': 'retry-weights', onclick: () => retry(weights) }),
-      canVerify(weights) && button('Verify', { icon: 'check', busy: `verify/${keyOf(weights)}`, 'data-test': 'verify', onclick: () => verify(weights) }),
-      button('Delete', { icon: 'delete', 'data-test': 'delete', disabled: isUsed, title: isUsed ? 'In use by an app' : '', onclick: () => remove(weights) })],
+    tools: [isReady(weights) && deployModel.button(weights, { icon: 'play', 'data-test': 'deploy-weights' }), buttons([retry, verify], weights), remove.button(weights, isUsed ? { disabled: true, title: 'In use by an app' } : {})],
     body: h('div.pad', refused(found.error), weights.volumes.map(copy => [verification(copy, weights), !(copy.phase === 'failed' && copy.check?.damaged.length) && why(copy.reason, copy.phase === 'failed' ? 'bad' : 'warn')]),
       facts([['Model', h('code', weights.model)], ['Revision', `${weights.revision} (${weights.commit.slice(0, 8)})`], ['Hub', weights.endpoint], ['Size', bytes(weights.size_bytes)], ['Used by', users(weights)], ['Last used', lastUse(weights)],
         ['Installed', when(weights.created_at), job && [' by job ', h('a', { href: jobLink(job) }, job.id)]]]),
