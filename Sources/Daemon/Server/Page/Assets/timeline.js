@@ -24,7 +24,7 @@ export const logLink = (app, task) => h('p', h('a', { href: appLink(app, 'logs',
 export function findingCard(finding, head) {
   const { object, log, task } = finding;
   return note({ error: 'bad', warning: 'warn' }[finding.severity] ?? 'idle', head,
-    h('p', { 'data-test': 'cause' }, h('b', finding.about ?? (object.service ? `service ${object.service}` : `${object.kind} ${object.name}`.trim())), finding.replicas && ` (${plural(finding.replicas, 'replica')})`, finding.at && [', ', when(finding.at)], finding.guess ? ', probably: ' : ': ', prose(finding.message)),
+    h('p', { 'data-test': 'cause' }, h('b', prose(finding.about ?? (object.service ? `service ${object.service}` : `${object.kind} ${object.name}`.trim()))), finding.replicas && ` (${plural(finding.replicas, 'replica')})`, finding.at && [', ', when(finding.at)], finding.guess ? ', probably: ' : ': ', prose(finding.message)),
     finding.evidence.map(line => h('p.dim', prose(line))), log?.length > 0 && h('pre', { 'data-test': 'cause-log' }, log.map(bare).join('\n')),
     finding.fix && h('p', 'Fix: ', prose(finding.fix)), finding.command && copyable(finding.command, 'fix-command'), task && object.kind === 'app' && logLink(object, task));
 }
