@@ -4,7 +4,7 @@ import { action, flags, inNamespace } from './action.js';
 import { at, get } from './api.js';
 import { h } from './dom.js';
 import { button, empty, facts, note, overtaken, why } from './parts.js';
-import { planView } from './plan.js';
+import { gitNotice, planView } from './plan.js';
 import { all, can, forget, isRead, keep, keyOf } from './state.js';
 import { table } from './table.js';
 import { buttons } from './views.js';
@@ -88,7 +88,7 @@ export const rollback = action({
   label: 'Roll back', title: app => `Roll back ${app.name}?`, submit: 'Roll back', icon: 'undo', test: 'rollback', wide: true, endpoint: 'POST /v1/apps/{name}/rollback', when: isAlive,
   // The previous release may be another one by the time the user confirms.
   run: ({ to }, _, request) => request({ body: { to: request.plan?.release ?? to } }),
-  preview: ({ release, losses, spec_changes: changes, warnings }) => [
+  preview: ({ release, losses, spec_changes: changes, warnings }, _, app) => [gitNotice(app),
     h('p', `The app returns to release ${release}, with the exact images that it had. The number of replicas and the data in volumes do not change.`),
     planView({ losses, changes, warnings, services: [] })],
   done: kept(app => `Rolling back \`${app.name}\`.`),
@@ -138,13 +138,13 @@ const partNames = { route: 'Routes', cron: 'Schedules', secret: 'Secrets', confi
 
 /** The objects that go with an app. Kinds without a name here are part of the app for a user. */
 const deletedParts = ({ changes }) => facts(Object.entries(partNames).map(([kind, label]) => {
-  const names = changes.filter(item => item.kind === kind && item.change === 'deleted').map(item => item.name);
+  const names = changes.filter(item => item.kind === kind && item.change === 'deleted').map(item => (kind === 'service' ? item.name.split('/').at(-1) : item.name));
   return names.length > 0 && [`${label} to delete`, names.join(', ')];
 }));
 
 export const remove = action({
   label: 'Delete', title: app => `Delete app ${app.name}?`, submit: 'Delete', icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/apps/{name}', when: isAlive, confirm: app => app.name,
-  loses: 'The app\'s replicas, releases and logs are deleted, and its backup schedules end. Its volumes are kept.', preview: deletedParts,
+  loses: 'The app\'s replicas, releases and logs are deleted, and the backup schedules that it declares end. Its volumes are kept.', preview: deletedParts,
   done(_, __, app) {
     location.hash = '#/apps';
     return `Deleting \`${app.name}\`.`;
