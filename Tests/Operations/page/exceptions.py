@@ -4,6 +4,7 @@
 # By the file that sends the request itself. These store nothing, so they need no form, conflict check or command.
 DIRECT: dict[str, list[str]] = {
     "shell.js": ["POST /v1/sessions", "POST /v1/sessions/{id}/input", "POST /v1/sessions/{id}/resize"],
+    "session.js": ["POST /v1/sessions/{id}/input"],
     "signon.js": ["DELETE /v1/oidc/session"],
     "main.js": [],  # Logs in and out, which is not part of the API.
 }
@@ -40,9 +41,20 @@ UNUSED: dict[str, list[str]] = {
     ],
     "A step of the CLI's Helm client, which renders charts on the user's machine.": [
         "POST /v1/helm-releases/{name}/begin",
+        "POST /v1/helm-releases/{name}/content",
         "POST /v1/helm-releases/{name}/end",
         "POST /v1/helm-releases/{name}/renew",
     ],
+    "A step of an upgrade that the CLI runs. The UI asks a node to run all steps.": [
+        "POST /v1/cluster/upgrade/begin",
+        "POST /v1/cluster/upgrade/renew",
+        "POST /v1/cluster/upgrade/upload",
+        "POST /v1/cluster/upgrade/end",
+        "POST /v1/nodes/{name}/prepare-upgrade",
+        "POST /v1/nodes/{name}/upgrade",
+    ],
+    "A step of `cluster join --discover`, for machines that join unattended.": ["POST /v1/cluster/discover"],
+    "A short form of the endpoint that names the token.": ["POST /v1/cluster/tokens/rotate"],
     "A step of a deploy from the CLI. The UI sends the whole project in one request.": ["POST /v1/apps/{name}/files"],
     "The operator of a custom resource reports its status and its apps with it.": [
         "PUT /v1/resources/{kind}/{name}/status",

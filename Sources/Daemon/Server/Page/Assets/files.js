@@ -1,37 +1,94 @@
 // SPDX-License-Identifier: Apache-2.0
-// What is in a volume: looked at, and downloaded.
+// The files of a volume: browse, download, upload, edit and delete.
+import { action, inNamespace, raw, then } from './action.js';
 import { at, get } from './api.js';
 import { draw, h } from './dom.js';
-import { attempt, button, empty, refused, save, small, waiting } from './parts.js';
-import { follow } from './shell.js';
-import { all, isRead, may, need } from './state.js';
+import { empty, refused, small, waiting } from './parts.js';
+import { download, follow, mayCopy } from './session.js';
+import { all, can, isRead, keyOf, known, need } from './state.js';
 import { Member } from './tar.js';
-import { bytes, count, prose, when } from './words.js';
+import { buttons } from './views.js';
+import { bytes, count, plural, prose, when } from './words.js';
 
-/** The directory that is open, by volume. */
+const EDITABLE_BYTES = 1 << 20;
+/** The open directory of each volume. */
 const opened = new Map();
-const BATCH = 16 << 20;
-
-/** All files as one archive, or the one at `path`. */
-const download = (volume, path) => attempt(`download/${volume.namespace}/${volume.name}`, async () => {
-  // Browsers keep what is in a blob on disk.
-  let kept = new Blob(), pieces = [], size = 0;
-  const keep = part => {
-    pieces.push(part);
-    size += part.length;
-    if (size < BATCH) return;
-    kept = new Blob([kept, ...pieces]);
-    pieces = [];
-    size = 0;
-  };
-  const member = path && new Member(path, keep);
-  await follow(at('volumes', volume, 'files'), { query: { namespace: volume.namespace, to: 'read', ...(path && { freeze: false }) } }, part => (member ? member.take(part) : keep(part)), { isRaw: true });
-  if (member && !member.isDone) throw new Error(`\`${path}\` no longer exists.`);
-  // Of a kind that has no ending of its own, or `note` would become `note.txt`.
-  save(new Blob([kept, ...pieces], { type: 'application/octet-stream' }), path ? path.split('/').at(-1) : `${volume.name}.tar`);
-});
 
 export const volumeLink = volume => `#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`;
+
+// The subject of these actions is the volume with the `path` of a file or directory in it.
+const shared = { renew: 'files/', when: mayCopy, example: { subject: { name: 'data', namespace: 'shop', path: 'conf/app.ini' }, current: { data: '' } } };
+const lastName = path => path.split('/').at(-1);
+const inside = (folder, name) => [folder, name].filter(Boolean).join('/');
+const putCommand = (volume, path, file = lastName(path)) => ['volume', 'put-file', volume.name, path, file, inNamespace(volume)];
+const contentOf = ({ data }) => Uint8Array.from(atob(data), letter => letter.charCodeAt(0));
+const READ = 'POST /v1/volumes/{name}/files', WRITE = 'PUT /v1/volumes/{name}/file';
+
+const downloadAll = action({
+  ...shared, label: 'Download all', icon: 'save', kind: 'quiet', test: 'download-all', endpoint: READ,
+  run: (_, volume, request) => download(`${volume.name}.tar`, async keep => follow(await request({ query: { to: 'read' } }), keep)),
+  command: (_, volume) => ['volume', 'backup', volume.name, inNamespace(volume)],
+});
+
+const downloadFile = action({
+  ...shared, label: ({ path }) => `Download ${lastName(path)}`, icon: 'save', test: 'download', endpoint: READ, when: ({ file }) => file.kind === 'file' && mayCopy(),
+  run: (_, { name, namespace, path, file }, request) => download(file.name, async keep => {
+    if (file.size_bytes <= EDITABLE_BYTES) return keep(contentOf(await get(at('volumes', name, 'file'), { namespace, path })));
+    const member = new Member(path, keep);
+    await follow(await request({ query: { to: 'read', freeze: false } }), piece => member.take(piece));
+    if (!member.isDone) throw new Error(`\`${path}\` no longer exists.`);
+    return undefined;
+  }),
+  command: (_, volume) => ['volume', 'backup', volume.name, '-', inNamespace(volume), raw('| tar -x'), `./${volume.path}`],
+});
+
+const upload = action({
+  ...shared, label: 'Upload', icon: 'upload', kind: 'quiet', title: 'Upload files', submit: 'Upload', test: 'upload', endpoint: WRITE, values: ({ path }) => ({ folder: path }),
+  fields: { files: { label: 'Files', widget: 'files', required: true }, folder: { label: 'Directory', mono: true, placeholder: '/', hint: 'A missing directory is created.', errorOf: 'path' },
+    replaces: { label: 'Replace files that have the same name', widget: 'check' } },
+  async run({ files: chosen, folder, replaces }, _, request) {
+    const taken = [];
+    for (const file of chosen) {
+      await request({ query: { path: inside(folder, file.name) }, body: file, headers: !replaces && { 'If-None-Match': '*' } })
+        .catch(error => { if (error.status !== 412) throw error; taken.push(`\`${file.name}\``); });
+    }
+    if (taken.length) throw Object.assign(new Error(`Not uploaded, because the name is in use: ${taken.join(', ')}`), { field: 'replaces' });
+  },
+  done: (_, values) => `Uploaded ${plural(values.files.length, 'file')}.`,
+  command: (values, volume) => values.files.map((file, index) => [index > 0 && then, putCommand(volume, inside(values.folder, file.name), file.name)]),
+});
+
+const languageOf = path => (/\.ya?ml$/.test(path) ? 'yaml' : path.endsWith('.json') ? 'json' : 'text');
+const textField = path => ({ label: 'Content', widget: 'area', language: languageOf(path), rows: 18, test: 'content' });
+
+function textOf(current) {
+  if (!current) throw new Error('This file no longer exists.');
+  try {
+    if (!contentOf(current).includes(0)) return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(contentOf(current));
+  } catch { /* It is not UTF-8. */ }
+  throw Object.assign(new Error('This file is not text.'), { hint: 'Download it, and upload the new version.' });
+}
+
+const newFile = action({
+  ...shared, label: 'New file', icon: 'plus', kind: 'quiet', test: 'new-file', wide: true, endpoint: WRITE, creates: true,
+  fields: { file: { label: 'Name', required: true, mono: true, errorOf: 'path' }, text: textField('') },
+  query: (values, { path }) => ({ path: inside(path, values.file) }), body: ({ text = '' }) => new Blob([text]), command: (values, volume) => putCommand(volume, inside(volume.path, values.file)),
+});
+
+const editFile = action({
+  ...shared, label: ({ path }) => `Edit ${lastName(path)}`, icon: 'edit', test: 'edit-file', wide: true, endpoint: WRITE, edits: true,
+  when: ({ file }) => file.kind === 'file' && file.size_bytes <= EDITABLE_BYTES && mayCopy(), text: 'The volume\'s apps keep running. Restart them if they read this file only at their start.',
+  values: (_, current) => ({ text: textOf(current) }), fields: ({ path }) => ({ text: textField(path) }), query: (_, { path }) => ({ path }),
+  // The editor ends all lines with LF.
+  body: ({ text = '' }, _, current) => new Blob([textOf(current).includes('\r\n') ? text.replace(/\r?\n/g, '\r\n') : text]),
+  done: (_, __, { path }) => `Saved \`${path}\`.`, command: (_, volume) => putCommand(volume, volume.path),
+});
+
+const deleteFile = action({
+  ...shared, label: ({ path }) => `Delete ${lastName(path)}`, submit: 'Delete', icon: 'delete', test: 'delete-file', endpoint: 'DELETE /v1/volumes/{name}/file', query: (_, { path }) => ({ path }),
+  loses: ({ name, path, file }) => `\`${path}\` is deleted from volume \`${name}\` for good.${file.kind === 'directory' ? ' A directory must be empty.' : ''}`,
+  command: (_, volume) => ['volume', 'rm-file', volume.name, volume.path, inNamespace(volume)],
+});
 
 /** Whether a mount names that volume; `{replica}` stands for a number. */
 const isOf = (mount, volume) => mount.type === 'volume' && (mount.source === volume.name || [...volume.name.matchAll(/(?=(\d+))/g)].some(([, digits]) => mount.source.replaceAll('{replica}', digits) === volume.name));
@@ -48,16 +105,18 @@ export function appFiles(app, name, link) {
 
 /** A part of the view of a volume, and of an app. */
 export function files(volume) {
-  const key = `${volume.namespace}/${volume.name}`, path = opened.get(key) ?? '/', parts = path.split('/').filter(Boolean), busy = `download/${key}`;
-  const found = need(`files/${key}${path}`, () => get(at('volumes', volume, 'files'), { namespace: volume.namespace, path, consistency: 'local' }), { every: 15_000 });
-  const go = names => { opened.set(key, `/${names.join('/')}`); draw(); };
-  const place = name => [...parts, name].join('/');
-  return h('section', { 'data-test': 'files' }, h('header.split', h('h3', 'Files'), may('operator') && button('Download all', { icon: 'save', kind: 'quiet', busy, 'data-test': 'download-all', onclick: () => download(volume) })),
-    parts.length > 0 && h('p.mono', h('button.text', { type: 'button', onclick: () => go([]) }, volume.name), parts.map((name, index) => [' / ', index === parts.length - 1 ? h('b', name) : h('button.text', { key: index, type: 'button', onclick: () => go(parts.slice(0, index + 1)) }, name)])),
-    // It is on no node before an app has used it.
+  if (!can('GET /v1/volumes/{name}/files') || known.me.without?.includes('secret')) return null;
+  const key = keyOf(volume), path = opened.get(key) ?? '', parts = path.split('/').filter(Boolean);
+  const found = need(`files/${key}/${path}`, () => get(at('volumes', volume, 'files'), { namespace: volume.namespace, path, consistency: 'local' }), { every: 15_000 });
+  const go = (label, names, props) => h('button.text', { type: 'button', onclick: () => { opened.set(key, names.join('/')); draw(); }, ...props }, label);
+  const row = file => ({ key: file.name, 'data-row': file.name, cells: [
+    file.kind === 'directory' ? go(`${file.name}/`, [...parts, file.name], { 'data-test': 'directory-of-volume' }) : h('span.mono', file.name),
+    { file: bytes(file.size_bytes), directory: '' }[file.kind] ?? file.kind, when(file.modified_at),
+    h('span.tools', buttons([editFile, downloadFile, deleteFile], { ...volume, id: `${volume.name}/${file.name}`, file, path: inside(path, file.name) }, { bare: true, kind: 'quiet' }))] });
+  return h('section', { 'data-test': 'files' }, h('header.split', h('h3', 'Files'), found.value && h('div.tools', buttons([newFile, upload, downloadAll], { ...volume, path }))),
+    parts.length > 0 && h('p.mono', go(volume.name, []), parts.map((name, index) => [' / ', index === parts.length - 1 ? h('b', name) : go(name, parts.slice(0, index + 1), { key: index })])),
+    // A volume is on no node until an app has used it.
     found.error?.status === 409 ? h('p.dim', prose(found.error.message)) : refused(found.error), !found.value && !found.error && waiting(),
-    found.value && (found.value.items.length ? small(['Name', 'Size', 'Modified', ''], found.value.items.map(file => ({ key: file.name, cells: [
-      file.kind === 'directory' ? h('button.text', { type: 'button', 'data-test': 'directory-of-volume', onclick: () => go([...parts, file.name]) }, `${file.name}/`) : h('span.mono', file.name), file.kind === 'file' ? bytes(file.size_bytes) : file.kind === 'directory' ? '' : file.kind, when(file.modified_at),
-      file.kind === 'file' && may('operator') && h('span.tools', button(`Download ${file.name}`, { icon: 'save', bare: true, kind: 'quiet', busy, 'data-test': 'download', onclick: () => download(volume, place(file.name)) }))] })), { label: `Files in ${path}` }) : h('p.dim', 'This directory is empty.')),
+    found.value && (found.value.items.length ? small(['Name', 'Size', 'Modified', ''], found.value.items.map(row), { label: `Files in /${path}` }) : h('p.dim', 'This directory is empty.')),
     found.value?.count > found.value?.items.length && h('p.dim', `Showing the first ${count(found.value.items.length)} of ${count(found.value.count)}.`));
 }

@@ -6,7 +6,9 @@ import { deployModel, validateDefinition } from './definition.js';
 import { draw, h, icon } from './dom.js';
 import { cronLink, jobLink, newSchedule, runJob, trigger } from './jobs.js';
 import { modelLink, modelState, served } from './models.js';
-import { activate, addNode, drain, nodeLink } from './nodes.js';
+import { addNode } from './membership.js';
+import { activate, drain } from './nodes.js';
+import { nodeLink } from './usage.js';
 import { focused, giveBack, isOpen } from './parts.js';
 import { imageLink, images } from './images.js';
 import { logIn } from './registries.js';
@@ -70,7 +72,7 @@ function choices(query) {
     add('Deploy a Compose file', 'Action', to('#/compose'), { sign: 'plus' });
     add('Search models', 'Action', to('#/library'), { sign: 'search' });
   }
-  if (may('admin')) add('Add a node', 'Action', addNode, { sign: 'plus', first: true });
+  if (addNode.allowed()) add('Add a node', 'Action', () => addNode.open(), { sign: 'plus', first: true });
   for (const app of all('app')) {
     const name = named(app);
     add(name, 'App', to(appLink(app)), { tone: appState(app).tone, bonus: 5 });
@@ -84,7 +86,7 @@ function choices(query) {
   }
   for (const node of all('node')) {
     add(node.name, 'Node', to(nodeLink(node)), { tone: nodeState(node).tone });
-    if (canActOnAll && query.length > 1) { add(`Drain ${node.name}`, 'Action', () => drain(node), { sign: 'leave' }); add(`Uncordon ${node.name}`, 'Action', () => activate(node), { sign: 'play' }); }
+    for (const [verb, act, sign] of [['Drain', drain, 'leave'], ['Uncordon', activate, 'play']]) if (query.length > 1 && act.allowed(node)) add(`${verb} ${node.name}`, 'Action', () => act.open(node), { sign });
   }
   for (const job of all('job')) add(job.id, 'Job', to(jobLink(job)), { tone: jobState(job).tone, bonus: -3 });
   for (const cron of all('cron')) { add(cron.name, 'Schedule', to(cronLink(cron)), { sign: 'jobs' }); if (query.length > 1) offer(`Run ${cron.name} now`, trigger, cron); }

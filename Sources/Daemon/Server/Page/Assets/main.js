@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Puts the views together: addresses, keys, who is logged in, and the way to the node.
-import { alertPage } from './alerts.js';
 import { ask, whenWarned } from './api.js';
+import { turnTheme } from './appearance.js';
 import { appList } from './apps.js';
 import { clusterName, selectCluster } from './clusters.js';
 import { composePage } from './compose.js';
 import { draw, h, onDraw, patch, plain } from './dom.js';
 import { find, finder, isFinding } from './find.js';
-import { nodeList, nodeView } from './nodes.js';
 import { logPage, overview } from './overview.js';
 import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './parts.js';
-import { network, volumeList, volumeView } from './places.js';
-import { settingsPage, turnTheme } from './settings.js';
 import { endSession, finishSignOn, signOnButton } from './signon.js';
 import { all, begin, known } from './state.js';
 import { isNarrow } from './table.js';
@@ -27,7 +24,7 @@ const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/model
 /** The list behind, and what is open of it. */
 const views = {
   '': { nav: 'overview', title: 'Overview', list: overview },
-  alerts: { nav: 'overview', title: 'Alerts', list: alertPage },
+  alerts: { nav: 'overview', title: 'Alerts', list: onDemand('./notify.js', 'alertPage') },
   checkup: { nav: 'overview', title: 'Checkup', list: onDemand('./checkup.js', 'checkupPage') },
   logs: { nav: 'overview', title: 'Logs', list: logPage },
   apps: { title: 'Apps', list: appList, detail: onDemand('./app.js', 'appView', inDrawer), size: 2 },
@@ -40,10 +37,11 @@ const views = {
   helm: { nav: 'apps', title: 'Helm releases', list: onDemand('./helm.js', 'releaseList'), detail: onDemand('./helm.js', 'releaseView', inDrawer), size: 2 },
   jobs: { title: 'Jobs', list: onDemand('./jobs.js', 'jobList'), detail: onDemand('./jobs.js', 'jobView', inDrawer), size: 2 },
   schedules: { nav: 'jobs', title: 'Schedules', list: onDemand('./jobs.js', 'cronList'), detail: onDemand('./jobs.js', 'cronView', inDrawer), size: 2 },
-  volumes: { title: 'Volumes', list: volumeList, detail: volumeView, size: 2 },
+  volumes: { title: 'Volumes', list: onDemand('./volumes.js', 'volumeList'), detail: onDemand('./volumes.js', 'volumeView', inDrawer), size: 2 },
   secrets: { nav: 'volumes', title: 'Secrets', list: onDemand('./secrets.js', 'secretList'), detail: onDemand('./secrets.js', 'secretView', inDrawer), size: 2 },
   configs: { nav: 'volumes', title: 'Configs', list: onDemand('./secrets.js', 'configList'), detail: onDemand('./secrets.js', 'configView', inDrawer), size: 2 },
   resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
+  kinds: { nav: 'volumes', title: 'Kinds of custom resources', list: onDemand('./resources.js', 'kindList') },
   risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
   images: { title: 'Images', list: onDemand('./images.js', 'imageList'), detail: onDemand('./images.js', 'imageView', inDrawer), size: 2 },
   models: { title: 'Models', list: withModelTabs('models', onDemand('./models.js', 'modelList')), detail: onDemand('./models.js', 'modelView', inDrawer), size: 2 },
@@ -51,12 +49,12 @@ const views = {
   library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('./library.js', 'libraryList')), detail: onDemand('./library.js', 'libraryView', inDrawer), size: 1 },
   registries: { nav: 'images', title: 'Registries', list: onDemand('./registries.js', 'registryList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('./scans.js', 'scanList') },
-  network: { title: 'Network', list: network },
+  network: { title: 'Network', list: onDemand('./network.js', 'network') },
   https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('./https.js', 'httpsPage') },
   routes: { nav: 'network', title: 'Routes', list: onDemand('./routes.js', 'routeList'), detail: onDemand('./routes.js', 'routeView', inDrawer), size: 2 },
-  nodes: { title: 'Nodes', list: nodeList, detail: nodeView, size: 1 },
+  nodes: { title: 'Nodes', list: onDemand('./nodes.js', 'nodeList'), detail: onDemand('./nodes.js', 'nodeView', inDrawer), size: 1 },
   security: { title: 'Security', list: onDemand('./security.js', 'security') },
-  settings: { title: 'Settings', list: settingsPage },
+  settings: { title: 'Settings', list: onDemand('./settings.js', 'settingsPage') },
 };
 
 const read = part => { try { return decodeURIComponent(part); } catch { return part; } };

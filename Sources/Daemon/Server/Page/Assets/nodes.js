@@ -1,97 +1,103 @@
 // SPDX-License-Identifier: Apache-2.0
-// The machines: how they are, what runs there, and how more of them come.
-import { ask, at, get } from './api.js';
+// The nodes: their list, and the view of one.
+import { action } from './action.js';
+import { at, get } from './api.js';
 import { findingCard } from './timeline.js';
 import { appLink } from './apps.js';
 import { nodeCharts } from './chart.js';
 import { discovery } from './discovery.js';
 import { h } from './dom.js';
-import { askDelete, askFirst, attempt, button, choice, copyable, empty, facts, field, input, note, open, overtaken, small, tell, waiting } from './parts.js';
+import { volumeLink } from './files.js';
+import { addNode, nodeTabs } from './membership.js';
+import { attempt, empty, facts, note, overtaken, refused, small, waiting } from './parts.js';
 import { profile } from './profile.js';
-import { all, forget, isRead, keep, known, may, mayAll, need, one, renew, tasks } from './state.js';
+import { all, forget, isRead, keep, known, need, one, tasks } from './state.js';
 import { table } from './table.js';
-import { bytes, cores, nodeState, percent, plural, prose, state, taskState, when } from './words.js';
+import { load, nodeLink, nodeNow } from './usage.js';
+import { buttons, section } from './views.js';
+import { move } from './volumes.js';
+import { bytes, cores, nodeState, plural, prose, state, taskState, when } from './words.js';
 
-export const nodeLink = node => `#/nodes/${encodeURIComponent(node.name ?? node)}`;
+const patching = { endpoint: 'PATCH /v1/nodes/{id}', renew: 'why/node', done: node => keep('node', node) };
+const hasOthers = () => all('node').length > 1;
 
-const change = async (node, body) => {
-  keep('node', await ask('PATCH', at('nodes', node), { body }));
-  renew('why/node');
-};
-const turns = { active: 'accepts replicas again.', cordoned: 'is cordoned. Its running replicas stay.', drained: 'is draining.' };
-const turn = async (node, availability) => {
-  const before = node.availability;
-  await change(node, { availability });
-  const undo = async () => {
-    const now = await get(at('nodes', node));
-    if (now.availability !== availability) throw overtaken(node.name);
-    await turn(now, before);
-  };
-  tell({ text: `\`${node.name}\` ${turns[availability]}`, ...(before !== availability && { action: 'Undo', run: () => attempt(`node/${node.name}`, undo) }) });
-};
-const cordon = node => attempt(`node/${node.name}`, () => turn(node, 'cordoned'));
-export const activate = node => attempt(`node/${node.name}`, () => turn(node, 'active'));
-export const drain = node => {
-  const here = tasks().on.get(node.name)?.length ?? 0;
-  askFirst({ title: `Drain ${node.name}?`, action: 'Drain', kind: 'danger', text: `${plural(here, 'replica')} will move to other nodes that have capacity. Replicas that use a volume on this node cannot move and wait for it.`,
-    run: () => turn(node, 'drained') });
-};
+/** An undo must not replace what somebody else has done since. */
+const undo = (node, isUnchanged, run) => ({ action: 'Undo', run: () => attempt(`undo/${node.name}`, async () => {
+  if (!isUnchanged(await get(at('nodes', node)))) throw overtaken(node.name);
+  await run();
+}) });
 
-/** Shows first what would move. */
-const rebalance = () => attempt('rebalance', async () => {
-  const { moves, under_way: moving } = await get('/v1/rebalance', { consistency: 'local' });
-  if (!moves.length) return tell(moving ? `${plural(moving, 'replica')} ${moving === 1 ? 'is' : 'are'} already moving.` : 'The replicas are already balanced.');
-  open({ title: `Move ${plural(moves.length, 'replica')}?`, action: 'Move', wide: true, test: 'rebalance-form',
-    body: () => small(['App', 'From', 'To', 'Reason'], moves.slice(0, 200).map(move => ({ key: move.task, cells: [move.service === move.app ? move.app : `${move.app}/${move.service}`, move.from, move.to, prose(move.why)] })), { label: 'Replicas to move' }),
-    submit: async () => { await ask('POST', '/v1/rebalance'); tell('Moving the replicas, one at a time.'); } });
-});
-
-/** Names the data that only this node has in full. */
-const remove = node => attempt(`remove/${node.name}`, async () => {
-  const { items } = await get('/v1/risks', { node: node.name });
-  const losses = items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => ` Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`);
-  askDelete({ what: 'node', name: node.name, text: `The node is permanently removed from the cluster. If it still runs replicas, drain it first.${losses.join('')}`, run: async () => {
-    await ask('DELETE', at('nodes', node));
-    forget('node', node.name);
-    location.hash = '#/nodes';
+const availability = (value, verb, text) => ({ ...patching, test: verb, body: () => ({ availability: value }), command: (_, node) => ['node', verb, node.name],
+  done(node, _, before) {
+    keep('node', node);
+    const back = { active: activate, cordoned: cordon, drained: drain }[before.availability];
+    return { text: `\`${node.name}\` ${text}`, ...before.availability !== value && undo(node, now => now.availability === value, () => back.run(node)) };
   } });
+
+export const activate = action({ ...availability('active', 'uncordon', 'accepts replicas again.'), label: 'Uncordon', icon: 'play', kind: 'primary', when: node => node.availability !== 'active' });
+const cordon = action({ ...availability('cordoned', 'cordon', 'is cordoned. Its running replicas stay.'), label: 'Cordon', icon: 'pause', when: node => node.availability === 'active' });
+export const drain = action({
+  ...availability('drained', 'drain', 'is draining.'), label: 'Drain', icon: 'leave', title: node => `Drain ${node.name}?`, when: node => node.availability !== 'drained',
+  loses: node => `${plural(tasks().on.get(node.name)?.length ?? 0, 'replica')} will move to other nodes that have capacity. A replica that uses a volume on this node stays until you move the volume.`,
 });
 
-const lead = node => askFirst({ title: `Make ${node.name} the leader?`, action: 'Make leader', text: 'Changes are delayed briefly. Apps keep running.', run: async () => {
-  const { leader } = await ask('POST', '/v1/cluster/transfer-leader', { body: { to: node.name } });
-  tell(`\`${leader}\` is now the leader.`);
-} });
+const addLabel = action({
+  ...patching, label: 'Add label', icon: 'plus', kind: 'quiet', title: node => `Set a label on ${node.name}`, submit: 'Set', test: 'add-label', formTest: 'label-form',
+  text: 'Apps can select nodes by label with placement constraints.',
+  fields: { key: { label: 'Name', required: true, short: true, placeholder: 'zone', test: 'name', errorOf: 'labels' }, value: { label: 'Value', short: true, placeholder: 'eu-1' } },
+  body: ({ key, value = '' }) => ({ labels: { [key]: value } }), command: ({ key, value = '' }, node) => ['node', 'label', node.name, `${key}=${value}`],
+});
 
-export const addNode = () => open({
-  title: 'Add a node', action: 'Create join command', test: 'join-form', form: { role: '', ttl: '24h', uses: '1' },
-  body: form => [h('p', 'Install Hivemind on the new machine, then run the join command on it.'), h('div.fields',
-    field('Valid for', choice(form, 'ttl', [['1h', '1 hour'], ['24h', '1 day'], ['7d', '1 week']])),
-    field('Number of machines', choice(form, 'uses', [['1', '1'], ['5', '5'], ['', 'unlimited']])),
-    field('Role', choice(form, 'role', [['', 'automatic'], ['voter', 'voter'], ['observer', 'observer (only runs apps)']])))],
-  submit: async form => {
-    const token = await ask('POST', '/v1/cluster/tokens', { body: { role: form.role || undefined, ttl: form.ttl, uses: form.uses ? Number(form.uses) : undefined } });
-    renew('join-tokens');
-    return () => [h('p', 'Run this on the new machine, with its own IP address as ADDRESS:'), copyable(`sudo hivemind cluster join ${token.token} --advertise ADDRESS`, 'join-line'),
-      note('warn', h('p', 'This command is shown only once. Anyone who has it can join the cluster until ', when(token.expires_at), '.'))];
+// The subject of a removal is the node with the `key` of a label or taint.
+const removing = { ...patching, label: ({ key }) => `Remove ${key}`, icon: 'close', kind: 'quiet', example: { subject: { name: 'beta', key: 'gpu' } } };
+const removeLabel = action({
+  ...removing, test: 'remove-label', body: (_, { key }) => ({ labels: { [key]: null } }), command: (_, node) => ['node', 'label', node.name, `${node.key}-`],
+  done(node, _, { key, labels }) {
+    keep('node', node);
+    return { text: `Removed label \`${key}\` from \`${node.name}\`.`, ...undo(node, now => !(key in now.labels), () => addLabel.run(node, { key, value: labels[key] })) };
   },
 });
 
-const used = (part, whole, text) => h('span.bar-of', { class: part / whole > 0.9 ? 'full' : '', title: text }, h('i', { style: { width: `${Math.min(100, whole ? part / whole * 100 : 0)}%` } }), h('b', text));
+const addTaint = action({
+  ...patching, label: 'Add taint', icon: 'plus', kind: 'quiet', title: node => `Add a taint to ${node.name}`, submit: 'Add', test: 'add-taint', text: 'Only apps that tolerate the taint are placed on this node.',
+  fields: { taint: { label: 'Taint', required: true, placeholder: 'gpu', errorOf: 'add_taints' } }, body: ({ taint }) => ({ add_taints: [taint] }), command: (values, node) => ['node', 'taint', node.name, values.taint],
+});
+const removeTaint = action({ ...removing, test: 'remove-taint', body: (_, { key }) => ({ remove_taints: [key] }), command: (_, node) => ['node', 'taint', node.name, `${node.key}-`] });
 
-const nodeNow = node => known.use?.[node.name] ?? {};
+const setRole = action({
+  ...patching, label: 'Change', kind: 'quiet', title: node => `Role of ${node.name}`, test: 'set-role', when: () => known.me.role === 'admin' && hasOthers(),
+  fields: { role: { label: 'Role', required: true, hint: '', options: [['auto', 'Let the cluster choose'], ['voter', 'Voter'], ['observer', 'Observer (only runs apps)']] } }, command: (values, node) => ['node', 'role', node.name, values.role],
+});
 
-/** What it uses now where that is measured, else what is set aside. */
-export function load(node) {
-  const now = nodeNow(node), { capacity, allocated } = node;
-  return {
-    cpu: now.cpu_percent === undefined ? used(allocated.cpu_millis, capacity.cpu_millis, `${cores(allocated.cpu_millis)} reserved`) : used(now.cpu_percent, capacity.cpu_millis / 10, percent(now.cpu_percent / (capacity.cpu_millis / 1000 || 1))),
-    memory: used(now.memory_bytes ?? allocated.memory_bytes, capacity.memory_bytes, now.memory_bytes === undefined ? `${bytes(allocated.memory_bytes)} reserved` : bytes(now.memory_bytes)),
-  };
+const lead = action({
+  label: 'Make leader', kind: 'quiet', title: node => `Make ${node.name} the leader?`, test: 'lead', endpoint: 'POST /v1/cluster/transfer-leader', when: node => node.role === 'voter' && !node.leader,
+  text: 'Changes are delayed briefly. Apps keep running.', body: (_, node) => ({ to: node.name }), done: ({ leader }) => `\`${leader}\` is now the leader.`, command: (_, node) => ['cluster', 'transfer-leader', node.name],
+});
+
+/** The data that only this node has in full. */
+function losses(_, node) {
+  const { value, error } = need(`risks/${node.name}`, () => get('/v1/risks', { node: node.name }), { every: 5000 });
+  return value ? value.items.filter(item => item.if_node_dies.amount !== 'nothing').map(item => note('warn', h('p', prose(`Of ${item.kind} \`${item.name}\`, you lose ${item.if_node_dies.text}.`)))) : refused(error) || waiting();
 }
+
+const remove = action({
+  label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: node => node.name,
+  loses: 'The node is permanently removed from the cluster. If it still runs replicas, drain it first.',
+  done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'remove', node.name],
+});
+
+const rebalance = action({
+  label: 'Rebalance', title: 'Rebalance the replicas', submit: 'Move', wide: true, test: 'rebalance', formTest: 'rebalance-form', endpoint: 'POST /v1/rebalance', when: () => hasOthers() && !known.me.namespace,
+  run: (_, __, request) => (request.isDryRun ? get('/v1/rebalance', { consistency: 'local' }) : request()),
+  preview: ({ moves, under_way: moving }) => (moves.length
+    ? small(['App', 'From', 'To', 'Reason'], moves.slice(0, 200).map(step => ({ key: step.task, cells: [step.service === step.app ? step.app : `${step.app}/${step.service}`, step.from, step.to, prose(step.why)] })), { label: 'Replicas to move' })
+    : h('p', moving ? `${plural(moving, 'replica is', 'replicas are')} already moving.` : 'The replicas are already balanced.')),
+  done: ({ moves }) => moves.length > 0 && 'Moving the replicas, one at a time.', command: () => ['rebalance'],
+});
 
 const part = node => (node.leader ? 'leader' : { voter: 'voter', standby: 'standby', observer: 'observer' }[node.role] ?? node.role);
 
-export const nodeList = () => table({
+export const nodeList = () => [nodeTabs('nodes'), table({
   id: 'nodes', label: 'Nodes', items: all('node'), isRead: isRead('node'), keyOf: node => node.name, href: nodeLink,
   words: node => [node.name, node.address, node.state, node.role, ...Object.entries(node.labels).map(pair => pair.join('='))],
   chips: [{ id: '', name: 'All' }, { id: 'look', name: 'Needs attention', fits: node => ['warn', 'bad'].includes(nodeState(node).tone) }],
@@ -104,49 +110,30 @@ export const nodeList = () => table({
     { id: 'role', name: 'Role', width: '90px', by: node => part(node), cell: part },
     { id: 'address', name: 'Address', width: '130px', class: 'mono', by: node => node.address, cell: node => node.address },
   ],
-  tools: [mayAll('operator') && all('node').length > 1 && button('Rebalance', { busy: 'rebalance', 'data-test': 'rebalance', onclick: rebalance }), may('admin') && button('Add a node', { icon: 'plus', kind: 'primary', 'data-test': 'add-node', onclick: addNode })],
-});
+  tools: buttons([rebalance, addNode]),
+})];
 
-/** Without a value it goes. */
-const label = async (node, key, value = null) => {
-  const before = node.labels[key] ?? null;
-  await change(node, { labels: { [key]: value } });
-  const text = value === null ? `Removed label \`${key}\` from \`${node.name}\`.` : `Set label \`${key}\` on \`${node.name}\`.`;
-  const undo = async () => {
-    const now = await get(at('nodes', node));
-    if ((now.labels[key] ?? null) !== value) throw overtaken(key);
-    await label(now, key, before);
-  };
-  tell({ text, ...(before !== value && { action: 'Undo', run: () => attempt(`label/${key}`, undo) }) });
-};
-const labels = node => open({
-  title: `Labels of ${node.name}`, form: { name: '', value: '' }, action: 'Set', test: 'label-form',
-  body: form => [h('p.dim', 'Apps can select nodes by label with placement constraints.'), h('div.fields', field('Name', input(form, 'name', { autofocus: true, placeholder: 'zone', 'data-test': 'name' })), field('Value', input(form, 'value', { placeholder: 'eu-1', 'data-test': 'value' })))],
-  submit: form => label(node, form.name.trim(), form.value.trim()),
-});
+const tags = node => h('div.tags',
+  Object.entries(node.labels).map(([key, value]) => h('span.tag', { key }, h('b', key), value && `: ${value}`, removeLabel.button({ ...node, key }, { bare: true }))),
+  (node.taints ?? []).map(key => h('span.tag.warn', { key: `taint-${key}`, title: 'Taint: only apps that tolerate it run on this node' }, key, removeTaint.button({ ...node, key }, { bare: true }))),
+  !Object.keys(node.labels).length && !node.taints?.length && h('span.dim', 'None'));
 
 export function nodeView(name) {
   const node = one('node', name);
   if (!node) return { title: name, body: isRead('node') ? empty(`Node \`${name}\` was not found.`) : waiting() };
-  const here = tasks().on.get(name) ?? [], member = known.cluster?.members.find(other => other.name === name);
+  const here = tasks().on.get(name) ?? [], member = known.cluster?.members.find(other => other.name === name), volumes = all('volume').filter(volume => volume.node === name);
   const held = need(`why/node/${name}`, () => get(at('why/node', node)), { every: 10_000 }).value?.findings ?? [];
-  const isOut = node.availability !== 'active';
   return {
-    title: name, label: `Node ${name}`, head: state(nodeState(node)),
-    tools: mayAll('operator') && [isOut && button('Uncordon', { icon: 'play', kind: 'primary', busy: `node/${name}`, 'data-test': 'uncordon', onclick: () => activate(node) }),
-      !isOut && button('Cordon', { icon: 'pause', title: 'Place no new replicas on this node; running replicas stay', busy: `node/${name}`, 'data-test': 'cordon', onclick: () => cordon(node) }),
-      button('Drain', { icon: 'leave', title: 'Move all replicas to other nodes', 'data-test': 'drain', onclick: () => drain(node) }),
-      may('admin') && button('Profile', { title: 'Record CPU and memory profiles of the daemon', 'data-test': 'profile', onclick: () => profile(node) }),
-      may('admin') && all('node').length > 1 && button('Remove', { icon: 'delete', bare: true, kind: 'quiet', busy: `remove/${name}`, 'data-test': 'remove-node', onclick: () => remove(node) })],
+    title: name, label: `Node ${name}`, head: state(nodeState(node)), tools: [buttons([activate, cordon, drain, profile], node), remove.button(node, { bare: true, kind: 'quiet' })],
     body: h('div.pad', held.slice(0, 6).map(finding => findingCard(finding)), member?.refusal && note('bad', h('p', member.refusal)),
       h('section', h('h3', 'Resource usage'), nodeCharts(node)),
       h('section', h('h3', `Replicas (${here.length})`), here.length ? small(['App', 'Replica', 'State', 'Started'], here.slice(0, 300).map(task => ({ key: task.id, cells: [
         h('a', { href: appLink({ name: task.app, namespace: task.namespace }) }, task.app), `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`, state(taskState(task)), when(task.started_at)] }))) : h('p.dim', 'No replicas.')),
-      h('section', h('header.split', h('h3', 'Labels'), mayAll('operator') && button('Add', { icon: 'plus', kind: 'quiet', 'data-test': 'add-label', onclick: () => labels(node) })),
-        h('div.tags', Object.entries(node.labels).map(([key, value]) => h('span.tag', { key }, h('b', key), value && `: ${value}`, mayAll('operator') && button(`Remove ${key}`, { icon: 'close', bare: true, kind: 'quiet', onclick: () => attempt(`label/${key}`, () => label(node, key)) }))),
-          (node.taints ?? []).map(taint => h('span.tag.warn', { key: `taint-${taint}`, title: 'Taint: only apps that tolerate it run on this node' }, taint)), !Object.keys(node.labels).length && !node.taints?.length && h('span.dim', 'None'))),
+      volumes.length > 0 && section({ title: 'Volumes', heading: 'h3', items: volumes.slice(0, 300), rowActions: [move],
+        columns: [['Name', volume => h('a', { href: volumeLink(volume) }, volume.name)], ['Used by', volume => volume.used_by.join(', ') || h('span.dim', 'none')]] }),
+      h('section', { 'data-test': 'labels' }, h('header.split', h('h3', 'Labels and taints'), h('div.tools', buttons([addLabel, addTaint], node))), tags(node)),
       discovery(node),
-      h('section', h('h3', 'Details'), facts([['Address', h('code', node.address)], ['Role', part(node), may('admin') && node.role === 'voter' && !node.leader && [' ', button('Make leader', { kind: 'quiet', 'data-test': 'lead', onclick: () => lead(node) })]], ['Container subnet', h('code', node.subnet)], ['Capacity', `${cores(node.capacity.cpu_millis)}, ${bytes(node.capacity.memory_bytes)}`],
+      h('section', h('h3', 'Details'), facts([['Address', h('code', node.address)], ['Role', part(node), ' ', buttons([setRole, lead], node)], ['Container subnet', h('code', node.subnet)], ['Capacity', `${cores(node.capacity.cpu_millis)}, ${bytes(node.capacity.memory_bytes)}`],
         ['Version', node.version], node.runtime && ['Runtime', Object.values(node.runtime).filter(value => typeof value === 'string').join(' ')], member?.lag > 0 && ['Replication lag', plural(member.lag, 'entry', 'entries')]]))),
   };
 }

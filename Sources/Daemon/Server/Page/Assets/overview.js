@@ -8,7 +8,7 @@ import { jobLink } from './jobs.js';
 import { hubCache } from './library.js';
 import { allLogs } from './logs.js';
 import { modelLink, modelState, served } from './models.js';
-import { load, nodeLink } from './nodes.js';
+import { load, nodeLink } from './usage.js';
 import { button, note, waiting } from './parts.js';
 import { all, can, isRead, keyOf, known, one, tasks } from './state.js';
 import { ago, appState, count, dot, expected, needsLook, nodeState, plural, prose, taskState } from './words.js';

@@ -1,56 +1,70 @@
 // SPDX-License-Identifier: Apache-2.0
-// Who may call whom in the cluster: the rules, and what comes of them.
-import { ask, at, get } from './api.js';
+// Network policies, and the connections that they allow.
+import { action, flags, inNamespace } from './action.js';
+import { get } from './api.js';
 import { appLink } from './apps.js';
 import { h } from './dom.js';
-import { askFirst, button, field, input, open, refused, small, waiting } from './parts.js';
-import { all, known, may, need, renew } from './state.js';
+import { refused, small, waiting } from './parts.js';
+import { all, known, need } from './state.js';
+import { buttons, live, section } from './views.js';
 import { count, prose } from './words.js';
 
-const SHOWN = 200;
+const SHOWN = 200, COMMAND = ['security', 'network-policy'];
+const renew = ['policies', '/v1/network-policies', '/v1/egress-policies'];
+const words = (text = '') => text.split(/[\s,]+/).filter(Boolean);
+const creating = { icon: 'plus', submit: 'Create', creates: true, renew, values: () => ({ namespace: known.me.namespace ?? 'default' }) };
+const naming = { name: { label: 'Name', placeholder: 'db-for-web', short: true }, namespace: { label: 'Namespace', pick: 'namespace', short: true, when: () => !known.me.namespace } };
 
-const add = () => open({
-  title: 'New network policy', action: 'Create', test: 'policy-form', form: { name: '', namespace: known.me?.namespace ?? 'default', to: '', from: '' }, ready: form => form.name.trim() && form.to.trim(),
-  body: form => [h('div.fields', field('Name', input(form, 'name', { autofocus: true, placeholder: 'db-for-web', 'data-test': 'name' })), !known.me?.namespace && field('Namespace', input(form, 'namespace'))),
-    field('Target', input(form, 'to', { placeholder: 'shop/db:5432', class: 'mono', 'data-test': 'policy-to' }), 'An app, a service or a port: `shop`, `shop/db`, `shop/db:5432`.'),
-    field('Allowed sources', input(form, 'from', { placeholder: 'none', class: 'mono', 'data-test': 'policy-from' }), 'Apps, services, `namespace:ops`, or address ranges such as `10.0.0.0/8`. All other sources are denied.')],
-  // One of that name that says something else is not replaced: the node refuses it.
-  submit: async form => {
-    await ask('PUT', at('network-policies', form.name.trim()), { query: { namespace: form.namespace.trim() || 'default' }, body: { to: form.to.trim(), from: form.from.split(/[\s,]+/).filter(Boolean) } });
-    renew('policies');
-  },
+const addIngress = action({
+  ...creating, label: 'New ingress policy', test: 'new-policy', formTest: 'policy-form', endpoint: 'PUT /v1/network-policies/{name}',
+  fields: { ...naming, to: { label: 'Target', placeholder: 'shop/db:5432', mono: true, test: 'policy-to', hint: 'An app, a service or a port: `shop`, `shop/db`, `shop/db:5432`.' },
+    from: { label: 'Allowed sources', widget: 'text', required: true, mono: true, test: 'policy-from', hint: 'Apps, services, `namespace:ops`, or address ranges such as `10.0.0.0/8`. All other sources are denied.' } },
+  body: ({ to, from }) => ({ to, from: words(from) }), command: values => [COMMAND, 'create', values.name, flags({ to: values.to, from: words(values.from) }), inNamespace(values)],
 });
 
-// One for the calls of an app names several that it may call.
-const remove = policy => askFirst({ title: `Delete ${policy.name}?`, action: 'Delete', kind: 'danger', text: Array.isArray(policy.to) ? `\`${policy.from}\` will be able to connect to the destinations that only this policy blocked.` : `Sources that only this policy blocked will be able to connect to \`${policy.to}\`.`, run: async () => {
-  await ask('DELETE', at('network-policies', policy), { query: { namespace: policy.namespace } });
-  renew('policies');
-} });
+const addEgress = action({
+  ...creating, label: 'New egress policy', test: 'new-egress-policy', endpoint: 'PUT /v1/egress-policies/{name}',
+  fields: { ...naming, from: { label: 'Source', placeholder: 'shop/api', mono: true, hint: 'An app or a service.' },
+    to: { label: 'Allowed destinations', widget: 'text', required: true, mono: true, hint: 'Such as `db:5432`, `namespace:ops` or `192.0.2.0/24:443`. All other destinations are denied.' } },
+  body: ({ to, from }) => ({ from, to: words(to) }), command: values => [COMMAND, 'create', values.name, flags({ egress: true, from: values.from, to: words(values.to) }), inNamespace(values)],
+});
 
-const turn = (namespace, isClosed) => askFirst({
-  title: isClosed ? `Allow by default in ${namespace}?` : `Deny by default in ${namespace}?`, action: isClosed ? 'Allow by default' : 'Deny by default', kind: isClosed ? 'primary' : 'danger',
-  text: isClosed ? 'Apps in this namespace that have no policy will accept all connections.' : 'Apps in this namespace will accept only the connections that a policy allows.',
-  run: async () => {
-    await ask('PUT', '/v1/network-default', { query: { namespace }, body: { default: isClosed ? 'allow' : 'deny' } });
-    renew('policies');
-  } });
+const remove = action({
+  label: 'Delete', title: policy => `Delete ${policy.name}?`, test: 'delete-policy', endpoint: 'DELETE /v1/network-policies/{name}', renew,
+  loses: policy => (Array.isArray(policy.to) ? `\`${policy.from}\` will be able to connect to the destinations that only this policy blocked.` : `Sources that only this policy blocked will be able to connect to \`${policy.to}\`.`),
+  command: (_, policy) => [COMMAND, 'delete', policy.name, inNamespace(policy)],
+});
+
+const setDefault = action({
+  label: 'Change', title: ({ namespace }) => `Default policy of ${namespace}`, test: 'network-default', endpoint: 'PUT /v1/network-default', renew,
+  text: 'The default applies to the connections for which an app has no policy.', values: ({ isClosed }) => ({ egress: false, default: isClosed ? 'allow' : 'deny' }),
+  fields: { egress: { label: 'Connections', required: true, hint: '', options: [[false, 'Incoming'], [true, 'Outgoing']] }, default: { label: 'Default', required: true, hint: '', options: [['allow', 'Allow'], ['deny', 'Deny']] } },
+  loses: (_, values) => values.default === 'deny' && 'Connections that no policy allows will fail.', command: (values, space) => [COMMAND, 'default', values.default, flags({ egress: values.egress }), inNamespace(space)],
+});
 
 const caller = one => `${one.namespace === 'default' ? '' : `${one.namespace}/`}${one.app}${one.service === one.app ? '' : `/${one.service}`}${one.ports ? ` to ${one.ports.join(', ')}` : ''}`;
 const list = (items, say = item => item) => (!items ? h('span.dim', 'all') : items.length ? items.map(say).join(', ') : 'none');
 
 export const matrix = () => need('policies/matrix', () => get('/v1/network-matrix'), { stamp: all('app').length, every: 15_000 });
 
-/** A part of the page of the network. */
+const name = policy => [h('b', policy.name), policy.namespace !== 'default' && h('small', policy.namespace)];
+const allowed = (policy, peers) => [peers.join(', ') || 'none', policy.absent?.length > 0 && h('small', `Not found: ${policy.absent.join(', ')}`)];
+
+function rules(path, label, columns) {
+  const { value, error } = live(path);
+  return [refused(error), value?.items.length > 0 && section({ label, items: value.items, columns: [['Policy', name], ...columns], rowActions: [remove] })];
+}
+
+/** A part of the network's page. */
 export function policies() {
-  const rules = need('policies/rules', () => get('/v1/network-policies'), { every: 15_000, isLive: true }), limits = need('policies/limits', () => get('/v1/egress-policies'), { every: 15_000, isLive: true }), found = matrix();
-  const { closed_namespaces: closed = [], items = [] } = found.value ?? {}, canAct = may('operator'), spaces = [...new Set([...closed, ...items.map(item => item.namespace)])].sort();
-  return h('section', { 'data-test': 'policies' }, h('header.split', h('h2', 'Network policies'), canAct && button('New network policy', { icon: 'plus', 'data-test': 'new-policy', onclick: add })), refused(rules.error ?? found.error), !found.value && !found.error && waiting(),
-    rules.value?.items.length > 0 && small(['Policy', 'Target', 'Allowed sources', ''], rules.value.items.map(policy => ({ key: `${policy.namespace}/${policy.name}`, cells: [[h('b', policy.name), policy.namespace !== 'default' && h('small', policy.namespace)], h('code', policy.to),
-      [policy.from.join(', ') || 'none', policy.absent?.length > 0 && h('small', `Not found: ${policy.absent.join(', ')}`)], canAct && button('Delete', { kind: 'quiet', onclick: () => remove(policy) })] })), { label: 'Ingress policies' }),
-    limits.value?.items.length > 0 && small(['Policy', 'Source', 'Allowed destinations', ''], limits.value.items.map(policy => ({ key: `${policy.namespace}/${policy.name}`, cells: [[h('b', policy.name), policy.namespace !== 'default' && h('small', policy.namespace)], h('code', policy.from),
-      [policy.to.join(', '), policy.absent?.length > 0 && h('small', `Not found: ${policy.absent.join(', ')}`)], canAct && button('Delete', { kind: 'quiet', onclick: () => remove(policy) })] })), { label: 'Egress policies' }),
+  const found = matrix(), { closed_namespaces: closed = [], egress_closed_namespaces: confined = [], items = [] } = found.value ?? {};
+  const spaces = [...new Set([...closed, ...confined, ...items.map(item => item.namespace)])].sort().map(namespace => ({ namespace, isClosed: closed.includes(namespace) }));
+  return h('section', { 'data-test': 'policies' }, h('header.split', h('h2', 'Network policies'), h('div.tools', buttons([addIngress, addEgress]))), refused(found.error), !found.value && !found.error && waiting(),
+    rules('/v1/network-policies', 'Ingress policies', [['Target', policy => h('code', policy.to)], ['Allowed sources', policy => allowed(policy, policy.from)]]),
+    rules('/v1/egress-policies', 'Egress policies', [['Source', policy => h('code', policy.from)], ['Allowed destinations', policy => allowed(policy, policy.to)]]),
     items.length > 0 && small(['Service', 'Allowed services', 'External clients', 'Restricted by'], items.slice(0, SHOWN).map(item => ({ key: `${item.namespace}/${item.app}/${item.service}`, cells: [
       h('a', { href: appLink({ name: item.app, namespace: item.namespace }) }, caller(item)), list(item.callers, caller), list(item.clients), [prose(item.refused_by.join('; ')), item.limited_by && h('small', `Can connect to ${[...item.calls.map(caller), ...item.reaches].join(', ') || 'nothing'}; restricted by `, prose(item.limited_by.join('; ')))]] })), { label: 'Network policies' }),
     items.length > SHOWN && h('p.dim', `Showing the first ${SHOWN} of ${count(items.length)} services.`),
-    spaces.length > 0 && small(['Namespace', 'Default', ''], spaces.map(name => { const isClosed = closed.includes(name); return { key: name, cells: [h('b', name), isClosed ? 'deny all' : 'allow all', canAct && button(isClosed ? 'Allow by default' : 'Deny by default', { kind: 'quiet', onclick: () => turn(name, isClosed) })] }; }), { label: 'Namespaces' }));
+    spaces.length > 0 && section({ label: 'Namespaces', items: spaces, key: space => space.namespace, rowActions: [setDefault],
+      columns: [['Namespace', space => h('b', space.namespace)], ['Incoming by default', space => (space.isClosed ? 'deny' : 'allow')], ['Outgoing by default', space => (confined.includes(space.namespace) ? 'deny' : 'allow')]] }));
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // CPU and memory profiles of a node's daemon, as flame graphs.
-import { ask, at } from './api.js';
+import { action, flags } from './action.js';
 import { h } from './dom.js';
-import { button, choice, field, open, save } from './parts.js';
+import { button, choice, field, save } from './parts.js';
 import { bytes, plural } from './words.js';
 
 const titles = { cpu: 'CPU time', memory: 'Allocated memory', retained: 'Memory allocated and not freed' };
@@ -20,10 +20,11 @@ function result(profile) {
   };
 }
 
-export const profile = node => open({
-  title: `Profile ${node.name}`, action: 'Record', test: 'profile-form', form: { seconds: '10', type: '' },
-  body: form => [h('p', 'Samples the Hivemind daemon on this node, not its apps. The daemon keeps running.'), h('div.fields',
-    field('Duration', choice(form, 'seconds', [['2', '2 seconds'], ['10', '10 seconds'], ['30', '30 seconds'], ['120', '2 minutes']], { 'data-test': 'seconds' })),
-    field('Type', choice(form, 'type', [['', 'CPU and memory'], ['cpu', 'CPU'], ['memory', 'memory']])))],
-  submit: async form => result(await ask('POST', at('nodes', node, 'profile'), { body: { seconds: Number(form.seconds), type: form.type || undefined } })),
+export const profile = action({
+  label: 'Profile', title: node => `Profile ${node.name}`, submit: 'Record', test: 'profile', endpoint: 'POST /v1/nodes/{name}/profile',
+  text: 'Samples the Hivemind daemon on this node, not its apps. The daemon keeps running.',
+  fields: { seconds: { label: 'Duration', value: 10, short: true, hint: '', options: [[2, '2 seconds'], [10, '10 seconds'], [30, '30 seconds'], [120, '2 minutes']] },
+    type: { label: 'Type', short: true, hint: '', placeholder: 'CPU and memory', options: [['cpu', 'CPU'], ['memory', 'Memory']] } },
+  run: async (_, __, request) => result(await request()), result: view => view(),
+  command: (values, node) => ['admin', 'profile', flags({ node: node.name, duration: `${values.seconds}s`, type: values.type })],
 });

@@ -1,61 +1,59 @@
 // SPDX-License-Identifier: Apache-2.0
-// What holds for the whole cluster, and what for this browser.
-import { ask } from './api.js';
-import { draw, h } from './dom.js';
+// The settings of the cluster and of this browser.
+import { action, flags, raw } from './action.js';
+import { browserSettings } from './appearance.js';
+import { h } from './dom.js';
 import { gpus, hubSettings } from './hub.js';
-import { button, choice, facts, field, input, note, open, tabs, tell, waiting } from './parts.js';
+import { facts, tabs, waiting, why } from './parts.js';
 import { quotas } from './quotas.js';
-import { signOnSettings } from './signon.js';
-import { known, may, mayAll } from './state.js';
+import { signOnSettings } from './sso.js';
+import { can, known } from './state.js';
 import { logTargets } from './targets.js';
+import { buttons, live, loaded } from './views.js';
+import { state, when } from './words.js';
 
-const root = document.documentElement, system = matchMedia('(prefers-color-scheme: dark)');
-const themes = { '': 'system default', light: 'light', dark: 'dark' };
+/** Only changed values are sent: setting the port again would be rejected while a node is too old for it. */
+const changed = (values, current) => Object.fromEntries(Object.entries(values).filter(([name, value]) => value !== current[name]));
 
-const look = {
-  get theme() { return root.dataset.theme ?? ''; },
-  set theme(value) {
-    if (value) root.dataset.theme = value; else delete root.dataset.theme;
-    try { if (value) localStorage.setItem('theme', value); else localStorage.removeItem('theme'); } catch { /* It holds until the page is closed. */ }
-    document.getElementById('theme').title = `Theme: ${themes[value]}`;
-  },
-};
-
-/** From light to dark, and back. */
-export function turnTheme() {
-  const wantsDark = look.theme ? look.theme !== 'dark' : !system.matches;
-  // What the system has by itself needs no choice, and follows it again.
-  look.theme = wantsDark === system.matches ? '' : wantsDark ? 'dark' : 'light';
-  draw();
-}
-
-const browser = () => h('div.fields', field('Theme', choice(look, 'theme', Object.entries(themes), { 'data-test': 'colours' }), 'Applies only to this browser.'));
-
-/** Only what was changed here is sent: the rest may be somebody else's by now. */
-function change(now) {
-  const before = { silence: now.down_after ?? '', port: String(now.overlay_port ?? '') };
-  const changed = (form, name) => (form[name].trim() !== before[name] && form[name].trim()) || undefined;
-  open({ title: 'Cluster settings', test: 'cluster-form', form: { ...before }, ready: form => changed(form, 'silence') || changed(form, 'port'),
-    body: form => [field('Mark an unreachable node as down after', input(form, 'silence', { autofocus: true, placeholder: '5s', 'data-test': 'down-after' }), 'From `3s` to `1h`. Its replicas are then started on other nodes.'),
-      field('Overlay UDP port', input(form, 'port', { inputmode: 'numeric', placeholder: '4789', 'data-test': 'overlay-port' }), 'Carries container traffic between nodes.'),
-      changed(form, 'port') && note('warn', h('p', 'All nodes switch to the new port at the same time, which briefly interrupts traffic between them. Open the port in your firewalls first.'))],
-    submit: async form => {
-      const port = changed(form, 'port');
-      if (port && !(/^\d+$/.test(port) && port >= 1 && port <= 65535)) throw new Error('The port must be a number from 1 to 65535.');
-      known.cluster = await ask('PATCH', '/v1/cluster', { body: { down_after: changed(form, 'silence'), overlay_port: port && Number(port) } });
-      tell('Cluster settings saved.');
-    } });
-}
+const changeCluster = action({
+  label: 'Edit', kind: 'primary', title: 'Cluster settings', test: 'change-cluster', formTest: 'cluster-form', endpoint: 'PATCH /v1/cluster', edits: true,
+  values: (_, { down_after, overlay_port }) => ({ down_after, overlay_port }),
+  fields: { down_after: { label: 'Mark an unreachable node as down after', widget: 'text', required: true, test: 'down-after', hint: 'From `3s` to `1h`. Its replicas are then started on other nodes.' },
+    overlay_port: { label: 'Overlay UDP port', required: true, short: false, min: 1, max: 65_535, test: 'overlay-port', hint: 'Carries container traffic between nodes.' } },
+  view: values => values.overlay_port !== known.cluster?.overlay_port && why({ message: 'All nodes switch to the new port at the same time, which briefly interrupts traffic between them. Open the port in your firewalls first.' }),
+  body: (values, _, current) => ({ down_after: values.down_after, ...changed(values, current) }), done: now => { known.cluster = now; return 'Cluster settings saved.'; },
+  command: (values, _, current) => ['cluster', 'set', flags({ 'down-after': values.down_after, 'overlay-port': changed(values, current).overlay_port })],
+});
 
 function cluster() {
   const now = known.cluster;
   if (!now) return waiting();
-  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), may('admin') && button('Edit', { kind: 'primary', 'data-test': 'change-cluster', onclick: () => change(known.cluster) })),
+  return [h('header.split', h('p.dim', 'These settings apply to all nodes.'), changeCluster.button()),
     facts([['Node down timeout', now.down_after], ['Overlay UDP port', now.overlay_port], ['Traffic between nodes', now.encryption === 'none' ? 'not encrypted' : now.encryption], ['Feature level', now.feature_level]])];
 }
 
+const connectFleet = action({
+  label: link => (link.url ? 'Edit' : 'Connect'), title: 'Connect to a fleet hub', submit: 'Connect', test: 'connect-fleet', endpoint: 'PUT /v1/fleet', edits: true, renew: '/v1/fleet',
+  values: (_, { url, name, role = 'viewer', namespace, labels } = {}) => ({ url, name, role, namespace, labels }),
+  fields: { url: { label: 'URL of the hub', mono: true, hint: '' }, name: { label: 'Name of this cluster in the hub', hint: '' }, token: { label: 'Enrollment token', widget: 'secret', required: true, hint: '' },
+    role: { label: 'Role of the hub', required: true, short: true, hint: '', options: [['viewer', 'Viewer'], ['operator', 'Operator']] }, namespace: { label: 'Limit to namespace', pick: 'namespace', short: true, placeholder: 'all', hint: '' },
+    labels: { label: 'Labels', hint: '', advanced: true }, ca: { label: 'CA certificate of the hub', widget: 'area', rows: 3, upload: true, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow a hub without TLS', hint: '', advanced: true } },
+  command: values => ['fleet', 'connect', values.url, flags({ name: values.name, role: values.role, namespace: values.namespace, label: values.labels, ca: values.ca && 'ca.pem', 'allow-http': values.allow_http, 'token-stdin': true }), raw('< token.txt')],
+});
+
+const disconnectFleet = action({
+  label: 'Disconnect', title: 'Disconnect from the fleet hub?', test: 'disconnect-fleet', endpoint: 'DELETE /v1/fleet', when: link => link.url, renew: '/v1/fleet',
+  loses: 'The hub loses its access to this cluster, and its token is deleted. Apps keep running.', command: () => ['fleet', 'disconnect'],
+});
+
+const fleet = () => loaded(live('/v1/fleet'), link => [
+  h('header.split', h('p.dim', 'A fleet hub shows and manages several clusters.'), h('div.tools', buttons([connectFleet, disconnectFleet], link))), link.error && why({ message: link.error, hint: link.hint }, 'bad'),
+  facts([['State', state({ tone: { connected: 'good', connecting: 'busy', error: 'bad' }[link.state] ?? 'idle', word: link.state })], ['Hub', link.url], ['Name', link.name], ['Role of the hub', link.role], ['Namespace', link.namespace],
+    link.last_contact_at && ['Last contact', when(link.last_contact_at)]])]);
+
 export function settingsPage(tab) {
-  const parts = [mayAll('viewer') && ['cluster', 'Cluster', cluster], ['quotas', 'Quotas', quotas], ['hub', 'Model hub', hubSettings], mayAll('viewer') && ['gpus', 'GPUs', gpus], may('admin') && ['logs', 'Log targets', logTargets], may('admin') && ['sso', 'Single sign-on', signOnSettings], ['browser', 'This browser', browser]].filter(Boolean);
+  const parts = [!known.me.namespace && ['cluster', 'Cluster', cluster], ['quotas', 'Quotas', quotas], ['hub', 'Model hub', hubSettings], !known.me.namespace && ['gpus', 'GPUs', gpus],
+    can('GET /v1/log-targets') && ['logs', 'Log targets', logTargets], can('GET /v1/oidc/provider') && ['sso', 'Single sign-on', signOnSettings], can('GET /v1/fleet') && ['fleet', 'Fleet', fleet], ['browser', 'This browser', browserSettings]].filter(Boolean);
   const [here, , body] = parts.find(([id]) => id === tab) ?? parts[0];
   return h('div.page', h('h1', 'Settings'), tabs(parts.map(([id, name]) => [id, name, `#/settings/${id}`]), here, 'Settings'), h('section', { key: here, 'data-test': `settings-${here}` }, body()));
 }

@@ -3,27 +3,10 @@
 import { ask, send } from './api.js';
 import { draw, h } from './dom.js';
 import { button, note, refused } from './parts.js';
+import { Frames, problem } from './session.js';
 import { Terminal } from './terminal.js';
 
 const SHELL = ['sh', '-c', 'command -v bash >/dev/null 2>&1 && exec bash; exec sh'];
-
-/** Takes frames apart: kind, length in four bytes, payload. */
-class Frames {
-  bytes = new Uint8Array();
-  * take(piece) {
-    const bytes = new Uint8Array(this.bytes.length + piece.length);
-    bytes.set(this.bytes);
-    bytes.set(piece, this.bytes.length);
-    let at = 0;
-    while (bytes.length - at >= 5) {
-      const length = new DataView(bytes.buffer, at + 1).getUint32(0);
-      if (bytes.length - at < 5 + length) break;
-      yield [bytes[at], bytes.subarray(at + 5, at + 5 + length)];
-      at += 5 + length;
-    }
-    this.bytes = bytes.slice(at);
-  }
-}
 
 class Shell {
   constructor(task) {
@@ -94,45 +77,6 @@ class Shell {
   end() {
     this.control.abort();
     this.terminal.drop();
-  }
-}
-
-/**
- * Has the node do something that takes its time, and hands over what it says of it until it is over, or `say` answers true.
- * With `isRaw` it gets bytes.
- */
-export async function follow(path, options, say, { isRaw } = {}) {
-  const session = await ask('POST', path, options), answer = await send('GET', `/v1/sessions/${session.id}/output`);
-  const reader = answer.body.getReader(), frames = new Frames(), decoder = new TextDecoder();
-  let code, faults = '';
-  try {
-    for (;;) {
-      const { done, value } = await reader.read();
-      if (done) break;
-      for (const [kind, bytes] of frames.take(value)) {
-        if (kind === 1) {
-          if (say(isRaw ? bytes : decoder.decode(bytes)) === true) return;
-          continue;
-        }
-        const text = decoder.decode(bytes);
-        if (kind === 2) faults += text;
-        else if (kind === 3) code = Number(text);
-        else if (kind === 4) throw Object.assign(new Error(), problem(text));
-      }
-    }
-  } finally {
-    // It ends with whoever reads it.
-    reader.cancel().catch(() => { /* It has ended. */ });
-  }
-  if (code !== 0) throw new Error(faults.trim() || 'The session was interrupted.');
-}
-
-function problem(text) {
-  try {
-    const { detail, title, hint } = JSON.parse(text);
-    return { message: detail ?? title, hint };
-  } catch {
-    return { message: text };
   }
 }
 
