@@ -140,14 +140,12 @@ class RealProvider(SignOnTest):
         page.log_in(self.first)
         page.go("settings/sso")
         page.press("edit-oidc")
-        for name, text in {"issuer": self.provider.url, "client-id": "public", "groups": "platform=admin"}.items():
-            page.fill(name, text)
+        page.fill_in({"issuer": self.provider.url, "client-id": "public"})
+        page.fill_in({"mappings.0.group": "platform", "mappings.0.role": "admin"})
         page.press("css dialog [type=submit]")
         page.shows("oidc-provider", self.provider.url, "platform")
         page.press("add-trust")
-        rule = {"name": "ci", "issuer": self.provider.url, "audience": "a", "conditions": "sub=<b>job</b>"}
-        for name, text in rule.items():
-            page.fill(name, text)
+        page.fill_in({"name": "ci", "issuer": self.provider.url, "audience": "a", "subject": "<b>job</b>"})
         page.press("css dialog [type=submit]")
         page.shows("trust-rules", "sub=<b>job</b>")
 

@@ -310,6 +310,6 @@ class WebUI(NodeTest):
         with Browser(home.directory) as page:
             page.open(home.json("ui", "--no-open")["url"])
             eventually(lambda: page.texts("nav a"), "the login", within=30)
-            for place, text in (("volumes", r"node2, .* old"), ("volumes/default/sql", "manual failover")):
+            for place, text in (("volumes", r"node2, .* old"), ("volumes/default/sql", r"Failover\s*manual")):
                 page.run(f"location.hash = '#/{place}'")
                 eventually(lambda text=text: self.assertRegex(page.texts("body")[0], text) is None, text, within=30)

@@ -6,6 +6,7 @@ import { appLink } from './apps.js';
 import { bucketFlags, bucketOf, keysOf, PUT_SECRET, storeKeysCommand, targetFields, targetValues } from './buckets.js';
 import { h } from './dom.js';
 import { copyable, facts, note, refused, why } from './parts.js';
+import { gitNotice } from './plan.js';
 import { download, follow, inBackground, isWorking, mayCopy, progress } from './session.js';
 import { all, keyOf, known, need, one } from './state.js';
 import { nodeLink } from './usage.js';
@@ -52,12 +53,13 @@ const clientsOf = (database, name) => (appOf(database, name)?.services ?? []).fi
 
 const connect = action({
   ...shared, label: 'Connect an app', icon: 'plus', test: 'connect-database', submit: 'Connect', endpoint: 'PUT /v1/apps/{name}', when: database => database.app_secret && mayCopy(),
-  text: 'The app gets the database\'s URL in an environment variable, and is deployed again. If a Compose file or git manages the app, add the secret there too, or the next deploy removes it.',
+  text: 'The app gets the database\'s URL in an environment variable, and is deployed again. If the app has a Compose file, add the secret there too, or its next deploy removes it.',
   fields: {
     app: { label: 'App', required: true, options: (_, database) => all('app').filter(app => app.namespace === database.namespace && clientsOf(database, app.name).length).map(app => app.name).sort() },
     service: { label: 'Service', required: true, when: (values, database) => appOf(database, values.app)?.services.length > 1, options: (values, database) => clientsOf(database, values.app).map(service => service.name) },
     variable: { label: 'Environment variable', required: true, mono: true, value: 'DATABASE_URL', errorOf: 'secrets' },
   },
+  view: (values, database) => values.app && appOf(database, values.app) && gitNotice(appOf(database, values.app)),
   async run({ app: name, service, variable }, database, request) {
     const app = await get(at('apps', name), { namespace: database.namespace }), { spec } = app.services.find(other => other.name === service) ?? app.services[0];
     const secrets = [...(spec.secrets ?? []).filter(secret => secret.variable !== variable), { name: urlSecret(database), variable }];

@@ -51,7 +51,7 @@ const applying = {
   schema: ({ kind }) => (kind === sampleKind ? {} : get(at('resource-definitions', kind, 'schema'))),
   command: (values, subject, current) => ['resource', 'apply', inNamespace({ ...subject, ...values }), '-f', asInput(resourceOf(values, subject, current))],
 };
-const resourceFields = { labels: { label: 'Labels', widget: 'map', advanced: true }, spec: { label: 'Specification' }, apiVersion: false, kind: false, metadata: false, status: false };
+const resourceFields = { labels: { label: 'Labels', widget: 'map', advanced: true }, spec: { label: 'Specification', required: true }, apiVersion: false, kind: false, metadata: false, status: false };
 
 function resourceOf({ name, namespace, labels: given, ...content }, item, current) {
   const { kind, group, versions } = item.kind, { finalizers, ownerReferences, annotations } = current?.metadata ?? {};
@@ -116,7 +116,7 @@ export function kindList() {
 }
 
 export function resourceList() {
-  const found = read();
+  const found = read(), kinds = found.value?.kinds ?? none;
   return [dataTabs('resources'), refused(found.error), table({
     id: 'resources', label: 'Custom resources', items: found.value?.items ?? none, isRead: Boolean(found.value || found.error), keyOf: item => item.uid, href: link,
     words: item => [item.name, item.namespace ?? '', item.kind.kind, ...labels(item)],
@@ -126,7 +126,7 @@ export function resourceList() {
       { id: 'status', name: 'Status', width: 'minmax(120px, 1fr)', narrow: '110px', by: item => status(item)?.word ?? '', cell: statusCell },
       { id: 'labels', name: 'Labels', width: 'minmax(120px, 2fr)', by: item => labels(item).join(), cell: item => labels(item).join(', ') },
       { id: 'created', name: 'Created', width: '120px', by: item => item.creationTimestamp, cell: item => when(item.creationTimestamp) }],
-    tools: button('Kinds and new resources', { 'data-test': 'kinds-link', onclick: () => { location.hash = '#/kinds'; } }), none: empty('No custom resources yet.'),
+    tools: button('Kinds and new resources', { 'data-test': 'kinds-link', onclick: () => { location.hash = '#/kinds'; } }), none: empty(kinds.length ? `No resources of ${kinds.map(kind => kind.kind).join(', ')} yet.` : 'No custom resources yet.'),
   })];
 }
 
