@@ -99,6 +99,40 @@ class Membership(PageTest):
         page.go("security/certificates")
         page.press("renew-certificates")
         page.shows("toast", "Renewing")
+        before = self.one.api("GET", "/v1/authority")["authorities"]
+        page.act("rotate-ca")
+        eventually(lambda: before[0] not in self.one.api("GET", "/v1/authority")["authorities"], "the new CA")
+
+
+class ThreeNodes(PageTest):
+    @classmethod
+    def start(cls):
+        cls.nodes = cls.enterClassContext(Cluster(3, "--min-healthy", "0s", real=True, runtime="simulated"))
+        cls.nodes.wait_healthy()
+        return cls.nodes[0]
+
+    def test_the_leader_and_an_address_change_and_a_dead_node_is_removed(self):
+        page, node = self.page, self.one
+        page.go(f"nodes/{(follower := self.nodes.followers()[0]).name}")
+        page.act("lead")
+        self.assertIs(self.nodes.leader(), follower)
+
+        address = f"{self.nodes.network.prefix}.99"
+        node.run("ip", "address", "add", f"{address}/24", "dev", "eth0")
+        page.go("cluster/membership")
+        page.act("set-address", {"address": address})
+        page.go("nodes")
+        page.shows("css main", address)
+
+        self.nodes[2].kill()
+        page.go("alerts")
+        page.press("ack")
+        page.act("silence")
+        alerts = node.api("GET", "/v1/alerts")["items"]
+        self.assertTrue(any(alert.get("acked_by") and alert.get("silenced_until") for alert in alerts), alerts)
+        page.go("nodes/node3")
+        page.act("remove-node", {"type-name": "node3"})
+        self.assertEqual([row["name"] for row in node.api("GET", "/v1/nodes")["items"]], ["node1", "node2"])
 
 
 class Upgrade(PageTest, UpgradeTest):

@@ -12,8 +12,8 @@ import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 from issuers import CLIENT_SECRET, PASSWORD, Glewlwyd, Key, MockIssuer, encode
-from models import test_model_views
 from nodes import Cluster, NodeTest, eventually
+from page.support import Page
 
 GROUPS = ["--group", "platform=admin", "--group", "shop=operator:shop", "--group", "staff=viewer"]
 REMOTE = {"HIVEMIND_SOCKET": ""}
@@ -134,7 +134,7 @@ class RealProvider(SignOnTest):
         self.assertNotIn(CLIENT_SECRET.encode(), shown.encode() + stored)
 
     def test_the_web_ui_logs_in_with_pkce_and_shows_the_settings(self):
-        page = self.enterContext(test_model_views.Page(self.first.directory))
+        page = self.enterContext(Page(self.first.directory))
         page.open("about:blank")
         page.call("Security.setIgnoreCertificateErrors", ignore=True)
         page.log_in(self.first)
