@@ -55,12 +55,6 @@ export async function ask(method, path, options) {
 }
 export const get = (path, query) => ask('GET', path, { query });
 
-/** What a write of something new would replace, which its maker has not seen. */
-export async function refuseKnown(what, name, find, hint = 'Choose another name, or delete the existing one first.') {
-  const old = await find().catch(error => { if (error.status !== 404) throw error; });
-  if (old) throw Object.assign(new Error(`A ${what} \`${name}\` already exists.`), { hint });
-}
-
 /** For POSTs that are done once however often they arrive. */
 export const once = () => {
   const word = [...crypto.getRandomValues(new Uint8Array(12))].map(byte => byte.toString(16).padStart(2, '0')).join('');

@@ -4,7 +4,7 @@
 import { get } from './api.js';
 import { draw, h } from './dom.js';
 import { button, field, input, open } from './parts.js';
-import { known, mayAll, need, renew } from './state.js';
+import { can, known, need, renew } from './state.js';
 
 const CLUSTERS_MAX = 50, NAME_MAX = 63;
 
@@ -35,7 +35,7 @@ const words = new URLSearchParams(location.hash.startsWith('#from=') ? location.
 const previous = { origin: webURL(words.get('from'))?.origin, name: (words.get('name') ?? '').slice(0, NAME_MAX) };
 if (words.size) history.replaceState(null, '', location.pathname);
 
-const fleet = () => (mayAll('admin') && need('fleet', () => get('/v1/fleet')).value) || {};
+const fleet = () => (can('GET /v1/fleet') && need('fleet', () => get('/v1/fleet')).value) || {};
 
 export const clusterName = () => saved().find(item => item.origin === location.origin)?.name ?? fleet().name ?? (known.cluster?.id ? `Cluster ${known.cluster.id.slice(0, 8)}` : 'This cluster');
 

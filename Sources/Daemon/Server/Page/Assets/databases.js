@@ -26,7 +26,7 @@ const verb = (word, database, ...rest) => ['database', word, database.name, rest
 const shared = { renew: 'databases', example: { subject: { name: 'db', namespace: 'shop', app: 'db', secret: 'db.url', members: [], member: 'db.2' } } };
 const namespaceField = { label: 'Namespace', pick: 'namespace', when: () => !known.me.namespace };
 
-const create = action({
+export const create = action({
   ...shared, label: 'New database', icon: 'plus', kind: 'primary', test: 'new-database', submit: 'Create', endpoint: 'PUT /v1/databases/{name}', creates: true,
   text: 'A PostgreSQL database with automatic failover. Its passwords are generated and stored as secrets.',
   values: () => ({ namespace: known.me.namespace ?? 'default', replicas: Math.min(DEFAULT_REPLICAS, all('node').length || 1), synchronous: true }),

@@ -8,9 +8,9 @@ import { composePage } from './compose.js';
 import { draw, h, onDraw, patch, plain } from './dom.js';
 import { find, finder, isFinding } from './find.js';
 import { logPage, overview } from './overview.js';
-import { button, check, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './parts.js';
+import { button, check, empty, facts, field, input, isOpen, leaveQuestion, open, questions, refused, tabs, tell } from './parts.js';
 import { endSession, finishSignOn, signOnButton } from './signon.js';
-import { all, begin, known } from './state.js';
+import { all, begin, can, known } from './state.js';
 import { isNarrow } from './table.js';
 import { onDemand } from './views.js';
 import { moment, needsLook, nodeState, span } from './words.js';
@@ -21,7 +21,7 @@ const main = document.getElementById('main'), side = document.getElementById('si
 
 const withModelTabs = (here, list) => () => [tabs([['models', 'Models', '#/models'], ['weights', 'Weights', '#/weights'], ['library', 'Library', '#/library']], here, 'Models, weights and library'), list()];
 
-/** The list behind, and what is open of it. */
+/** Each view has a `list`, and may have a `detail` panel for addresses with `size` further parts. It is hidden without the endpoint that it `needs`. */
 const views = {
   '': { nav: 'overview', title: 'Overview', list: overview },
   alerts: { nav: 'overview', title: 'Alerts', list: onDemand('./notify.js', 'alertPage') },
@@ -43,11 +43,11 @@ const views = {
   resources: { nav: 'volumes', title: 'Custom resources', list: onDemand('./resources.js', 'resourceList'), detail: onDemand('./resources.js', 'resourceView', inDrawer), size: 3 },
   kinds: { nav: 'volumes', title: 'Kinds of custom resources', list: onDemand('./resources.js', 'kindList') },
   risks: { nav: 'volumes', title: 'Risks', list: onDemand('./risks.js', 'riskList') },
-  images: { title: 'Images', list: onDemand('./images.js', 'imageList'), detail: onDemand('./images.js', 'imageView', inDrawer), size: 2 },
+  images: { title: 'Images', needs: 'GET /v1/images', list: onDemand('./images.js', 'imageList'), detail: onDemand('./images.js', 'imageView', inDrawer), size: 2 },
   models: { title: 'Models', list: withModelTabs('models', onDemand('./models.js', 'modelList')), detail: onDemand('./models.js', 'modelView', inDrawer), size: 2 },
   weights: { nav: 'models', title: 'Weights', list: withModelTabs('weights', onDemand('./weights.js', 'weightsList')), detail: onDemand('./weights.js', 'weightsView', inDrawer), size: 2 },
   library: { nav: 'models', title: 'Library', list: withModelTabs('library', onDemand('./library.js', 'libraryList')), detail: onDemand('./library.js', 'libraryView', inDrawer), size: 1 },
-  registries: { nav: 'images', title: 'Registries', list: onDemand('./registries.js', 'registryList') },
+  registries: { nav: 'images', title: 'Registries', needs: 'GET /v1/registries', list: onDemand('./registries.js', 'registryList') },
   scans: { nav: 'images', title: 'Scans', list: onDemand('./scans.js', 'scanList') },
   network: { title: 'Network', list: onDemand('./network.js', 'network') },
   https: { nav: 'network', title: 'HTTPS and proxies', list: onDemand('./https.js', 'httpsPage') },
@@ -111,8 +111,11 @@ function leave() {
   location.hash = `#/${here.name}`;
 }
 
+const isAllowed = view => !view.needs || can(view.needs);
+const forbidden = ({ title, nav: section }) => ({ title, nav: section, list: () => h('div.page', h('h1', title), empty('Your token does not allow this page.')) });
+
 function paint() {
-  const { me } = known, here = route(), view = views[here.name];
+  const { me } = known, here = route(), view = isAllowed(views[here.name]) ? views[here.name] : forbidden(views[here.name]);
   document.body.className = me === false ? 'out' : me ? '' : 'starting';
   drawTop(me);
   if (me === false) {
@@ -141,6 +144,7 @@ function paint() {
   document.title = `${trouble ? `(${trouble}) ` : ''}${panel ? plain(here.rest[view.size - 1]) : view.title} · Hivemind`;
   const current = view.nav ?? here.name;
   for (const link of nav.children) {
+    link.hidden = !isAllowed(views[link.hash.slice(2)]);
     if (link.dataset.view !== current) link.removeAttribute('aria-current');
     else if (!link.hasAttribute('aria-current')) {
       link.setAttribute('aria-current', 'page');
@@ -192,10 +196,10 @@ document.getElementById('account').onclick = () => {
 document.getElementById('find').onclick = () => { if (known.me) find(); };
 document.getElementById('skip').onclick = event => { event.preventDefault(); (side.querySelector('h2') ?? main).focus(); };
 
-const keys = [['Ctrl K', 'search for an object or action'], ['/', 'filter the list, search the log'], ['↑ ↓', 'move through a list'], ['Enter', 'open'], ['Esc', 'close or return'], ['g, then a letter', 'go to a view: o a c j v k i d w l n m r s'], ['?', 'this']];
+const keys = [['Ctrl K', 'search for an object or action'], ['/', 'filter the list, search the log'], ['↑ ↓', 'move through a list'], ['Enter', 'open'], ['Esc', 'close or return'], ['g, then a letter', 'go to a view: o a t b c j v k i d w l n m r s'], ['?', 'this']];
 whenWarned(text => tell(text, { tone: 'warn' }));
 
-const jumps = { o: '', a: 'apps', c: 'compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', d: 'models', w: 'weights', l: 'library', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
+const jumps = { o: '', a: 'apps', t: 'templates', b: 'databases', c: 'compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', d: 'models', w: 'weights', l: 'library', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
 let wantsJump = 0;
 
 addEventListener('keydown', event => {

@@ -213,17 +213,3 @@ export function questions() {
     h('footer', !result && button(question.submit ? 'Cancel' : 'Close', { onclick: close }), tools?.(),
       (result || question.submit) && h('button', { type: 'submit', class: kind, disabled: !isReady, 'aria-busy': isBusy && 'true', 'data-test': 'confirm' }, result ? 'Done' : typeof action === 'function' ? action() : action))));
 }
-
-/** For what cannot be had back: its name is to be typed. */
-export const askDelete = ({ what, name, text, run }) => open({
-  title: `Delete ${what} ${name}?`, action: 'Delete', kind: 'danger', test: 'delete-question', form: { name: '' }, ready: form => form.name === name,
-  body: form => [h('p', prose(text)), field(['Type ', h('code', name), ' to confirm'], input(form, 'name', { 'data-test': 'type-name', autofocus: true }))],
-  submit: run,
-});
-
-/** Asks what a thing is to be called, or its copy. */
-export const askName = ({ title, action, name, text, run }) => open({
-  title, action, test: 'name-form', form: { name }, ready: form => form.name.trim() && form.name.trim() !== name,
-  body: form => field('Name', input(form, 'name', { autofocus: true, 'data-test': 'new-name' }), text), submit: form => run(form.name.trim()) });
-
-export const askFirst = ({ title, text, action, kind, run }) => open({ title, action, kind, test: 'question', body: () => h('p', prose(text)), submit: run });
