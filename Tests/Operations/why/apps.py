@@ -7,6 +7,10 @@ from why.support import wait_healthy
 
 SERVER = "httpd -f -p 80 -h /etc"
 CALLER = 'while :; do timeout 5 wget -qO /dev/null "$URL/hosts" && echo called; sleep 1; done'
+# $PAGE is the script that answers every request.
+CGI = """mkdir -p /tmp/w/cgi-bin; printf '#!/bin/sh\\n%s\\n' "$PAGE" >/tmp/page; chmod +x /tmp/page
+ln -s /tmp/page /tmp/w/cgi-bin/index.cgi; httpd -f -p 80 -h /tmp/w"""
+OK = "echo Content-Type: text/plain; echo; echo ok"
 
 
 class Apps(NodeTest):

@@ -5,7 +5,7 @@ from nodes import eventually
 from projects import RARELY
 from secret_store import SecretStore
 
-from why.apps import SERVER, Apps
+from why.apps import CGI, OK, SERVER, Apps
 from why.support import apply_fix, explain, wait_healthy
 
 
@@ -95,8 +95,10 @@ class Features(Apps):
         wait_healthy(self.first, "secret", "key", within=120)
 
     def test_notifications_that_cannot_be_delivered(self):
-        store = self.enterContext(SecretStore(host=self.real.network.gateway))
-        self.first.cli("notify", "add", "webhook", f"{store.url}/hook", "--name", "chat", code=None)
+        self.deploy("chat", CGI, "--env", f"PAGE={OK}", "--port", "8070:80")
+        self.wait_running("chat")
+        self.first.cli("notify", "add", "webhook", f"http://{self.first.address}:8070/", "--name", "chat")
+        self.first.cli("stop", "chat")
         self.deploy("noisy", "exit 3")
         self.addCleanup(self.first.discard, "app", "delete", "noisy", "--yes")
 

@@ -4,13 +4,8 @@
 from nodes import eventually
 from standbys import connect
 
-from why.apps import CALLER, SERVER, Apps
+from why.apps import CALLER, CGI, OK, SERVER, Apps
 from why.support import apply_fix, explain, findings, wait_healthy
-
-# $PAGE is the script that answers every request.
-CGI = """mkdir -p /tmp/w/cgi-bin; printf '#!/bin/sh\\n%s\\n' "$PAGE" >/tmp/page; chmod +x /tmp/page
-ln -s /tmp/page /tmp/w/cgi-bin/index.cgi; httpd -f -p 80 -h /tmp/w"""
-OK = "echo Content-Type: text/plain; echo; echo ok"
 
 
 class Routes(Apps):

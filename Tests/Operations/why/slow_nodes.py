@@ -67,7 +67,7 @@ class Faults(Apps):
     def test_a_route_whose_port_another_program_uses(self):
         program = self.occupy(80)
         self.addCleanup(self.first.discard, "route", "delete", "site.test", "--yes")
-        self.app("site", SERVER, route=["80", "--no-wait"])
+        self.app("site", SERVER, route=["80"])
         self.assertIn("port 80", explain(self.first, "site.test", code="route_failing")["text"])
         program.kill()
         wait_healthy(self.first, "site.test", within=120)
@@ -132,7 +132,7 @@ class Disk(NodeTest):
         fill(50 << 20)
         eventually(lambda: "disk_filling" in codes() or "node_disk_full" in codes(), "the warning")
         fill(0)
-        eventually(lambda: codes() == ["node_disk_full"], "one finding for the full disk")
+        eventually(lambda: self.assertEqual(codes(), ["node_disk_full"]) or True, "one finding for the full disk", 30)
         for ballast in node.data.glob("ballast*"):
             ballast.unlink()
         eventually(lambda: not codes(), "the end of the finding", 120)

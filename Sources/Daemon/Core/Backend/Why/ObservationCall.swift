@@ -48,6 +48,7 @@ extension NodeBackend {
         seen.obstacles = networkRepair.obstacles
         seen.lookups = effects.names.lookups()
         seen.takenPorts = publisher.refusedPorts
+        seen.webObstacles = webObstacles.all
         seen.diskCondition = core.status.condition
         seen.disk = state.path.flatMap { DiskRoom(at: $0) }.map {
             NodeObservation.Disk(freeBytes: $0.freeBytes, totalBytes: $0.totalBytes)

@@ -50,6 +50,8 @@ package struct NodeObservation: Codable, Sendable {
     package var lookups: NameLookups?
     /// Published ports that another program on the node uses.
     package var takenPorts: [PublishedPort] = []
+    /// Why its proxy cannot serve routes.
+    package var webObstacles: [WebObstacle]?
     /// Set if its disk is too full to store changes.
     package var diskCondition: String?
     /// The file system of its data directory.
