@@ -74,6 +74,8 @@ class Cluster:
         # The name, the value, the source and whether the setting is sensitive.
         self.config = [("retention.ms", "3600000", 1, False), ("segment.ms", "604800000", 5, False)]
         self.login = self.tls = None
+        # The state that all groups are reported to have.
+        self.state = None
         self.unsupported, self.hanging, self.errors = set(), set(), {}
         self.requests, self.ended = [], threading.Event()
 
@@ -188,7 +190,13 @@ class Connection(socketserver.BaseRequestHandler):
             topics = self.cluster.assignments.get(name, {})
             assignment = pack("h", 0) + array(text(t) + numbers(p) for t, p in topics.items()) + blob(b"")
             member = text("m-1") + text("worker") + text("/192.0.2.7") + blob(b"") + blob(assignment)
-            head = self.error + text(name) + text("Stable" if topics else "Empty") + text("consumer") + text("range")
+            head = (
+                self.error
+                + text(name)
+                + text(self.cluster.state or ("Stable" if topics else "Empty"))
+                + text("consumer")
+                + text("range")
+            )
             return head + array([member] if topics else [])
 
         return array(map(group, request.array(request.text)))

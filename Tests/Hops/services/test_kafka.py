@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`hops kafka` against stand-in brokers."""
 
+import ctypes
 import json
 import ssl
 import subprocess
@@ -69,6 +70,12 @@ class KafkaTest(ServiceTest):
         self.assertEqual(self.ask("describe", "rides")["partitions"][0]["messages"], 100)
         self.error("lag", "loader", code=3, saying="no leader")
 
+    def test_a_group_of_the_new_consumer_protocol_is_not_shown_as_dead(self):
+        self.kafka.state = "Dead"
+        report = self.ask("lag", "loader")
+        self.assertEqual((report["totalLag"], report.get("state"), report.get("members")), (45, None, None))
+        self.assertIn("Kafka 4", report["missing"][0])
+
     def test_a_cluster_without_groups_is_not_asked_for_a_coordinator(self):
         self.kafka.offsets = {}
         self.assertEqual(self.ask("describe", "rides")["consumerGroups"], [])
@@ -129,6 +136,8 @@ class KafkaTest(ServiceTest):
             self.assertEqual(self.ask("lag", "loader", env=login)["totalLag"], 45)
             wrong = login | {"HOPS_KAFKA_PASSWORD": "hunter2"}
             self.assertNotIn("hunter2", self.error("topics", code=4, saying="rejected the login", env=wrong))
+        is_old = ctypes.CDLL("librdkafka.so.1").rd_kafka_version() < 0x02060100
+        self.assertEqual("librdkafka 2.6.1" in self.error("topics", code=4, saying="login", env=wrong), is_old)
         self.error("topics", "--sasl-mechanism=plain", code=4, saying="SCRAM-SHA-512", env=login)
         self.assertIn("HOPS_KAFKA_USER", self.error("topics", code=3, saying="closed the connection"))
 

@@ -118,13 +118,20 @@ public final class KafkaClient {
         }
     }
 
+    /// Before 2.6.1, librdkafka sends a nonce that Kafka 4 rejects like a wrong password.
+    private var hasOldSCRAM: Bool {
+        settings.security.contains { $0 == "sasl.mechanism" && $1.hasBytePrefix("SCRAM") }
+            && (try? KafkaLibrary.shared.get().version()) ?? .max < 0x0206_0100
+    }
+
     private func bootstrapError(_ failure: Connections.Failure) -> HopsError {
         let (subject, reason) = (settings.subject, Self.plain(failure))
         return switch failure.code {
         case .authentication:
             HopsError(
                 .unauthenticated, "\(subject) rejected the login: \(reason)",
-                hint: "check HOPS_KAFKA_USER, HOPS_KAFKA_PASSWORD and --sasl-mechanism")
+                hint: "check HOPS_KAFKA_USER, HOPS_KAFKA_PASSWORD and --sasl-mechanism"
+                    + (hasOldSCRAM ? "; SCRAM with Kafka 4 also needs librdkafka 2.6.1, and this one is older" : ""))
         case .tls:
             HopsError(.unreachable, "cannot reach \(subject): \(reason)", hint: "check --ca-file and the host name")
         case _ where failure.reason.containsBytes("Invalid response size"):

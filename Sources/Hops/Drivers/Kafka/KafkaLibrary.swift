@@ -20,6 +20,8 @@ struct KafkaLibrary: Sendable {
 
     static let shared = Result { try KafkaLibrary() }
 
+    /// 0xMMmmrrxx: major, minor, revision and pre-release.
+    let version: @convention(c) () -> Int32
     let newSettings: @convention(c) () -> Handle
     let set: @convention(c) (Handle, Text, Text, Buffer, Int) -> Int32
     let setContext: @convention(c) (Handle, Context) -> Void
@@ -57,6 +59,7 @@ struct KafkaLibrary: Sendable {
     private init() throws {
         let library = try SharedLibrary("librdkafka.so.1", package: "librdkafka1")
         func load<Function>(_ name: String) throws -> Function { try library.function("rd_kafka_" + name) }
+        version = try load("version")
         (newSettings, set, setContext) = try (load("conf_new"), load("conf_set"), load("conf_set_opaque"))
         (setOnError, setOnLog) = try (load("conf_set_error_cb"), load("conf_set_log_cb"))
         (setOnConnect, setOnResolve) = try (load("conf_set_connect_cb"), load("conf_set_resolve_cb"))

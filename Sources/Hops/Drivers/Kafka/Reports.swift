@@ -196,7 +196,13 @@ extension KafkaClient {
             if let code = listed.failure { return (names, [:], [explain(code, in: "ListGroups").message]) }
             guard name.map(listed.names.contains) ?? !listed.names.isEmpty else { return (names, [:], []) }
             let call = start { try $0.describeGroups(named: name) }
-            return (names, try finish(call, "DescribeGroups", from: everyBroker, until: limit), [])
+            let described = try finish(call, "DescribeGroups", from: everyBroker, until: limit)
+            // A broker lists no dead groups, but this call reports those of Kafka 4's consumer protocol as dead.
+            let hidden = listed.names.filter { described[$0]?.state == "Dead" }
+            let gaps = hidden.prefix(20).map {
+                "DescribeGroups does not describe `\($0)`, which probably uses the consumer protocol of Kafka 4"
+            }
+            return (names, described.filter { $0.value.state != "Dead" }, gaps)
         } catch { return (names, [:], [error.message]) }
     }
 
