@@ -192,7 +192,7 @@ def start_session(master: str, address: str, directory: Path, settings: dict[str
     if not importlib.util.find_spec("pyspark"):
         raise JobError("pyspark is not installed", f"run `{sys.executable} -m pip install pyspark`, or set HOPS_PYTHON")
     if not shutil.which(os.environ["JAVA_HOME"] + "/bin/java" if os.environ.get("JAVA_HOME") else "java"):
-        raise JobError("cannot find Java", "install it with `apt install openjdk-17-jre-headless`, or set JAVA_HOME")
+        raise JobError("cannot find Java", "install it with `apt install default-jre-headless`, or set JAVA_HOME")
     os.environ.update(SPARK_LOCAL_IP=address, SPARK_LOCAL_HOSTNAME=address, PYSPARK_PYTHON=sys.executable)
     # Spark's temporary files must go away with the job, even if it is killed.
     os.environ.setdefault("SPARK_LOCAL_DIRS", str(directory))

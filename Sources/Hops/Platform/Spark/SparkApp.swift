@@ -35,7 +35,7 @@ public struct SparkApp: Sendable {
         guard let java = Host.program(environmentValue("JAVA_HOME").map { $0 + "/bin/java" } ?? "java") else {
             throw HopsError(
                 .notFound, "cannot find Java, which Spark needs",
-                hint: "install it with `apt install openjdk-17-jre-headless`, or set JAVA_HOME")
+                hint: "install it with `apt install default-jre-headless`, or set JAVA_HOME")
         }
         let home = Files.parent(Files.parent(try Files.resolve(java)))
         let unused = ["/jmods", "/src.zip", "/include", "/man", "/docs", "/demo", "/ct.sym", "_nocoops.jsa"]
