@@ -176,7 +176,7 @@ let targets: [Target] = [
     module("HopsCluster", "Hops/Cluster", uses: "APIClient Archive HopsFiles"),
     module("HopsDrivers", "Hops/Drivers", [.optimized], uses: "HTTPClient HopsStorage Crypto"),
     module("HopsViews", "Hops/Views", [.optimized], uses: "CHopsUDF HopsStorage"),
-    module("HopsFeatures", "Hops/Features", uses: "HopsViews Crypto"),
+    module("HopsFeatures", "Hops/Features", uses: "Compose HopsViews Crypto"),
     module(
         "HopsServer", "Hops/Server", [.optimized, .loose],
         uses: "CStorePage HopsCluster HopsStorage NIOCore NIOEmbedded NIOHTTP1"),
@@ -218,7 +218,7 @@ let targets: [Target] = [
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
-    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsViews Projects TestSupport"),
+    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsFeatures Projects TestSupport"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

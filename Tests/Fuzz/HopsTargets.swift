@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import HopsFeatures
 import HopsModel
 
 @testable import HopsStorage
@@ -19,6 +20,14 @@ extension FuzzTarget {
         FuzzTarget("hops-filter", kib: 256) { input in
             _ = try RowFilter(parsing: input.text).sql { Field($0, (try? FeatureType(parsing: $0)) ?? .string) }
         },
+        FuzzTarget("hops-check", kib: 256) { input in
+            let features: [Feature] = try Feature.list(parsing: ["int:int,double:double,timestamp:timestamp,string"])
+            let group: FeatureGroup = try FeatureGroup(name: "g", features: features, primaryKey: ["int"])
+            _ = try CheckRule(parsing: input.text, for: group)
+        },
+        FuzzTarget("hops-entry", kib: 64) { _ = try Value(entry: $0.text) },
+        FuzzTarget("hops-time-unit", kib: 64) { _ = try TimeUnit(parsing: $0[0]).microseconds(Int64($0[1]) ?? .min) },
+        FuzzTarget("hops-definitions", kib: 256) { _ = try Definitions(yaml: $0.text, file: "features.yaml") { $0 } },
         FuzzTarget("hops-csv", kib: 1024) { input in
             var table: TextTable = try table()
             try table.readCSV(input.path, layout: CSVLayout(input.path, schema: table.schema, options: table.options))

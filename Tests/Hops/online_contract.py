@@ -36,6 +36,20 @@ class OnlineContract:
         self.assertEqual(offline, newest)
         self.assertEqual(self.json("fg", "materialize", "g")["rows"], 0)
 
+    def test_deleted_rows_are_not_served(self):
+        self.create()
+        self.insert("g", [{"id": key, "at": at, "v": f"{at}"} for key in "abcd" for at in (1, 2)])
+        self.insert("g", [{"id": key, "at": 3, "v": "3"} for key in "cde"], "--online-only")
+        for options in (["--entry=id=a", "--entry=id=e"], ["--entry=id=b,at=2", "--entry=id=c,at=1"]):
+            self.hops("fg", "delete-rows", "g", *options, "--yes")
+        self.assertEqual(self.get(*"abcde"), [None, "1", "3", "3", None])
+        self.hops("fg", "delete-rows", "g", "--entry=id=d", "--erase", "--yes")
+        self.insert("g", {"id": "a", "at": 0, "v": "0"})
+        for _ in range(2):
+            self.assertEqual(self.get(*"abcde"), ["0", "1", "3", None, None])
+            self.hops("fg", "materialize", "g")
+        self.assertEqual([row["id"] + row["v"] for row in self.rows("g")], ["a0", "b1", "c2", "c3"])
+
     def test_rows_older_than_the_ttl_are_not_served(self):
         self.create("--ttl=1d")
         now = int(time.time())

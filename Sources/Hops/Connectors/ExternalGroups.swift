@@ -17,18 +17,17 @@ public func externalBatch(of group: FeatureGroup, limit: Int? = nil, in context:
     let source = try connector.open(selection, in: context)
     // The rows are Parquet by now, but a query can still return dates as text.
     var options = InputOptions()
-    options.dateFormat = selection.input?.dateFormat
+    (options.dateFormat, options.timeUnit) = (selection.input?.dateFormat, selection.input?.timeUnit)
+    options.truncateTimes = selection.input?.truncateTimes
     do {
         let (path, columns) = try source.read(limit: limit.map { min($0, 1 << 60) }, fields: group.fields)
         let cells = try group.features.map { "\(try column($0.name, in: columns).sqlName) AS \($0.name.sqlName)" }
         let projected = try context.scratchPath(".parquet")
         try context.engine.copy("SELECT \(cells.joined(separator: ", ")) FROM \(Engine.parquet([path]))", to: projected)
         Files.remove(path)
-        let transfer = context.store.newTransfer(name: connector.name + ".parquet")
-        try Files.move(projected, to: transfer.path)
-        defer { Files.remove(transfer.path) }
-        return try context.prepare(
-            parquet: readInput(transfer.file, for: group, options: options, in: context), for: group)
+        defer { Files.remove(projected) }
+        let file = context.stage(projected, named: selection.table ?? "query")
+        return try context.prepare(parquet: readInput(file, for: group, options: options, in: context), for: group)
     } catch var error as HopsError {
         error.message = "cannot read `\(group.name)` from connector `\(connector.name)`: \(error.message)"
         throw error
@@ -58,6 +57,7 @@ func createExternalGroup(_ request: CreateExternalRequest, _ context: StoreConte
     (group.type, group.description) = (.external, request.description ?? "")
     group.source = .object(
         [.init("connector", .text(connector.name))] + (try Value(encoding: request.source).members ?? []))
+    if group.hasIntegerEventTime { try group.setTimeUnit(request.source.input?.timeUnit) }
     var warnings: [String] = []
     var batch: Batch?
     do {
@@ -66,6 +66,7 @@ func createExternalGroup(_ request: CreateExternalRequest, _ context: StoreConte
     } catch let error as HopsError where error.code == .unreachable && !group.onlineEnabled {
         warnings.append("the features are not checked: \(error.message)")
     }
+    if let batch { try context.check(rows: batch.path, for: group) }
     if group.onlineEnabled, let batch {
         group = try context.create(group, parents: [connector.id], rows: batch)
     } else {

@@ -133,6 +133,13 @@ struct FileSource: Source {
             throw HopsError(
                 .denied, "a query cannot open files with functions such as read_csv",
                 hint: "name a file of the connector as a table: SELECT * FROM 'sales.csv'")
+        } catch let error as HopsError where error.hint == nil && (selection.query == nil || error.code == .failed) {
+            guard error.code == .failed || error.code == .invalid else { throw error }
+            let names = tables.values.joined().map { "`\($0.name)`" }.sorted().prefix(5).joined(separator: ", ")
+            throw HopsError(
+                error.code, "cannot read \(names): \(error.message)",
+                hint: "check that the files are complete and have matching columns; write a Parquet file with default "
+                    + "encodings and times in microseconds")
         }
     }
 

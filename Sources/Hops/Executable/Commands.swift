@@ -14,6 +14,8 @@ struct RootCommand: ParsableCommand {
             ViewCommand.self,
             DatasetCommand.self,
             TransformationCommand.self,
+            PlanCommand.self,
+            ApplyCommand.self,
             ModelCommand.self,
             DeploymentCommand.self,
             JobCommand.self,

@@ -21,6 +21,7 @@ let allHandlers: [Handler] = [
     connectorHandlers,
     materializeHandlers,
     insightHandlers,
+    definitionHandlers,
     onlineTableHandlers,
     transformationHandlers,
     modelHandlers,

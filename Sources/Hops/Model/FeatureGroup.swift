@@ -5,6 +5,8 @@ public struct Feature: Codable, Hashable, Sendable {
     public var description = ""
     public var primary = false
     public var partition = false
+    /// When the feature was added to an existing group. Earlier rows have null there.
+    public var added: Timestamp?
 
     public init(_ name: String, _ type: FeatureType) {
         self.name = name
@@ -24,7 +26,7 @@ public struct Embedding: Codable, Hashable, Sendable {
     public var similarityFunctionType: Metric
 }
 
-/// A versioned table of features. Its schema never changes.
+/// A versioned table of features. Features can be added, but not changed or removed.
 public struct FeatureGroup: StoredRecord, Hashable {
     public enum Kind: String, Codable, CaseIterable, Sendable { case stored, derived, external }
     public struct EmbeddingIndex: Codable, Hashable, Sendable { public var features: [Embedding] }
@@ -41,7 +43,10 @@ public struct FeatureGroup: StoredRecord, Hashable {
     public var onlineEnabled = false
     public var timeTravelFormat = "DELTA"
     public var eventTime: String?
+    /// The unit of an integer event time. Without one, the size of each number tells its unit.
+    public private(set) var timeUnit: TimeUnit?
     public var ttlSeconds: Int64?
+    public private(set) var checks: [Check]?
     /// The number of rows after upserts. It is set in replies only.
     public var numRows: Int64?
     public var features: [Feature]
@@ -107,14 +112,60 @@ public struct FeatureGroup: StoredRecord, Hashable {
 
     /// A SQL expression for the event time in microseconds, or nil without an event time.
     ///
-    /// An integer counts seconds, milliseconds, microseconds or nanoseconds since 1970; its size tells which.
+    /// Without a `timeUnit`, an integer counts seconds, milliseconds, microseconds or nanoseconds since 1970.
     public func eventMicrosecondsSQL(table: String? = nil) -> String? {
         guard let feature = features.first(where: { $0.name == eventTime }) else { return nil }
         let column = (table.map { $0.sqlName + "." } ?? "") + feature.name.sqlName
         guard feature.type.isInteger else { return "epoch_us(\(column)::TIMESTAMP)" }
+        if let timeUnit { return timeUnit.microsecondsSQL(column) }
         let size = "abs(\(column)::DOUBLE)"
         return "(CASE WHEN \(size) < 1e11 THEN \(column)::BIGINT * 1000000 WHEN \(size) < 1e14 "
             + "THEN \(column)::BIGINT * 1000 WHEN \(size) < 1e17 THEN \(column) ELSE \(column) // 1000 END)"
+    }
+
+    /// The counterpart of `eventMicrosecondsSQL` for an integer event time.
+    public func eventMicroseconds(_ number: Int64) -> Int64? {
+        if let timeUnit { return timeUnit.microseconds(number) }
+        let size = Double(number).magnitude
+        return size < 1e11 ? number * 1_000_000 : size < 1e14 ? number * 1000 : size < 1e17 ? number : number / 1000
+    }
+
+    public var hasIntegerEventTime: Bool { features.contains { $0.name == eventTime && $0.type.isInteger } }
+
+    /// A unit cannot be changed once it is set. Nil changes nothing.
+    public mutating func setTimeUnit(_ unit: TimeUnit?) throws(HopsError) {
+        guard let unit else { return }
+        guard hasIntegerEventTime else {
+            throw HopsError(.invalid, "a time unit needs an event time of the type int or bigint")
+        }
+        guard timeUnit ?? unit == unit else {
+            throw HopsError(
+                .conflict, "the event time of `\(name)` has the unit \(timeUnit?.rawValue ?? ""), not \(unit.rawValue)",
+                hint: "convert the times, or create another version of the group")
+        }
+        timeUnit = unit
+    }
+
+    /// Validates the checks and replaces the earlier ones.
+    public mutating func setChecks(_ given: [Check]) throws(HopsError) {
+        guard given.count <= 1000 else { throw HopsError(.invalid, "a feature group has at most 1000 checks") }
+        for check in given { _ = try CheckRule(parsing: check.rule, for: self) }
+        checks = given.isEmpty ? nil : given
+    }
+
+    public mutating func addFeature(_ field: Field, at time: Timestamp) throws(HopsError) {
+        var feature = Feature(try Name.normalized(field.name, of: "feature"), field.type)
+        guard type == .stored else {
+            throw HopsError(
+                .invalid, "cannot add a feature to the \(type.rawValue) group `\(name)`", hint: "create another version"
+            )
+        }
+        guard !features.contains(where: { $0.name == feature.name }) else {
+            throw HopsError(.conflict, "feature group `\(name)` already has a feature `\(feature.name)`")
+        }
+        guard features.count < 10000 else { throw HopsError(.invalid, "a feature group has at most 10000 features") }
+        feature.added = time
+        features.append(feature)
     }
 
     private func index(of name: String) throws(HopsError) -> Int {

@@ -85,6 +85,32 @@ extension Embedding {
     }
 }
 
+extension Value {
+    /// Parses `KEY=VALUE[,KEY=VALUE...]` or a JSON object.
+    ///
+    /// A comma starts another key only if `NAME=` follows it, so a value may contain commas.
+    public init(entry text: String) throws {
+        if text.hasBytePrefix("{") {
+            self = try Value(json: text)
+            return
+        }
+        var pairs: [(name: String, value: String)] = []
+        for part in text.splitBytes(at: ",", omittingEmpty: false) {
+            let sides = part.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
+            if sides.count == 2, let name = try? Name.normalized(sides[0], of: "key") {
+                pairs.append((name, sides[1]))
+            } else {
+                guard !pairs.isEmpty else { break }
+                pairs[pairs.count - 1].value += "," + part
+            }
+        }
+        guard !pairs.isEmpty else {
+            throw HopsError(.invalid, "invalid entry `\(text)`", hint: "write KEY=VALUE, or a=1,b=2 for several keys")
+        }
+        self = .object(pairs.map { Member($0.name, .text($0.value)) })
+    }
+}
+
 /// Parses a duration such as `90s`, `15m`, `1h30m`, `7d` or `2w`. A bare number is seconds.
 public func parseSeconds(_ text: String) throws(HopsError) -> Int64 {
     let units: [UInt8: Int64] = [115: 1, 109: 60, 104: 3600, 100: 86400, 119: 604_800]

@@ -36,13 +36,28 @@ public struct RecordSummary: Codable, Hashable, Sendable, CustomStringConvertibl
 
 /// One write to a feature group. Its ID is greater than that of all earlier commits in the store.
 public struct Commit: Codable, Hashable, Sendable {
+    /// The catalog stores the position of the case, so new cases go at the end.
+    public enum Kind: String, Codable, CaseIterable, Sendable {
+        case upsert
+        /// The rows replace all earlier ones.
+        case replace
+        /// The file has the identities of the deleted rows.
+        case delete
+        /// Rows were removed from the files of earlier commits. Its own file has no rows.
+        case erase
+        /// The event time got a unit, so the online store must load all rows again. Its file has no rows.
+        case retime
+    }
+
     public var id: Int64
     public var rows: Int64
     public var bytes: Int64
     public var time: Timestamp
+    /// Nil in the replies of older servers.
+    public var kind: Kind?
 
-    public init(id: Int64, rows: Int64, bytes: Int64, time: Timestamp) {
-        (self.id, self.rows, self.bytes, self.time) = (id, rows, bytes, time)
+    public init(id: Int64, rows: Int64, bytes: Int64, time: Timestamp, kind: Kind) {
+        (self.id, self.rows, self.bytes, self.time, self.kind) = (id, rows, bytes, time, kind)
     }
 }
 

@@ -43,6 +43,12 @@ extension FeatureStore {
         try catalog.read { try fetch(T.self, "id = ?", [id], in: $0).first }
     }
 
+    /// The record as it is now.
+    public func current<T: StoredRecord>(_ record: T) throws -> T {
+        guard let found = try find(T.self, id: record.id) else { throw Self.deleted(record) }
+        return found
+    }
+
     /// Without a version, finds the newest one.
     public func find<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> T? {
         let condition =
@@ -73,8 +79,8 @@ extension FeatureStore {
         throw HopsError(.notFound, "\(T.kind) `\(reference.name)` not found", hint: hint)
     }
 
-    /// Deletes one version. The reference may omit the version only if the record has no other.
-    public func deleteVersion<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> Reference {
+    /// Like `get`, but the reference may omit the version only if the record has no other.
+    public func only<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> T {
         let record = try get(type, reference)
         let versions = try list(type, name: record.name).map { String($0.version) }
         guard reference.version != nil || versions.count == 1 else {
@@ -82,6 +88,12 @@ extension FeatureStore {
                 .invalid, "\(T.kind) `\(record.name)` has several versions",
                 hint: "choose one with --version: " + versions.joined(separator: ", "))
         }
+        return record
+    }
+
+    /// Deletes the version that `only` finds.
+    public func deleteVersion<T: StoredRecord>(_ type: T.Type, _ reference: Reference) throws -> Reference {
+        let record = try only(type, reference)
         try delete([record])
         return record.reference
     }
@@ -186,12 +198,13 @@ extension FeatureStore {
         HopsError(.notFound, "\(T.kind) `\(record.name)` was deleted")
     }
 
-    private func save(_ record: some StoredRecord, in db: Database) throws {
+    func save(_ record: some StoredRecord, in db: Database) throws {
+        try markFormat(in: db)
         try db.execute(
             sql: "UPDATE records SET json = ? WHERE id = ?", arguments: [try Value(encoding: record).json, record.id])
     }
 
-    private func fetch<T: StoredRecord>(
+    func fetch<T: StoredRecord>(
         _ type: T.Type, _ condition: String, _ arguments: StatementArguments, in db: Database
     ) throws -> [T] {
         let statement = try db.cachedStatement(

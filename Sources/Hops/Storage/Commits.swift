@@ -26,7 +26,8 @@ extension StoreContext {
     public func prepare(parquet path: String, for group: FeatureGroup) throws -> Batch {
         var rules = group.primaryKey.map { ("\($0.sqlName) IS NULL", "column `\($0)`: a primary key must not be null") }
         if let time = group.eventTime, let microseconds = group.eventMicrosecondsSQL() {
-            rules.append(("\(microseconds) IS NULL", "column `\(time)`: an event time must not be null or infinite"))
+            let rule = group.timeUnit.map { "be a time in the unit \($0.rawValue)" } ?? "not be null or infinite"
+            rules.append(("\(microseconds) IS NULL", "column `\(time)`: an event time must \(rule)"))
         }
         for embedding in group.embeddings {
             let name = embedding.name.sqlName
@@ -69,17 +70,71 @@ extension StoreContext {
     public func commit(_ batch: Batch, to group: FeatureGroup, replacing: Bool = false, expectedHead: Int64? = nil)
         throws -> Commit?
     {
-        try Files.sync(batch.path)
-        // After a restore, a remote online store can be ahead, and a new commit would hide that.
-        // If the online store is down, `finishCommit` reports it.
+        try commit(batch, to: group, kind: replacing ? .replace : .upsert, expectedHead: expectedHead)
+    }
+
+    /// Changes the definition of a group atomically. `change` runs twice, and must not write to the store.
+    public func update(_ group: FeatureGroup, _ change: (inout FeatureGroup) throws -> Void) throws -> FeatureGroup {
+        var changed = group
+        try change(&changed)
+        let head = try store.head(of: group)
+        var marker: Batch?
+        if changed.timeUnit != group.timeUnit, head > 0 || hasOnlineOnlyRows(group) {
+            guard try onlineOnlyRows(of: group) == nil else {
+                throw HopsError(
+                    .conflict, "feature group `\(group.name)` has online-only rows",
+                    hint: "run `hops fg materialize \(group.name)` before you set a time unit")
+            }
+            try requireValidTimes(in: relation(of: group, asOf: head), of: changed)
+            marker = try emptyBatch(for: group)
+            try rewindOnlineStore(group)
+        }
+        changed = try store.catalog.write { db in
+            guard var current = try store.fetch(FeatureGroup.self, "id = ?", [group.id], in: db).first else {
+                throw FeatureStore.deleted(group)
+            }
+            guard try changed.timeUnit == group.timeUnit || store.head(of: group, in: db) == head else {
+                throw HopsError(.conflict, "another writer changed `\(group.name)`", hint: "try again")
+            }
+            try change(&current)
+            try store.save(current, in: db)
+            if let marker { _ = try append(marker, to: group, kind: .retime, in: db) }
+            return current
+        }
+        finishCommit(to: changed)
+        return changed
+    }
+
+    /// A file for a commit without rows.
+    func emptyBatch(for group: FeatureGroup) throws -> Batch {
+        let path = try scratchPath(".parquet")
+        try engine.copy("SELECT \(group.identity.sqlNames) FROM (\(Self.resolve(GroupFiles(), of: group)))", to: path)
+        try Files.sync(path)
+        return Batch(path: path, rows: 0)
+    }
+
+    /// After a restore, a remote online store can be ahead, and a new commit would hide that.
+    func rewindOnlineStore(_ group: FeatureGroup) throws {
+        try ensureReaderLock()
+        // If the online store is down, the update after the commit reports it.
         if group.onlineEnabled, let last = try? store.online.lastCommit(of: group), try last > store.head(of: group) {
             try syncOnline(group)
         }
+    }
+
+    func commit(_ batch: Batch, to group: FeatureGroup, kind: Commit.Kind, expectedHead: Int64?) throws -> Commit? {
+        try Files.sync(batch.path)
+        try rewindOnlineStore(group)
         let commit: Commit? = try store.catalog.write { db in
-            guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
+            guard let current = try store.fetch(FeatureGroup.self, "id = ?", [group.id], in: db).first else {
+                throw FeatureStore.deleted(group)
+            }
+            guard current.timeUnit == group.timeUnit else {
+                throw HopsError(.conflict, "another writer set the time unit of `\(group.name)`", hint: "try again")
+            }
             let head = try store.head(of: group, in: db)
             guard expectedHead ?? head == head else { return nil }
-            return try append(batch, to: group, replacing: replacing || head == 0, in: db)
+            return try append(batch, to: group, kind: kind == .upsert && head == 0 ? .replace : kind, in: db)
         }
         if commit != nil { finishCommit(to: group) }
         return commit
@@ -90,22 +145,23 @@ extension StoreContext {
         try Files.sync(batch.path)
         let created = try store.catalog.write { db in
             let created = try store.insert(group, parents: parents, owner: nil, files: nil, in: db)
-            _ = try append(batch, to: created, replacing: true, in: db)
+            _ = try append(batch, to: created, kind: .replace, in: db)
             return created
         }
         finishCommit(to: created)
         return created
     }
 
-    private func append(_ batch: Batch, to group: FeatureGroup, replacing: Bool, in db: Database) throws -> Commit {
+    func append(_ batch: Batch, to group: FeatureGroup, kind: Commit.Kind, in db: Database) throws -> Commit {
+        if kind != .upsert, kind != .replace { try store.markFormat(in: db) }
         let (bytes, time) = (Files.size(batch.path), Timestamp.now)
         try db.execute(
             sql:
                 "INSERT INTO commits (group_id, row_count, bytes, time, replaces, total_rows) VALUES (?, ?, ?, ?, ?, ?)",
-            arguments: [group.id, batch.rows, bytes, time.microseconds, replacing, replacing ? batch.rows : nil])
+            arguments: [group.id, batch.rows, bytes, time.microseconds, kind.code, kind == .replace ? batch.rows : nil])
         let id = db.lastInsertedRowID
         try Files.move(batch.path, to: store.commitPath(group.id, id))
-        return Commit(id: id, rows: batch.rows, bytes: bytes, time: time)
+        return Commit(id: id, rows: batch.rows, bytes: bytes, time: time, kind: kind)
     }
 
     /// The rows are committed, so a failure here is only a warning. The next write or online read repeats the step.
@@ -115,10 +171,10 @@ extension StoreContext {
                 progress(0.8, "updating the online store")
                 try syncOnline(group)
             }
-            if try files(of: group).count >= Self.compactionFileCount { try compact(group) }
+            if try files(of: group, after: 0, upTo: .max).count >= Self.compactionFileCount { try compact(group) }
         } catch {
             let reason = HopsError(wrapping: error).message
-            warnings.append("the rows are stored, but the online update or compaction is postponed: \(reason)")
+            warnings.append("the change is stored, but the online update or compaction is postponed: \(reason)")
         }
     }
 }

@@ -22,7 +22,9 @@ public struct StoreExtensions: Sendable {
 
 /// One project of a store directory. Threads and processes can use it concurrently.
 public final class FeatureStore: Sendable {
-    public static let formatVersion = 1
+    /// Format 2 adds kinds of commits and fields of records, but no tables. A store of format 1 stays one until a
+    /// transaction writes either; see `markFormat`.
+    public static let formatVersion = 2
     public static let defaultProject = "default"
 
     public let directory: String
@@ -145,13 +147,15 @@ public final class FeatureStore: Sendable {
             defer { withExtendedLifetime(noReaders) {} }
             for group in Files.list(directory + "/groups").compactMap({ Int64($0) }) {
                 let rows = try Row.fetchAll(
-                    db, sql: "SELECT id, has_snapshot FROM commits WHERE group_id = ?", arguments: [group])
+                    db, sql: "SELECT id, has_snapshot, replaces FROM commits WHERE group_id = ?", arguments: [group])
                 let commits = Set(rows.map { $0[0] as Int64 })
                 let snapshots = Set(rows.filter { $0[1] as Bool }.map { $0[0] as Int64 })
+                let erasures = Set(rows.filter { Commit.Kind(code: $0[2]) == .erase }.map { $0[0] as Int64 })
                 for name in Files.list("\(directory)/groups/\(group)") {
                     guard let id = Int64(name.prefix { $0 != "." }) else { continue }
                     let path = "\(directory)/groups/\(group)/\(name)"
                     if path == commitPath(group, id), !commits.contains(id) { Files.remove(path) }
+                    if path == erasurePath(group, id), !erasures.contains(id) { Files.remove(path) }
                     if path == snapshotPath(group, id), !snapshots.contains(id), noReaders != nil { Files.remove(path) }
                 }
             }
@@ -163,10 +167,15 @@ public final class FeatureStore: Sendable {
         }
     }
 
+    /// Makes older versions of hops refuse the store, as part of the caller's transaction.
+    func markFormat(in db: Database) throws { try db.execute(sql: "PRAGMA user_version = \(Self.formatVersion)") }
+
     /// A delete must write to the catalog before it frees any space. On a full disk it takes the space of this file.
     var reservePath: String { directory + "/reserve" }
 
     func commitPath(_ group: Int64, _ commit: Int64) -> String { "\(directory)/groups/\(group)/\(commit).parquet" }
+    /// A directory that exists while the erasure is unfinished.
+    func erasurePath(_ group: Int64, _ commit: Int64) -> String { "\(directory)/groups/\(group)/\(commit).erasure" }
     func snapshotPath(_ group: Int64, _ commit: Int64) -> String {
         "\(directory)/groups/\(group)/\(commit).snapshot.parquet"
     }

@@ -7,7 +7,7 @@ internal import Synchronization
 public struct Handler: Sendable {
     public let info: OperationInfo
     private let jobName: @Sendable (Value, FeatureStore) throws -> String?
-    private let perform: @Sendable (Value, StoreContext) throws -> Value
+    fileprivate let perform: @Sendable (Value, StoreContext) throws -> Value
 
     /// - Parameter jobName: names the run of an operation that is a job. If it returns nil, no run is recorded.
     public init<Request, Reply>(
@@ -41,6 +41,8 @@ public struct Handler: Sendable {
                     JobRun(name: name, type: type, creator: creator, submissionTime: .now), observe: observe)
             }
             let reply = try perform(request, context)
+            // A killed process can leave an erasure unfinished. If this fails too, the next write tries again.
+            if info.access == .write { try? context.finishErasures() }
             context.updateJob { ($0.state, $0.finalStatus, $0.progress, $0.message) = (.finished, .succeeded, 1, nil) }
             return reply
         } catch {
@@ -48,6 +50,18 @@ public struct Handler: Sendable {
             context.updateJob { ($0.state, $0.finalStatus, $0.message) = (.failed, .failed, failure.message) }
             throw failure
         }
+    }
+}
+
+extension [Handler] {
+    /// Runs an operation as a step of another one.
+    public func call<Request, Reply>(
+        _ operation: Operation<Request, Reply>, _ request: Request, in context: StoreContext
+    ) throws -> Reply {
+        guard let handler = first(where: { $0.info.id == operation.info.id }) else {
+            throw HopsError(.failed, "this store does not support \(operation.info.id)")
+        }
+        return try handler.perform(Value(encoding: request), context).decode()
     }
 }
 

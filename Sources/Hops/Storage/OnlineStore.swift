@@ -17,6 +17,8 @@ public struct OnlineRow: Sendable {
     }
 
     public var isOnlineOnly: Bool { sequence % 2 == 1 }
+    /// A row without JSON removes the stored row if that has the same event time and a lower sequence.
+    public var isRemoval: Bool { json.isEmpty }
 
     /// Canonical values, in the order of the features.
     public func values(in group: FeatureGroup) throws -> [Value] {
@@ -31,6 +33,7 @@ public protocol OnlineStore: Sendable {
     /// The newest commit that was loaded completely, or zero.
     func lastCommit(of group: FeatureGroup) throws -> Int64
     /// Stores each row unless the stored one has a greater `(eventTime, sequence)`. Then records `commit`.
+    /// Removals come before all other rows.
     /// - Parameters:
     ///   - commit: nil for online-only rows.
     ///   - replacing: also removes the earlier rows, except for online-only ones.
@@ -88,15 +91,50 @@ extension StoreContext {
             throw HopsError(.invalid, "feature group `\(group.name)` is not online", hint: "create it with --online")
         }
         let loaded = try store.online.lastCommit(of: group)
-        guard try fromStart || loaded != store.head(of: group),
+        guard try fromStart || loaded != store.head(of: group), try ensureReaderLock(waits: waits || loaded == 0),
             let lock = try FileLock(store.directory(of: group), waits: waits || loaded == 0)
         else { return }
         defer { withExtendedLifetime(lock) {} }
         let (last, head) = try (store.online.lastCommit(of: group), store.head(of: group))
         guard fromStart || last != head else { return }
+        // The newest commits can have features that were added after the caller read the group.
+        let group = try store.current(group)
         // The online store is ahead if the catalog was restored from a backup.
-        let files = try files(of: group, after: fromStart || last > head ? 0 : last, upTo: head)
-        try load(Self.resolve(files, of: group), into: group, commit: head, after: files.isComplete ? nil : last)
+        let (removals, isExact) = try removals(from: group, after: last, upTo: head)
+        let files = try files(of: group, after: fromStart || last > head || !isExact ? 0 : last, upTo: head)
+        var rows = Self.resolve(files, of: group)
+        if let removals, !files.isComplete {
+            // An older row of a key can become its newest.
+            rows = """
+                (\(rows)) UNION ALL SELECT * FROM (\(try relation(of: group, asOf: head, withCommit: true)))
+                SEMI JOIN (\(removals)) USING (\(group.primaryKey.sqlNames))
+                """
+        }
+        try load(rows, removing: removals, into: group, commit: head, after: files.isComplete ? nil : last)
+    }
+
+    /// A query for the online-only rows, with the types of the features. Nil if there are none.
+    public func onlineOnlyRows(of group: FeatureGroup) throws -> String? {
+        guard group.onlineEnabled, hasOnlineOnlyRows(group) else { return nil }
+        try syncOnline(group)
+        let path = try scratchPath(".jsonl")
+        var lineBytesMax = 0
+        try Files.writeScratch(path) { writer in
+            try store.online.scan(group) { row in
+                guard row.isOnlineOnly else { return }
+                lineBytesMax = max(lineBytesMax, row.json.count)
+                try writer.write(row.json + [10])
+            }
+        }
+        guard lineBytesMax > 0 else { return nil }
+        // As text, decimals keep all their digits.
+        let stored = group.features.map { "\($0.name.sqlName): \(($0.type.isNested ? $0.type : .string).sql.sqlText)" }
+        let columns = group.features.map { "\($0.name.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
+        return """
+            SELECT \(columns.joined(separator: ", ")) FROM read_json(\(path.sqlText), format = 'newline_delimited',
+                records = true, hive_partitioning = false, columns = {\(stored.joined(separator: ", "))},
+                maximum_object_size = \(max(lineBytesMax * 2, 1 << 20)))
+            """
     }
 
     /// Writes rows to the online store alone.
@@ -107,7 +145,7 @@ extension StoreContext {
         let rows =
             "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"
         if !hasOnlineOnlyRows(group) { try Files.write(store.directory(of: group) + "/online-only") { _ in } }
-        try load(rows, into: group, commit: nil, after: nil)
+        try load(rows, removing: nil, into: group, commit: nil, after: nil)
     }
 
     /// Whether rows were ever written to the online store alone. If not, callers need not scan it for such rows.
@@ -117,17 +155,23 @@ extension StoreContext {
 
     /// Keeps other operations from writing online-only rows while the result lives.
     public func lockOnlineOnlyRows(of group: FeatureGroup, shared: Bool = false) throws -> AnyObject? {
+        try ensureReaderLock()
         let path = store.directory(of: group) + "/online-only.lock"
         try Files.ensureDirectory(path)
         return try FileLock(path, shared: shared)
     }
 
-    /// - Parameter base: the commit that the rows continue. Without one, committed rows replace all earlier ones.
-    private func load(_ rows: String, into group: FeatureGroup, commit: Int64?, after base: Int64?) throws {
+    /// - Parameters:
+    ///   - removals: a query for the identities of deleted rows, with `commitColumn`.
+    ///   - base: the commit that the rows continue. Without one, committed rows replace all earlier ones.
+    private func load(
+        _ rows: String, removing removals: String?, into group: FeatureGroup, commit: Int64?, after base: Int64?
+    ) throws {
         let keys = group.features.filter(\.primary)
-        let columns = (keys + group.features.filter { !$0.primary }).map {
+        let cells = (keys + group.features.filter { !$0.primary }).map {
             "\($0.name.sqlName)::\(Self.withTextDecimals($0.type).sql) AS \($0.name.sqlName)"
-        }.joined(separator: ", ")
+        }
+        let columns = cells.joined(separator: ", ")
         let time = group.eventMicrosecondsSQL() ?? "0"
         var query = "SELECT * FROM (\(rows))"
         if group.identity != group.primaryKey {
@@ -151,13 +195,29 @@ extension StoreContext {
             COPY (SELECT \(time) AS _hops_time, \(commitColumn) * 2 + \(commit == nil ? 1 : 0) AS _hops_sequence,
                 \(columns) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
             """)
+        let removalsPath = try removals.map { removals in
+            let path = try scratchPath(".json")
+            try engine.run(
+                """
+                COPY (SELECT coalesce(\(time), 0) AS _hops_time, \(commitColumn) * 2 AS _hops_sequence,
+                    \(cells.prefix(keys.count).joined(separator: ", ")) FROM (\(removals))) TO \(path.sqlText) (FORMAT json)
+                """)
+            return path
+        }
         try store.online.load(group, commit: commit, replacing: commit != nil && base == nil) { put in
             if let base, try store.online.lastCommit(of: group) != base {
                 throw HopsError(.failed, "the online store lost rows of `\(group.name)`", hint: "try again")
             }
-            var splitter = LineSplitter()
-            try Files.read(path, removing: true) { chunk in
-                try splitter.feed(chunk) { try put(Self.onlineRow($0, keys: keys)) }
+            for file in [removalsPath, path].compactMap({ $0 }) {
+                var splitter = LineSplitter()
+                let isRemoval = file != path
+                try Files.read(file, removing: true) { chunk in
+                    try splitter.feed(chunk) { line in
+                        var row = try Self.onlineRow(line, keys: keys)
+                        if isRemoval { row.json = [] }
+                        try put(row)
+                    }
+                }
             }
         }
     }

@@ -12,10 +12,19 @@ public struct GroupFiles: Sendable {
     public var snapshot: String?
     /// The commits after the snapshot, oldest first. No file has two rows with the same identity.
     public var commits: [(id: Int64, path: String)] = []
+    /// The commits among or after `commits` that deleted rows. Their files have the columns of the identity.
+    var deletions: [(id: Int64, path: String)] = []
     /// Whether the files start from an empty group, instead of continuing earlier commits.
     var isComplete = true
 
-    public var count: Int { commits.count + (snapshot == nil ? 0 : 1) }
+    public var count: Int { commits.count + deletions.count + (snapshot == nil ? 0 : 1) }
+}
+
+extension Commit.Kind {
+    /// The value in the column `replaces`.
+    var code: Int { Self.allCases.firstIndex(of: self) ?? 0 }
+
+    init(code: Int) { self = Self.allCases.indices.contains(code) ? Self.allCases[code] : .upsert }
 }
 
 extension FeatureStore {
@@ -28,8 +37,18 @@ extension FeatureStore {
             try Row.fetchAll(db, sql: "SELECT * FROM commits WHERE group_id = ? ORDER BY id", arguments: [group.id]).map
             {
                 Commit(
-                    id: $0["id"], rows: $0["row_count"], bytes: $0["bytes"], time: Timestamp(microseconds: $0["time"]))
+                    id: $0["id"], rows: $0["row_count"], bytes: $0["bytes"], time: Timestamp(microseconds: $0["time"]),
+                    kind: Commit.Kind(code: $0["replaces"]))
             }
+        }
+    }
+
+    /// Whether all commits in a range only add or update rows.
+    public func hasOnlyInserts(_ group: FeatureGroup, after first: Int64, upTo last: Int64) throws -> Bool {
+        try catalog.read {
+            try Int.fetchOne(
+                $0, sql: "SELECT 1 FROM commits WHERE group_id = ? AND id > ? AND id <= ? AND replaces != 0",
+                arguments: [group.id, first, last]) == nil
         }
     }
 
@@ -52,15 +71,20 @@ extension StoreContext {
         if group.type == .external, commit == nil, let external = store.extensions.externalRows {
             rows = "SELECT *, 0::BIGINT AS \(commitColumn) FROM (\(try external(group, limit, self))\n)"
         } else {
-            rows = Self.resolve(try files(of: group, asOf: commit), of: group)
+            rows = Self.resolve(try files(of: group, after: 0, upTo: commit ?? .max), of: group)
         }
         let columns = group.features.map(\.name) + (withCommit ? [commitColumn] : [])
         return "SELECT \(columns.sqlNames) FROM (\(rows))" + (limit.map { " LIMIT \($0)" } ?? "")
     }
 
-    /// The files stay in place while this context lives, unless the group is deleted.
+    /// Files for another engine: each has all features, and none has deleted rows.
+    /// They stay in place while this context lives, unless the group is deleted.
     public func files(of group: FeatureGroup, asOf commit: Int64? = nil) throws -> GroupFiles {
-        try files(of: group, after: 0, upTo: commit ?? .max)
+        let files = try files(of: group, after: 0, upTo: commit ?? .max)
+        guard !files.deletions.isEmpty || group.features.last?.added != nil else { return files }
+        let path = try scratchPath(".parquet")
+        try engine.copy(Self.resolve(files, of: group), to: path)
+        return GroupFiles(snapshot: path)
     }
 
     /// The number of rows after upserts. It is counted once for each commit.
@@ -85,8 +109,10 @@ extension StoreContext {
     @discardableResult
     public func compact(_ group: FeatureGroup) throws -> Int64 {
         let head = try store.head(of: group)
-        let files = try files(of: group, asOf: head)
+        let files = try files(of: group, after: 0, upTo: head)
         guard files.count > 1 else { return head }
+        // The newest commits can have features that were added after the caller read the group.
+        let group = try store.current(group)
         let path = try scratchPath(".parquet")
         let rows = try engine.copy(Self.resolve(files, of: group), to: path).rows
         try Files.sync(path)
@@ -106,6 +132,7 @@ extension StoreContext {
 
     func files(of group: FeatureGroup, after first: Int64, upTo last: Int64) throws -> GroupFiles {
         try ensureReaderLock()
+        try replaceErasedFiles(of: group)
         var files = GroupFiles(isComplete: first == 0)
         try store.catalog.read { db in
             let rows = try Row.fetchCursor(
@@ -116,35 +143,66 @@ extension StoreContext {
             while let row = try rows.next() {
                 let id: Int64 = row[0]
                 if first == 0, row[2] as Bool { return files.snapshot = store.snapshotPath(group.id, id) }
-                files.commits.append((id, store.commitPath(group.id, id)))
-                if row[1] as Bool { return files.isComplete = true }
+                let kind = Commit.Kind(code: row[1])
+                if kind == .delete { files.deletions.append((id, store.commitPath(group.id, id))) }
+                if kind == .upsert || kind == .replace { files.commits.append((id, store.commitPath(group.id, id))) }
+                if kind == .replace { return files.isComplete = true }
             }
         }
         files.commits.reverse()
         return files
     }
 
-    /// The oldest file is usually the largest. An anti join keeps its rows out of the costly window function.
+    /// A query for the features and `commitColumn`, with upserts and deletions applied.
     static func resolve(_ files: GroupFiles, of group: FeatureGroup) -> String {
+        let rows = upserted(files, of: group)
+        guard !files.deletions.isEmpty else { return rows }
+        let deleted =
+            "SELECT *, parse_filename(_hops_file, true)::BIGINT AS _hops_deleted FROM "
+            + Engine.parquet(files.deletions.map(\.path), options: "filename = '_hops_file'")
+        return """
+            SELECT * FROM (\(rows)) _hops_old ANTI JOIN (\(deleted)) _hops_new
+            ON \(sameSQL(group.identity)) AND _hops_old.\(commitColumn) < _hops_new._hops_deleted
+            """
+    }
+
+    /// The condition that the tables `_hops_old` and `_hops_new` are equal in these columns.
+    static func sameSQL(_ columns: [String]) -> String {
+        columns.map { "_hops_old.\($0.sqlName) IS NOT DISTINCT FROM _hops_new.\($0.sqlName)" }.joined(
+            separator: " AND ")
+    }
+
+    /// The oldest file is usually the largest. An anti join keeps its rows out of the costly window function.
+    private static func upserted(_ files: GroupFiles, of group: FeatureGroup) -> String {
         var later = files.commits[...]
-        func single(_ commit: (id: Int64, path: String)) -> String {
-            "SELECT *, \(commit.id)::BIGINT AS \(commitColumn) FROM \(Engine.parquet([commit.path]))"
+        let (names, nulls) = (
+            group.features.map(\.name).sqlNames,
+            group.features.map { "NULL::\($0.type.sql) AS \($0.name.sqlName)" }.joined(separator: ", ")
+        )
+        // A file lacks the features that were added after it, and can have some that `group` does not know yet.
+        func table(_ paths: [String], options: [String] = []) -> String {
+            guard group.features.last?.added != nil else {
+                return Engine.parquet(paths, options: options.joined(separator: ", "))
+            }
+            let read = Engine.parquet(paths, options: (options + ["union_by_name = true"]).joined(separator: ", "))
+            return "(SELECT \(nulls) WHERE false UNION ALL BY NAME FROM \(read))"
         }
-        guard let base = files.snapshot.map({ "SELECT * FROM \(Engine.parquet([$0]))" }) ?? later.popFirst().map(single)
-        else {
-            let nulls = group.features.map { "NULL::\($0.type.sql) AS \($0.name.sqlName), " }.joined()
-            return "SELECT \(nulls)0::BIGINT AS \(commitColumn) WHERE false"
+        func single(_ commit: (id: Int64, path: String)) -> String {
+            "SELECT \(names), \(commit.id)::BIGINT AS \(commitColumn) FROM \(table([commit.path]))"
+        }
+        let snapshot = files.snapshot.map { "SELECT \(names), \(commitColumn) FROM \(table([$0]))" }
+        guard let base = snapshot ?? later.popFirst().map(single) else {
+            return "SELECT \(nulls), 0::BIGINT AS \(commitColumn) WHERE false"
         }
         guard let next = later.first else { return base }
-        let all = Engine.parquet(later.map(\.path), options: "filename = '_hops_file'")
+        let all = table(later.map(\.path), options: ["filename = '_hops_file'"])
         // The window must not refer to an alias. On the right side of a join, DuckDB would take the left side's column.
         let several = """
-            FROM (SELECT * EXCLUDE (_hops_file), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM \(all))
+            FROM (SELECT \(names), parse_filename(_hops_file, true)::BIGINT AS \(commitColumn) FROM \(all))
             QUALIFY row_number() OVER (PARTITION BY \(group.identity.sqlNames) ORDER BY \(commitColumn) DESC) = 1
             """
-        let same = group.identity.map { "_hops_old.\($0.sqlName) IS NOT DISTINCT FROM _hops_new.\($0.sqlName)" }
         return """
-            SELECT * FROM (\(base)) _hops_old ANTI JOIN \(all) _hops_new ON \(same.joined(separator: " AND "))
+            SELECT * FROM (\(base)) _hops_old ANTI JOIN \(all) _hops_new ON \(sameSQL(group.identity))
             UNION ALL (\(later.count == 1 ? single(next) : several))
             """
     }

@@ -45,6 +45,16 @@ final class SQLiteFile: Sendable {
         try Self.translatingErrors(path) { try writer.write(body) }
     }
 
+    /// Rebuilds the file and empties its log, so that neither has the bytes of deleted rows.
+    func purge() throws {
+        try Self.translatingErrors(path) {
+            try writer.inDatabase { db in
+                try db.execute(sql: "VACUUM")
+                try db.checkpoint(.truncate)
+            }
+        }
+    }
+
     private static func translatingErrors<T>(_ path: String, _ body: () throws -> T) throws -> T {
         do { return try body() } catch let error as DatabaseError {
             let message = "cannot use `\(path)`: \(error.message ?? "SQLite error \(error.resultCode.rawValue)")"

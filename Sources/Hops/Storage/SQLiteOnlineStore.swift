@@ -36,6 +36,12 @@ final class SQLiteOnlineStore: OnlineStore {
             // GRDB's argument handling would take longer than the insert itself.
             let handle = statement.sqliteStatement
             try rows { row in
+                if row.isRemoval {
+                    return try db.cachedStatement(
+                        sql: "DELETE FROM \(table) WHERE key = ? AND time = ? AND sequence < ?"
+                    )
+                    .execute(arguments: [row.key, row.eventTime, row.sequence])
+                }
                 let status = row.key.withCString { key in
                     row.json.withUnsafeBytes { json in
                         sqlite3_bind_text(handle, 1, key, -1, nil)
@@ -78,6 +84,8 @@ final class SQLiteOnlineStore: OnlineStore {
                 sql: "DROP TABLE IF EXISTS group_\(group.id); DELETE FROM loaded WHERE group_id = \(group.id)")
         }
     }
+
+    func purge() throws { try file.purge() }
 
     /// Nil if the group has no table yet.
     private func lastCommit(of group: FeatureGroup, in db: Database) throws -> Int64? {

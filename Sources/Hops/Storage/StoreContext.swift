@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Glibc
 internal import HopsFiles
 public import HopsModel
 internal import Synchronization
@@ -16,6 +17,7 @@ public final class StoreContext {
     private var allowedFiles: [String] = []
     private var confinement: (setup: String, seconds: Int64)?
     private var usedUploads: [String] = []
+    private var stagedFiles: [String: String] = [:]
     private var observe: (JobRun) -> Void = { _ in }
 
     /// Scratch files and locks last until the context is released.
@@ -54,11 +56,19 @@ public final class StoreContext {
 
     /// The path of an uploaded file. It may be the user's own file, so never change or move it.
     public func path(of upload: FileReference) throws -> String {
+        if let path = stagedFiles[upload.id] { return path }
         let lent = store.lentFiles.withLock { $0[upload.id] }
         let path = try lent ?? store.transferPath(upload)
         if lent == nil { usedUploads.append(path) }
         allow(path)
         return path
+    }
+
+    /// Lets `readInput` and `readTable` read a scratch file like an upload.
+    public func stage(_ path: String, named name: String) -> FileReference {
+        let file = FileReference(id: Files.randomName(), name: name)
+        stagedFiles[file.id] = path
+        return file
     }
 
     /// Reports the progress of a job, from 0 to 1. Each call writes to the catalog. It does nothing outside a job.
@@ -84,10 +94,31 @@ public final class StoreContext {
         observe(run)
     }
 
-    /// Keeps the sweep from removing snapshots that this operation may read.
-    func ensureReaderLock() throws {
-        if readerLock == nil { readerLock = try FileLock(store.directory + "/groups", shared: true) }
+    /// Keeps sweeps and erasures away from the files that this operation may read. Take it before any other lock.
+    /// - Returns: false if `waits` is false and an erasure runs.
+    @discardableResult
+    func ensureReaderLock(waits: Bool = true) throws -> Bool {
+        if readerLock == nil { readerLock = try FileLock(store.directory + "/groups", shared: true, waits: waits) }
+        return readerLock != nil
     }
+
+    /// Waits until no other operation uses the files of any group, and holds new ones until `readerLock` is replaced.
+    func excludeReaders() throws {
+        readerLock = nil
+        let deadline = ContinuousClock.now + .seconds(600)
+        while true {
+            readerLock = try FileLock(store.directory + "/groups", waits: false)
+            if readerLock != nil { return }
+            guard .now < deadline else {
+                throw HopsError(
+                    .timedOut, "other operations have used the store for 10 minutes without a pause",
+                    hint: "try again when `hops job list` shows no running job")
+            }
+            usleep(10000)
+        }
+    }
+
+    func admitReaders() { readerLock = nil }
 
     func release() {
         session.close()

@@ -37,6 +37,19 @@ class Valkey(online_contract.OnlineContract, HopsTest):
         self.valkey.start()
         self.assertEqual(self.get("a", "b"), ["2", "1"])
 
+    def test_an_erased_key_does_not_return_from_an_old_snapshot(self):
+        self.create()
+        for key in "abc":
+            self.put(key, "1")
+        self.valkey.call("SAVE")
+        self.hops("fg", "delete-rows", "g", "--entry=id=a", "--erase", "--yes")
+        self.valkey.stop()
+        erase = ["fg", "delete-rows", "g", "--entry=id=b", "--erase", "--yes"]
+        self.assertIn("not yet erased everywhere", self.fails(*erase, code=3))
+        self.valkey.start()
+        self.hops(*erase)
+        self.assertEqual(self.get(*"abc"), [None, None, "1"])
+
     def test_writes_while_valkey_is_down(self):
         self.create()
         self.hops("fg", "create", "gone", "--primary-key=id", "--online")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Glibc
 internal import HopsFiles
 public import HopsModel
 
@@ -66,6 +67,15 @@ public struct Output: Sendable {
 
     public static func report(_ error: HopsError) {
         writeError("error: \(error.message.printable)\n" + (error.hint.map { "hint: \($0.printable)\n" } ?? ""))
+    }
+
+    /// Prompts on standard error. Without a terminal, the answer is no.
+    public static func confirm(_ question: String) throws -> Bool {
+        guard isatty(0) == 1 else { return false }
+        let writer = FileWriter(2, name: "standard error")
+        try writer.write(question.printable + " [y/N] ")
+        try writer.flush()
+        return ["y", "yes"].contains(readLine()?.trimmed.lowercased())
     }
 
     private static func writeError(_ text: String) {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsFeatures
-internal import HopsFiles
 public import HopsModel
 public import HopsStorage
 internal import HopsViews
@@ -54,8 +53,7 @@ private func deriveAgain(_ group: FeatureGroup, _ context: StoreContext) throws 
     let (batch, warnings) = try JoinRunner(spark: nil).derivedRows(of: group, in: context)
     warnings.forEach(context.warn)
     let head = try context.store.head(of: group)
-    let files = try context.files(of: group, asOf: head)
-    let hasOnlyDerivedRows = files.snapshot == nil && files.commits.count <= 1
+    let hasOnlyDerivedRows = try !context.store.commits(of: group).contains { $0.kind == .upsert }
     return try context.commit(batch, to: group, replacing: hasOnlyDerivedRows, expectedHead: head)
         ?? context.commit(batch, to: group)
 }
@@ -68,23 +66,8 @@ private func commitOnlineOnlyRows(_ group: FeatureGroup, _ context: StoreContext
     // An insert that commits during the scan may have newer values, so the scan is then repeated.
     for _ in 0..<100 {
         context.progress(0.3, "reading the online store")
-        let (head, path) = (try context.store.head(of: group), try context.scratchPath(".jsonl"))
-        try context.syncOnline(group)
-        var lineBytesMax = 0
-        try Files.write(path) { writer in
-            try context.store.online.scan(group) { row in
-                guard row.isOnlineOnly else { return }
-                lineBytesMax = max(lineBytesMax, row.json.count)
-                try writer.write(row.json + [10])
-            }
-        }
-        guard lineBytesMax > 0 else { return nil }
-        // As text, decimals keep all their digits.
-        let columns = group.features.map { "\($0.name.sqlName): \(($0.type.isNested ? $0.type : .string).sql.sqlText)" }
-        let query = """
-            FROM read_json(\(path.sqlText), format = 'newline_delimited', records = true, hive_partitioning = false,
-                columns = {\(columns.joined(separator: ", "))}, maximum_object_size = \(max(lineBytesMax * 2, 1 << 20)))
-            """
+        let head = try context.store.head(of: group)
+        guard let query = try context.onlineOnlyRows(of: group) else { return nil }
         let batch = try context.prepare(query: query, for: group)
         context.progress(0.6, "writing \(batch.rows) rows")
         if let commit = try context.commit(batch, to: group, expectedHead: head) { return commit }

@@ -14,11 +14,16 @@ enum ValkeyScripts {
         """
 
     /// Stores each row unless a newer one is there. Servers before Valkey 9 and Redis 7.4 cannot expire fields.
+    /// A value without JSON is a removal.
     /// Arguments: 1 to overwrite committed rows; then the key, value and expiry time (or 0) of each row.
     static let write = """
         for i = 2, #ARGV, 3 do
             local old = redis.call('HGET', KEYS[1], ARGV[i])
-            if not old or (ARGV[1] == '1' and old:byte(40) % 2 == 0) or old:sub(1, 40) <= ARGV[i + 1]:sub(1, 40) then
+            if #ARGV[i + 1] == 48 then
+                if old and old:sub(1, 20) == ARGV[i + 1]:sub(1, 20) and old:sub(21, 40) < ARGV[i + 1]:sub(21, 40) then
+                    redis.call('HDEL', KEYS[1], ARGV[i])
+                end
+            elseif not old or (ARGV[1] == '1' and old:byte(40) % 2 == 0) or old:sub(1, 40) <= ARGV[i + 1]:sub(1, 40) then
                 redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 1])
                 if ARGV[i + 2] ~= '0' then redis.pcall('HEXPIREAT', KEYS[1], ARGV[i + 2], 'FIELDS', 1, ARGV[i]) end
             end

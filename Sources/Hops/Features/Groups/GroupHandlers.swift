@@ -12,6 +12,16 @@ public let groupHandlers: [Handler] = [
     Handler(GroupOperations.create) { request, context in counted(try context.store.create(makeGroup(request)), context)
     },
     Handler(GroupOperations.delete) { try $1.store.deleteVersion(FeatureGroup.self, $0) },
+    Handler(GroupOperations.update) { request, context in
+        let group = try context.store.only(FeatureGroup.self, Reference(request.name, version: request.version))
+        let time = Timestamp.now
+        let updated = try context.update(group) { try $0.apply(request, at: time) }
+        return GroupReply(group: counted(updated, context), warnings: context.warnings)
+    },
+    Handler(
+        GroupOperations.deleteRows,
+        jobName: { try $1.jobName("delete_rows", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
+        perform: deleteRows),
     Handler(GroupOperations.preview, perform: preview),
     Handler(
         GroupOperations.insert,
@@ -50,7 +60,7 @@ private func counted(_ group: FeatureGroup, _ context: StoreContext) -> FeatureG
     return group
 }
 
-private func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
+func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
     var features = (request.features ?? []).map { Feature($0.name, $0.type) }
     if features.isEmpty {
         let time = request.eventTime.map(Name.folded)
@@ -66,7 +76,42 @@ private func makeGroup(_ request: CreateGroupRequest) throws -> FeatureGroup {
     guard ["DELTA", "NONE"].contains(group.timeTravelFormat) else {
         throw HopsError(.invalid, "invalid format `\(group.timeTravelFormat)`", hint: "use DELTA or NONE")
     }
+    try group.setTimeUnit(request.timeUnit)
+    try group.setChecks(request.checks ?? [])
     return group
+}
+
+extension FeatureGroup {
+    mutating func apply(_ request: UpdateGroupRequest, at time: Timestamp) throws {
+        guard request.onlineEnabled != false || !onlineEnabled else {
+            throw HopsError(.conflict, "cannot turn off the online store of `\(name)`", hint: "create another version")
+        }
+        guard type != .external || request.addChecks ?? [] == [] else {
+            throw HopsError(.invalid, "checks apply to inserts, and the external group `\(name)` takes none")
+        }
+        for field in request.addFeatures ?? [] { try addFeature(field, at: time) }
+        var kept = checks ?? []
+        for rule in (request.removeChecks ?? []).map(\.trimmed) {
+            guard kept.contains(where: { $0.rule == rule }) else {
+                throw HopsError(
+                    .notFound, "feature group `\(name)` has no check `\(rule)`",
+                    hint: HopsError.hint(for: rule, among: kept.map(\.rule)))
+            }
+            kept.removeAll { $0.rule == rule }
+        }
+        let added = request.addChecks ?? []
+        try setChecks(kept.filter { old in !added.contains { $0.rule == old.rule } } + added)
+        try setTimeUnit(request.timeUnit)
+        onlineEnabled = request.onlineEnabled ?? onlineEnabled
+        description = request.description ?? description
+    }
+}
+
+/// Saves JSON objects, so that they are read by the same rules as a file.
+func stage(_ rows: [Value], named name: String, in context: StoreContext) throws -> FileReference {
+    let path = try context.scratchPath()
+    try Files.writeScratch(path) { try $0.write(Value.list(rows).jsonBytes) }
+    return context.stage(path, named: name)
 }
 
 private func preview(_ request: PreviewRequest, _ context: StoreContext) throws -> RowResult {
@@ -91,6 +136,7 @@ private func readBatch(_ file: FileReference, for group: FeatureGroup, options: 
 {
     let path = try readInput(file, for: group, options: options, in: context)
     let batch = try context.prepare(parquet: path, for: group)
+    try context.check(rows: path, for: group)
     if batch.path != path,
         let total = try context.engine.run("SELECT count(*) AS n FROM \(Engine.parquet([path]))").first?["n"]?.integer,
         total > batch.rows
@@ -103,7 +149,15 @@ private func readBatch(_ file: FileReference, for group: FeatureGroup, options: 
 }
 
 private func insert(_ request: InsertRequest, _ context: StoreContext) throws -> WriteReply {
-    let group = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    var stored = try context.store.get(FeatureGroup.self, Reference(request.name, version: request.version))
+    var group = stored
+    if group.hasIntegerEventTime { try group.setTimeUnit(request.input?.timeUnit) }
+    let versions = try context.store.list(FeatureGroup.self, name: group.name).map { String($0.version) }
+    if request.version == nil, versions.count > 1 {
+        context.warn(
+            "`\(group.name)` has the versions \(versions.joined(separator: ", ")), and only version \(group.version) "
+                + "gets these rows; choose one with --version")
+    }
     let isOnlineOnly = request.onlineOnly ?? false
     guard group.type != .external else {
         throw HopsError(
@@ -113,12 +167,7 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         throw HopsError(.invalid, "give exactly one of `file`, `rows` and `generate`")
     }
     if isOnlineOnly { try context.syncOnline(group) }
-    var file = request.file
-    if let rows = request.rows {
-        let transfer = context.store.newTransfer(name: "rows.json")
-        try Files.write(transfer.path) { try $0.write(Value.list(rows).jsonBytes) }
-        file = transfer.file
-    }
+    let file = try request.file ?? request.rows.map { try stage($0, named: "rows.json", in: context) }
     // Generated keys follow the existing ones, so they are generated again if another writer commits first.
     for _ in 0..<100 {
         context.progress(0.1, "reading the rows")
@@ -128,6 +177,10 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
         guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }
+        if file == nil { try context.check(rows: batch.path, for: group) }
+        if stored.timeUnit != group.timeUnit {
+            stored = try context.update(stored) { try $0.setTimeUnit(group.timeUnit) }
+        }
         context.progress(0.6, "writing \(batch.rows) rows")
         if isOnlineOnly {
             try context.writeOnlineOnly(batch, to: group)

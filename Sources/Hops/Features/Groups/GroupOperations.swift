@@ -13,6 +13,10 @@ public enum GroupOperations {
         .get, "/v1/groups/{name}/rows", "Read rows of a feature group")
     public static let insert = Operation<InsertRequest, WriteReply>(
         .post, "/v1/groups/{name}/rows", "Insert or replace rows of a feature group", job: "INSERT")
+    public static let update = Operation<UpdateGroupRequest, GroupReply>(
+        .post, "/v1/groups/{name}/update", "Add features to a feature group, or change its checks and settings")
+    public static let deleteRows = Operation<DeleteRowsRequest, DeleteRowsReply>(
+        .post, "/v1/groups/{name}/delete-rows", "Delete or erase the rows of some keys", job: "DELETE")
     public static let commits = Operation<Reference, [Commit]>(
         .get, "/v1/groups/{name}/commits", "List the commits of a feature group")
     public static let compact = Operation<Reference, Reference>(
@@ -45,8 +49,67 @@ public struct CreateGroupRequest: Codable, Sendable {
     public var ttlSeconds: Int64?
     public var timeTravelFormat: String?
     public var description: String?
+    public var timeUnit: TimeUnit?
+    public var checks: [Check]?
 
     public init(name: String, primaryKey: [String]) { (self.name, self.primaryKey) = (name, primaryKey) }
+}
+
+/// A field that is not set stays as it is.
+public struct UpdateGroupRequest: Codable, Sendable {
+    public var name: String
+    /// Required if the group has several versions.
+    public var version: Int?
+    public var addFeatures: [Field]?
+    /// Removes the checks with these rules.
+    public var removeChecks: [String]?
+    /// A check replaces an existing one with the same rule.
+    public var addChecks: [Check]?
+    public var timeUnit: TimeUnit?
+    /// The online store can be turned on, but not off.
+    public var onlineEnabled: Bool?
+    public var description: String?
+
+    public init(_ group: Reference) { (name, version) = (group.name, group.version) }
+}
+
+public struct GroupReply: Codable, Sendable {
+    public var group: FeatureGroup
+    public var warnings: [String]
+}
+
+/// Exactly one of `entries` and `file` must be set. Each row has the primary key, and can have the event time and the
+/// partition key.
+public struct DeleteRowsRequest: Codable, Sendable {
+    public var name: String
+    /// Required if the group has several versions.
+    public var version: Int?
+    public var entries: [Value]?
+    public var file: FileReference?
+    public var input: InputOptions?
+    /// Accepts a part of the primary key.
+    public var partialKey: Bool?
+    /// Also removes the rows from all earlier commits.
+    public var erase: Bool?
+
+    public init(_ group: Reference) { (name, version) = (group.name, group.version) }
+}
+
+public struct DeleteRowsReply: Codable, Sendable {
+    public struct Dataset: Codable, Sendable {
+        public var featureView: Reference
+        public var version: Int
+        /// False if the dataset has no key columns that could be searched.
+        public var confirmed: Bool
+    }
+
+    public var featureGroup: Reference
+    public var rows: Int64
+    /// Nil if no row has the keys.
+    public var commit: Int64?
+    /// After an erasure, the training datasets that still hold the keys.
+    public var datasets: [Dataset]?
+    public var warnings: [String]
 }
 
 public struct PreviewRequest: Codable, Sendable {

@@ -39,7 +39,7 @@ func sampleRows(_ count: Int, for group: FeatureGroup, asOf head: Int64, in cont
             feature.type, name: feature.name, length: group.embeddings.first { $0.name == feature.name }?.dimension ?? 3
         )
         if feature.name == group.eventTime, feature.type.isInteger {
-            value = "\(Timestamp.now.microseconds / 1_000_000)"
+            value = "\((group.timeUnit ?? .seconds).number(for: .now))"
         }
         if feature.name == key.name {
             value =

@@ -9,6 +9,8 @@ public enum InsightOperations {
         .post, "/v1/groups/{name}/statistics", "Compute the statistics of a feature group again", job: "STATISTICS")
     public static let search = Operation<SearchRequest, RowResult>(
         .post, "/v1/groups/{name}/search", "Find the rows with the nearest embeddings", access: .read)
+    public static let drift = Operation<DriftRequest, DriftReport>(
+        .post, "/v1/views/{name}/drift", "Compare the rows of a feature view with a training dataset", access: .read)
     public static let lineage = Operation<LineageRequest, Lineage>(.get, "/v1/lineage", "Get the lineage graph")
 }
 
@@ -19,6 +21,7 @@ public let insightHandlers: [Handler] = [
         jobName: { try $1.jobName("compute_stats", for: FeatureGroup.self, Reference($0.name, version: $0.version)) },
         perform: { try statistics($0, reusing: false, in: $1) }),
     Handler(InsightOperations.search, perform: search),
+    Handler(InsightOperations.drift, perform: drift),
     Handler(InsightOperations.lineage) { try lineage($0, in: $1.store) },
 ]
 
@@ -75,6 +78,49 @@ public struct FeatureStatistics: Codable, Sendable {
     /// From the 1st to the 100th.
     public var percentiles: [Double]?
     public var histogram: [Bar]?
+}
+
+public struct DriftRequest: Codable, Sendable {
+    public var name: String
+    /// Nil for the oldest version.
+    public var version: Int?
+    /// Nil for the newest dataset.
+    public var tdVersion: Int?
+    public var features: [String]?
+    /// The population stability index above which a feature has drifted; 0.2 by default.
+    public var threshold: Double?
+    /// Without both times, the rows are those with a later event time than the dataset has, or else all rows.
+    public var startTime: Timestamp?
+    public var endTime: Timestamp?
+
+    public init(_ view: Reference, tdVersion: Int?) {
+        (name, version, self.tdVersion) = (view.name, view.version, tdVersion)
+    }
+}
+
+public struct DriftReport: Codable, Sendable {
+    public struct Feature: Codable, Sendable {
+        public var name: String
+        /// The population stability index.
+        public var psi: Double
+        /// Whether the index is above the threshold, and the difference is too large for chance.
+        public var drifted: Bool
+        public var trainingMean: Double?
+        public var currentMean: Double?
+        public var trainingNullShare: Double
+        public var currentNullShare: Double
+    }
+
+    public var featureView: Reference
+    public var tdVersion: Int
+    public var threshold: Double
+    public var startTime: Timestamp?
+    public var endTime: Timestamp?
+    public var trainingRows: Int64 = 0
+    public var currentRows: Int64 = 0
+    public var drifted = false
+    public var features: [Feature] = []
+    public var warnings: [String] = []
 }
 
 public struct SearchRequest: Codable, Sendable {

@@ -31,19 +31,33 @@ func statistics(_ request: StatisticsRequest, reusing: Bool, in context: StoreCo
     return result
 }
 
+/// Copies columns to files of at most 16 columns. The time to plan a query grows with the width of its table, so one
+/// query for each column of a wide table would take quadratic time.
+/// - Parameter common: more columns that each file gets.
+/// - Returns: for each column, a table expression that has it.
+func narrowTables(for columns: [String], keeping common: [String] = [], from table: String, in context: StoreContext)
+    throws -> [String]
+{
+    let width = 16
+    var size = width
+    while size * width < columns.count { size *= width }
+    return try stride(from: 0, to: columns.count, by: size).flatMap { start in
+        let part = Array(columns[start...].prefix(size))
+        let path = try context.scratchPath(".parquet")
+        try context.engine.copy("SELECT \((part + common).sqlNames) FROM \(table)", to: path)
+        guard part.count > width else { return Array(repeating: Engine.parquet([path]), count: part.count) }
+        defer { Files.remove(path) }
+        return try narrowTables(for: part, keeping: common, from: Engine.parquet([path]), in: context)
+    }
+}
+
 private func compute(_ features: [Feature], of group: FeatureGroup, asOf head: Int64, in context: StoreContext) throws
     -> [FeatureStatistics]
 {
     context.progress(0.05, "reading the rows")
     let relation = try context.relation(of: group, asOf: group.type == .external ? nil : head)
-    var rows = "(\(relation))"
-    if try context.files(of: group, asOf: head).count > 1 {
-        // Each feature has its own queries, and they should not all resolve the upserts again.
-        let path = try context.scratchPath(".parquet")
-        try context.engine.copy("SELECT \(features.map(\.name).sqlNames) FROM \(rows)", to: path)
-        rows = Engine.parquet([path])
-    }
-    let profiles = features.map { Profile(feature: $0, rows: rows) }
+    let tables = try narrowTables(for: features.map(\.name), from: "(\(relation))", in: context)
+    let profiles = zip(features, tables).map { Profile(feature: $0, rows: $1) }
     let ranges = try context.engine.run(profiles.map(\.rangeQuery).joined(separator: ";\n"))
     var details: [Value] = []
     try context.engine.lines(zip(profiles, ranges).map { $0.detailQuery(range: $1) }.joined(separator: ";\n")) {

@@ -119,6 +119,12 @@ private func eventMicroseconds(of group: FeatureGroup) -> String {
     guard let feature = group.features.first(where: { $0.name == group.eventTime }) else { return "0L" }
     guard feature.type.isInteger else { return "unix_micros(CAST(\(quoted(feature.name)) AS TIMESTAMP))" }
     let (count, size) = ("CAST(\(quoted(feature.name)) AS BIGINT)", "abs(CAST(\(quoted(feature.name)) AS DOUBLE))")
+    if let unit = group.timeUnit {
+        guard let padding = unit.padding else {
+            return unit == .nanoseconds ? "(\(count) DIV 1000)" : "(\(count) * \(unit.factor)L)"
+        }
+        return "unix_micros(to_timestamp(concat(CAST(\(count) AS STRING), '\(padding)'), 'yyyyMMddHHmmss'))"
+    }
     return "CASE WHEN \(size) < 1e11 THEN \(count) * 1000000 WHEN \(size) < 1e14 THEN \(count) * 1000 "
         + "WHEN \(size) < 1e17 THEN \(count) ELSE \(count) DIV 1000 END"
 }

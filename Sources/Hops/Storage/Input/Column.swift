@@ -56,6 +56,8 @@ struct Column {
     let dateFormat: DateFormat
     /// Whether the type is unknown. The first pass then reads strings and narrows `inferred`.
     var isInferring = false
+    /// Whether the values are skipped.
+    var isIgnored = false
     var inferred: Shape?
     var row = 0
     /// Whether a string has bytes that are written as `%XX`.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
-internal import HopsModel
+public import HopsModel
 
 /// Settles what a file leaves open. Without an option, the reader detects the setting or reports the ambiguity.
 public struct InputOptions: Codable, Hashable, Sendable {
@@ -13,6 +13,12 @@ public struct InputOptions: Codable, Hashable, Sendable {
     public var encoding: String?
     /// More spellings of a missing value. They also apply to strings.
     public var nulls: [String]?
+    /// The unit of an integer event time. Without `dateFormat`, it also applies to numbers in time columns.
+    public var timeUnit: TimeUnit?
+    /// Skips the columns that the group does not have.
+    public var ignoreUnknownColumns: Bool?
+    /// Drops the digits below a microsecond.
+    public var truncateTimes: Bool?
 
     public init() {}
 
@@ -45,9 +51,15 @@ struct DateFormat {
     var unit: Int?
     /// Microseconds from 1970 to the time that the number zero means.
     var origin = 0
+    var truncates = false
 
-    init(_ text: String?) throws {
-        guard let text else { return }
+    init(_ text: String?, unit fallback: TimeUnit? = nil) throws {
+        guard let text else {
+            if let fallback, fallback.padding == nil {
+                unit = fallback == .nanoseconds ? 1 : Int(fallback.factor) * 1000
+            }
+            return
+        }
         let units = ["epoch": 1_000_000_000, "epoch-ms": 1_000_000, "epoch-us": 1000, "epoch-ns": 1]
         unit = text == "excel" ? 86_400_000_000_000 : units[text == "%s" ? "epoch" : text]
         if text == "excel" { origin = -25569 * 86_400_000_000 }

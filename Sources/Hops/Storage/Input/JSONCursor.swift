@@ -93,6 +93,14 @@ struct JSONCursor {
         token = Bytes(start: json.start + index, count: length ?? json.count - index)
     }
 
+    /// Call it after `peek` has returned the start of a list or an object.
+    mutating func skipContainer() throws {
+        guard let length = Self.containerLength(Bytes(start: json.start + index, count: json.count - index)) else {
+            throw Malformed()
+        }
+        index += length
+    }
+
     /// The length of the list or object at the start of `json`, or nil if it does not end there.
     static func containerLength(_ json: Bytes) -> Int? {
         var (index, depth) = (0, 0)

@@ -71,7 +71,7 @@ extension TextTable {
             while index < scanner.count {
                 let cell = scanner.cells[index]
                 if index >= named || (hasGaps && !isNamed[index]) {
-                    guard cell.bytes.trimmed.count == 0 else {
+                    guard cell.bytes.trimmed.count == 0 || (schema.ignoresUnknown && index < header.count) else {
                         throw unnamedFailure(cell.bytes, at: index, header: header)
                     }
                 } else if cell.isMalformed {
@@ -116,7 +116,8 @@ extension TextTable {
         failure(
             "`\(value.excerpt)` is in column \(index + 1), which has no name in the header",
             hint: index == 0
-                ? "name or remove the first column; in pandas, save with index=False"
+                ? "in pandas, save with index=False"
+                    + (schema.group == nil ? "" : "; to skip the column, add --ignore-unknown-columns")
                 : "put quotes around a value that contains the delimiter, or name the column")
     }
 }

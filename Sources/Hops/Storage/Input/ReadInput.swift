@@ -17,7 +17,8 @@ public func readInput(
     _ file: FileReference, for group: FeatureGroup, options: InputOptions? = nil, in context: StoreContext
 ) throws -> String {
     let required = group.primaryKey + [group.eventTime].compactMap { $0 }
-    let schema = Schema(fields: group.fields, required: required, group: group)
+    let schema = Schema(
+        fields: group.fields, required: required, group: group, ignoresUnknown: options?.ignoreUnknownColumns ?? false)
     return try read(file, schema: schema, options: options ?? InputOptions(), in: context).path
 }
 

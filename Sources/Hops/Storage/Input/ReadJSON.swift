@@ -85,6 +85,10 @@ private struct ObjectReader {
             let word = try json.word()
             return try table.put(first == 110 ? nil : word, from: .jsonWord, in: &column)
         }
+        if column.isIgnored {
+            try json.skipContainer()
+            return try table.put(nil, from: .jsonWord, in: &column)
+        }
         column.row = table.row
         do { try column.putNested(&json, to: &table.sink) } catch {
             throw table.failure(error, value: json.token, in: column)

@@ -24,15 +24,45 @@ func readParquet(_ path: String, named name: String, schema: Schema, options: In
         if heading.hasBytePrefix("__index_level_") { continue }
         let field: Field
         do {
-            field = try schema.field(heading) ?? Field(Schema.name(of: heading), FeatureType(sql: sql) ?? .string)
+            let known = try schema.field(heading)
+            if known == nil, schema.group != nil { continue }
+            field = known ?? Field(Schema.name(of: heading), FeatureType(sql: sql) ?? .string)
         } catch let error as HopsError {
             throw HopsError(.invalid, "\(name), column `\(heading)`: \(error.message)", hint: error.hint)
         }
         guard !columns.contains(where: { $0.field.name == field.name }) else {
             throw HopsError(.invalid, "\(name), column `\(field.name)`: the file has it twice")
         }
-        columns.append(ParquetColumn(cell: "_hops_input." + heading.sqlName, sql: sql, field: field))
+        columns.append(
+            ParquetColumn(
+                cell: "_hops_input." + heading.sqlName, sql: sql, field: field,
+                truncates: options.truncateTimes ?? false))
     }
+    if columns.isEmpty, let missing = schema.required.first {
+        throw HopsError(.invalid, "\(name), column `\(missing)`: the file lacks this column")
+    }
+    do { return try convert(columns, of: source, named: name, schema: schema, options: options, in: context) } catch {
+        // The data can have an encoding or a value that DuckDB does not support.
+        guard let failure = error as? HopsError, [.invalid, .failed].contains(failure.code), failure.hint == nil,
+            !failure.message.hasBytePrefix(name),
+            let column = columns.first(where: {
+                (try? context.engine.run("SELECT max(hash(\($0.cell)::VARCHAR)) FROM \(source) _hops_input")) == nil
+            })
+        else { throw error }
+        throw HopsError(
+            .invalid,
+            "\(name), column `\(column.field.name)`: cannot decode it: "
+                + failure.message.replacingBytes(path, with: "input"), hint: unreadableParquetHint)
+    }
+}
+
+private let unreadableParquetHint =
+    "check that the file is complete; otherwise write it again with default encodings and times in microseconds"
+
+private func convert(
+    _ columns: [ParquetColumn], of source: String, named name: String, schema: Schema, options: InputOptions,
+    in context: StoreContext
+) throws -> InputTable {
     let casts = columns.compactMap { column in column.cast.map { (column.field, $0) } }
     if casts.count == columns.count, options.nulls == nil {
         // Foreign text: DuckDB repeats the marker that the query passes to `error()`.
@@ -61,6 +91,7 @@ private struct ParquetColumn {
     /// DuckDB's name for the type in the file.
     let sql: String
     let field: Field
+    let truncates: Bool
 
     /// An expression for the feature's value that fails if the value would change. Nil if the types are too different.
     var cast: String? {
@@ -68,6 +99,10 @@ private struct ParquetColumn {
         if sql == type.sql { return cell }
         let value = "TRY_CAST(\(cell) AS \(type.sql))"
         if sql == "\"NULL\"" || (type == .string && sql == "UUID") { return value }
+        if type == .string, sql.containsBytes("MAP(") { return jsonValue }
+        if type == .timestamp, sql == "TIMESTAMP_NS", truncates {
+            return "make_timestamp(epoch_ns(\(cell)) // 1000 - (epoch_ns(\(cell)) % 1000 < 0)::BIGINT)"
+        }
         guard let given = FeatureType(sql: sql) else { return nil }
         var isExact = "TRY_CAST(\(value) AS \(sql)) IS NOT DISTINCT FROM \(cell)"
         switch (given, type) {
@@ -84,7 +119,9 @@ private struct ParquetColumn {
 
     /// An expression whose JSON has all digits of the value. DuckDB would write a decimal as a double.
     var jsonValue: String {
-        guard let given = FeatureType(sql: sql) else { return sql.hasBytePrefix("MAP") ? cell : "\(cell)::VARCHAR" }
+        guard let given = FeatureType(sql: sql) else {
+            return (sql.containsBytes("MAP(") ? "to_json(\(cell))" : cell) + "::VARCHAR"
+        }
         if case .decimal = given, field.type != .string {
             // The exponent keeps 1.234 from being taken for a number with a thousands separator.
             return "(\(cell)::VARCHAR || 'e0')"

@@ -9,6 +9,8 @@ struct Schema {
     var required: [String]
     /// The group that receives the rows. Without a group, unknown columns are kept and any value may be null.
     var group: FeatureGroup?
+    /// Whether the columns that the group does not have are skipped.
+    var ignoresUnknown = false
 
     /// The name that a heading stands for.
     static func name(of heading: String) -> String {
@@ -16,7 +18,7 @@ struct Schema {
         return Name.folded(String(String.UnicodeScalarView(scalars.map { $0 == "\u{A0}" || $0 == "\n" ? " " : $0 })))
     }
 
-    /// Nil for a column that is kept although its type is unknown.
+    /// Nil for an unknown column. Without a group it is kept, and otherwise it is skipped.
     func field(_ heading: String) throws -> Field? {
         let name = Self.name(of: heading)
         if let field = fields.first(where: { $0.name == name }) { return field }
@@ -24,9 +26,11 @@ struct Schema {
             _ = try Name.normalized(name, of: "column")
             return nil
         }
+        if ignoresUnknown { return nil }
+        let hints = [HopsError.hint(for: name, among: fields.map(\.name)), "to skip it, add --ignore-unknown-columns"]
         throw HopsError(
             .invalid, "feature group `\(group.name)` has no feature `\(heading.prefix(100))`",
-            hint: HopsError.hint(for: name, among: fields.map(\.name)))
+            hint: hints.compactMap { $0 }.joined(separator: hints[0]?.last == "?" ? " " : "; "))
     }
 }
 
@@ -55,7 +59,11 @@ struct TextTable: ~Copyable {
     var needsRepeat = false
 
     init(_ fileName: String, schema: Schema, options: InputOptions) throws {
-        (dateFormat, decimalPoint) = (try DateFormat(options.dateFormat), try options.hasDecimalPoint())
+        // If the unit belongs to an integer event time, it says nothing about other columns.
+        var format = try DateFormat(
+            options.dateFormat, unit: schema.group?.hasIntegerEventTime == true ? nil : options.timeUnit)
+        format.truncates = options.truncateTimes ?? false
+        (dateFormat, decimalPoint) = (format, try options.hasDecimalPoint())
         self.fileName = fileName
         self.schema = schema
         self.options = options
@@ -82,7 +90,8 @@ struct TextTable: ~Copyable {
             name: name, type: field?.type ?? .string,
             separator: Choice(isFirst: decimalPoint ?? (delimiter != 59), isSettled: decimalPoint != nil),
             defaultsToPoint: delimiter != 59 && delimiter != 9, dateFormat: dateFormat)
-        column.isInferring = field == nil
+        column.isInferring = field == nil && schema.group == nil
+        column.isIgnored = field == nil && schema.group != nil
         if let group = schema.group {
             if name == group.eventTime { column.nullFault = "an event time must not be null" }
             if group.primaryKey.contains(name) { column.nullFault = "a primary key must not be null" }
@@ -98,7 +107,7 @@ struct TextTable: ~Copyable {
     mutating func put(_ value: Bytes?, from source: Source, in column: inout Column) throws {
         column.row = row
         let start = sink.count
-        if let value, nulls.isEmpty || !nulls.contains(where: value.equals) {
+        if let value, !column.isIgnored, nulls.isEmpty || !nulls.contains(where: value.equals) {
             if column.isInferring, source == .jsonString {
                 if column.inferred?.kind != .string { column.inferred = Shape(.string) }
             } else if column.isInferring {

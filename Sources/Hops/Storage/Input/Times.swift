@@ -22,16 +22,20 @@ extension Column {
         return time
     }
 
-    private static var tooPrecise: CellFault {
-        CellFault("is more precise than a timestamp", hint: "round it to microseconds")
+    /// Rounds down, so that the result is the same before and after 1970.
+    private func wholeMicroseconds<Number: BinaryInteger>(_ nanoseconds: Number) throws -> Number {
+        let rest = nanoseconds % 1000
+        guard rest == 0 || dateFormat.truncates else {
+            throw CellFault(
+                "is more precise than a timestamp", hint: "add --truncate-times to drop the digits below a microsecond")
+        }
+        return nanoseconds / 1000 - (rest < 0 ? 1 : 0)
     }
 
     private func count(_ value: Bytes) throws -> Int? {
         if let unit = dateFormat.unit {
             if let whole = Int(value.text) {
-                let nanoseconds = Int128(whole) * Int128(unit)
-                guard nanoseconds % 1000 == 0 else { throw Self.tooPrecise }
-                return Int(exactly: nanoseconds / 1000 + Int128(dateFormat.origin))
+                return Int(exactly: try wholeMicroseconds(Int128(whole) * Int128(unit)) + Int128(dateFormat.origin))
             }
             // A spreadsheet's fraction of a day is exact only to the millisecond.
             let step: Double = dateFormat.origin == 0 ? 1 : 1000
@@ -42,9 +46,8 @@ extension Column {
         guard value.count >= 10, value.count <= 19, value.count % 3 == 1, value.start[0] == 49, value.start[1] != 57,
             isDigit(value.start[2]), isDigit(value.start[4]), let number = Int(value.text)
         else { return nil }
-        guard value.count < 19 || number % 1000 == 0 else { throw Self.tooPrecise }
         return value.count == 19
-            ? number / 1000 : number * (value.count == 10 ? 1_000_000 : value.count == 13 ? 1000 : 1)
+            ? try wholeMicroseconds(number) : number * (value.count == 10 ? 1_000_000 : value.count == 13 ? 1000 : 1)
     }
 
     private mutating func calendarTime(_ value: Bytes) throws -> Int? {
@@ -68,8 +71,7 @@ extension Column {
         guard let days = try days(first, second, third, isDotted: isDotted, value: value),
             let nanoseconds = text.timeOfDay()
         else { return nil }
-        guard nanoseconds % 1000 == 0 else { throw Self.tooPrecise }
-        return days * 86_400_000_000 + nanoseconds / 1000
+        return try days * 86_400_000_000 + wholeMicroseconds(nanoseconds)
     }
 
     private mutating func days(

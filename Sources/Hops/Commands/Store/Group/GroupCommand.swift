@@ -6,8 +6,8 @@ internal import HopsTerminal
 
 /// The verbs of `hops fg` that this module implements.
 public let groupVerbs: [any ParsableCommand.Type] = [
-    GroupList.self, GroupInfo.self, GroupFeatures.self, GroupPreview.self, GroupCreate.self, GroupInsert.self,
-    GroupCommits.self, GroupCompact.self, GroupDelete.self,
+    GroupList.self, GroupInfo.self, GroupFeatures.self, GroupPreview.self, GroupCreate.self, GroupUpdate.self,
+    GroupInsert.self, GroupDeleteRows.self, GroupCommits.self, GroupCompact.self, GroupDelete.self,
 ]
 
 struct GroupList: ParsableCommand {
@@ -36,16 +36,21 @@ struct GroupInfo: ParsableCommand {
         let output = global.output
         guard !output.isJSON else { return try output.json(group) }
         func joined(_ names: [String]) -> String? { names.isEmpty ? nil : names.joined(separator: ", ") }
-        try output.details([
+        let checks: [(String, String?)] = (group.checks ?? []).map {
+            ($0.action == .warn ? "Warning" : "Check", $0.rule)
+        }
+        let details: [(String, String?)] = [
             ("Name", group.name), ("Version", "\(group.version)"), ("ID", "\(group.id)"), ("Type", group.type.rawValue),
             ("Description", group.description.isEmpty ? nil : group.description), ("Created", "\(group.created)"),
             ("Online", group.onlineEnabled ? "yes" : "no"),
             ("Format", group.type == .external ? nil : "\(group.timeTravelFormat) (stored as Parquet)"),
             ("Primary key", joined(group.primaryKey)), ("Partition key", joined(group.partitionKey)),
-            ("Event time", group.eventTime), ("TTL", group.ttlSeconds.map(durationText)),
+            ("Event time", group.eventTime), ("Time unit", group.timeUnit?.rawValue),
+            ("TTL", group.ttlSeconds.map(durationText)),
             ("Rows", group.numRows.map { "\($0)" }), ("Parents", joined(group.parents.map(\.description))),
             ("Source", (group.source?["summary"] ?? group.source)?.plainText),
-        ])
+        ]
+        try output.details(details + checks)
         try output.line("")
         try printFeatures(of: group, to: output)
         guard !group.embeddings.isEmpty else { return }
@@ -92,8 +97,8 @@ struct GroupCommits: ParsableCommand {
 
     func run() throws {
         let commits = try global.client().call(GroupOperations.commits, target.reference)
-        try global.output.list(commits, ["COMMIT", "TIME", "ROWS", "BYTES"]) {
-            ["\($0.id)", "\($0.time)", "\($0.rows)", "\($0.bytes)"]
+        try global.output.list(commits, ["COMMIT", "TIME", "ROWS", "BYTES", "KIND"]) {
+            ["\($0.id)", "\($0.time)", "\($0.rows)", "\($0.bytes)", $0.kind?.rawValue ?? ""]
         }
     }
 }

@@ -12,6 +12,7 @@ struct GroupCreate: ParsableCommand {
     @Option(help: .init("Features and their types (default string).", valueName: "name:type,...")) var features:
         [String] = []
     @Option(help: .init("Feature that holds the time of a row.", valueName: "name")) var eventTime: String?
+    @Option(help: timeUnitHelp) var timeUnit: String?
     @Option(help: .init("More features that identify a row.", valueName: "a,b")) var partitionKey: [String] = []
     @Option(
         help: .init(
@@ -23,6 +24,7 @@ struct GroupCreate: ParsableCommand {
     var ttl: String?
     @Option(help: "DELTA or NONE. Both store Parquet files and keep the history.") var format = "DELTA"
     @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @OptionGroup var checks: CheckOptions
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -36,6 +38,8 @@ struct GroupCreate: ParsableCommand {
         request.ttlSeconds = try ttl.map { try parseSeconds($0) }
         request.timeTravelFormat = format
         request.description = description
+        request.timeUnit = try timeUnit.map { try TimeUnit(parsing: $0) }
+        request.checks = checks.all.isEmpty ? nil : checks.all
         let group = try global.client().call(GroupOperations.create, request)
         try global.output.done(group, "Created feature group \(group.reference)")
     }

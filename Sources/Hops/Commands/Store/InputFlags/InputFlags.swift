@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
+internal import HopsModel
 public import HopsStorage
 
 /// The options of commands that read a user's table.
@@ -19,6 +20,9 @@ public struct InputFlags: ParsableArguments, Sendable {
         parsing: .unconditionalSingleValue,
         help: .init("Text that means a missing value, also in string columns. Repeatable.", valueName: "text"))
     var null: [String] = []
+    @Option(help: timeUnitHelp, transform: { try TimeUnit(parsing: $0) }) var timeUnit: TimeUnit?
+    @Flag(help: "Skip the columns that the group does not have.") var ignoreUnknownColumns = false
+    @Flag(help: "Drop the digits of times below a microsecond.") var truncateTimes = false
 
     public init() {}
 
@@ -26,6 +30,15 @@ public struct InputFlags: ParsableArguments, Sendable {
         var options = InputOptions()
         (options.delimiter, options.decimal, options.dateFormat) = (delimiter, decimal, dateFormat)
         (options.encoding, options.nulls) = (encoding, null.isEmpty ? nil : null)
+        options.timeUnit = timeUnit
+        options.ignoreUnknownColumns = ignoreUnknownColumns ? true : nil
+        options.truncateTimes = truncateTimes ? true : nil
         return options
     }
+}
+
+var timeUnitHelp: ArgumentHelp {
+    .init(
+        "Unit of an integer event time: s, ms, us, ns, days, or digits such as yyyymmdd. The group keeps it.",
+        valueName: "unit")
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 public import ArgumentParser
-internal import Glibc
 internal import HopsFiles
 internal import HopsModel
 internal import HopsTerminal
@@ -37,7 +36,10 @@ public struct InitCommand<Root: ParsableCommand>: ParsableCommand {
             Output.warn("\(skillPath) has other content and was kept; add --force to replace it")
         }
         if let settings {
-            guard try yes || confirm("Let Claude Code run every \(program) command, including deletes, without asking?")
+            guard
+                try yes
+                    || Output.confirm(
+                        "Let Claude Code run every \(program) command, including deletes, without asking?")
             else {
                 result.permissionStatus = "skipped"
                 return try global.output.done(result, "Did not allow \(rule); `\(program) init --yes` allows it")
@@ -69,14 +71,6 @@ public struct InitCommand<Root: ParsableCommand>: ParsableCommand {
         let document: Value?
         do { document = text.trimmed.isEmpty ? nil : try Value(json: text) } catch { throw invalid(error.message) }
         return try adding(to: document, at: ["permissions", "allow"], named: "its content")
-    }
-
-    private func confirm(_ question: String) throws -> Bool {
-        guard isatty(0) == 1 else { return false }
-        let writer = FileWriter(2, name: "standard error")
-        try writer.write(question + " [y/N] ")
-        try writer.flush()
-        return ["y", "yes"].contains(readLine()?.trimmed.lowercased())
     }
 }
 

@@ -7,7 +7,9 @@ internal import HopsViews
 public struct ViewCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "fv", abstract: "Manage and read feature views.",
-        subcommands: [ViewList.self, ViewInfo.self, ViewCreate.self, ViewGet.self, ViewRead.self, ViewDelete.self])
+        subcommands: [
+            ViewList.self, ViewInfo.self, ViewCreate.self, ViewGet.self, ViewRead.self, ViewDrift.self, ViewDelete.self,
+        ])
 
     public init() {}
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
-internal import BaseText
 internal import HopsModel
 internal import HopsTerminal
 internal import HopsViews
@@ -16,7 +15,8 @@ struct ViewGet: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        let request = VectorsRequest(view.reference, tdVersion: view.tdVersion, entries: try entry.map(Self.parse))
+        let request = VectorsRequest(
+            view.reference, tdVersion: view.tdVersion, entries: try entry.map { try Value(entry: $0) })
         let reply = try global.client().call(ViewOperations.vectors, request)
         for index in reply.missing where entry.indices.contains(index) {
             Output.warn("no features found for `\(entry[index])`")
@@ -25,25 +25,6 @@ struct ViewGet: ParsableCommand {
         if output.isJSON { return try output.json(rows.count == 1 ? reply.rows[0] : .list(reply.rows)) }
         if rows.count == 1 { return try output.details(rows[0].map { ($0.name, $0.value.cellText) }) }
         try output.table(rows.first?.map(\.name) ?? [], rows.map { $0.map(\.value.cellText) })
-    }
-
-    /// A comma starts another key only if `NAME=` follows it, so a value may contain commas.
-    private static func parse(_ text: String) throws -> Value {
-        if text.hasBytePrefix("{") { return try Value(json: text) }
-        var pairs: [(name: String, value: String)] = []
-        for part in text.splitBytes(at: ",", omittingEmpty: false) {
-            let sides = part.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
-            if sides.count == 2, let name = try? Name.normalized(sides[0], of: "key") {
-                pairs.append((name, sides[1]))
-            } else {
-                guard !pairs.isEmpty else { break }
-                pairs[pairs.count - 1].value += "," + part
-            }
-        }
-        guard !pairs.isEmpty else {
-            throw HopsError(.invalid, "invalid entry `\(text)`", hint: "write KEY=VALUE, or a=1,b=2 for several keys")
-        }
-        return .object(pairs.map { Value.Member($0.name, .text($0.value)) })
     }
 }
 

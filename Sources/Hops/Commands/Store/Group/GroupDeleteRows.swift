@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import HopsFeatures
+internal import HopsModel
+internal import HopsTerminal
+
+struct GroupDeleteRows: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete-rows", abstract: "Delete the rows of some keys, offline and online.",
+        discussion: """
+            An entry has the primary key. With the event time or the partition key, it deletes only the rows that match \
+            those too. Earlier commits and training datasets keep the rows. --erase rewrites the earlier commits, and \
+            lists the training datasets that still hold the keys.
+
+            Example:
+              hops fg delete-rows users --entry id=7 --erase --yes
+            """)
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @Option(help: .init("One key, or a JSON object with it. Repeat for more keys.", valueName: "key=value,..."))
+    var entry: [String] = []
+    @Option(help: .init("CSV, Parquet or JSON file with the keys.", valueName: "path")) var file: String?
+    @Flag(help: "Accept a part of the primary key, and delete all rows that match it.") var partialKey = false
+    @Flag(help: "Also remove the rows from the history. This cannot be undone.") var erase = false
+    @Flag(name: .shortAndLong, help: "Do not prompt for confirmation.") var yes = false
+    @OptionGroup var input: InputFlags
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        guard entry.isEmpty != (file == nil) else { throw HopsError(.invalid, "give either --entry or --file") }
+        var request = DeleteRowsRequest(Reference(name, version: version))
+        request.entries = entry.isEmpty ? nil : try entry.map { try Value(entry: $0) }
+        (request.input, request.partialKey, request.erase) = (input.options, partialKey, erase)
+        let keys = file.map { "the keys in \($0)" } ?? counted(entry.count, "key")
+        guard try yes || Output.confirm("\(erase ? "Erase" : "Delete") the rows of \(keys) from \(name)?") else {
+            throw HopsError(.invalid, "the deletion is not confirmed", hint: "add --yes")
+        }
+        let (client, output) = (try global.client(), global.output)
+        request.file = try file.map { try client.upload($0 == "-" ? nil : $0) }
+        let reply = try client.call(GroupOperations.deleteRows, request)
+        reply.warnings.forEach(Output.warn)
+        try output.done(
+            reply, "\(erase ? "Erased" : "Deleted") \(counted(reply.rows, "row")) from \(reply.featureGroup)")
+        guard let datasets = reply.datasets, !output.isJSON else { return }
+        guard !datasets.isEmpty else { return try output.line("No training dataset holds the keys") }
+        try output.line("These training datasets still hold the keys. Remove them with `hops td delete`.")
+        try output.table(
+            ["VIEW", "VERSION", "DATASET", "HOLDS THE KEYS"],
+            datasets.map {
+                [
+                    $0.featureView.name, "\($0.featureView.version ?? 1)", "\($0.version)",
+                    $0.confirmed ? "yes" : "possibly (it has no key columns)",
+                ]
+            })
+    }
+}

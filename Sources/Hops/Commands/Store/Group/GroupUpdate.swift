@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import HopsFeatures
+internal import HopsModel
+internal import HopsTerminal
+
+struct CheckOptions: ParsableArguments {
+    @Option(
+        help: .init(
+            "Reject an insert that breaks this rule: \"x not null\", \"x between 0 and 9\", \"x >= 0\" or \"x in (a, b)\".",
+            valueName: "rule"))
+    var check: [String] = []
+    @Option(help: .init("Like --check, but store the rows and warn.", valueName: "rule")) var warn: [String] = []
+
+    var all: [Check] { check.map { Check($0, .reject) } + warn.map { Check($0, .warn) } }
+}
+
+struct GroupUpdate: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "update", abstract: "Add features to a feature group, or change its checks and settings.",
+        discussion: "Existing rows have null in a new feature. Existing views keep their features.")
+    @Argument(help: "Name.") var name: String
+    @Option(help: .init("Version; required if there are several.", valueName: "n")) var version: Int?
+    @Option(help: .init("New features and their types.", valueName: "name:type,...")) var addFeatures: [String] = []
+    @OptionGroup var checks: CheckOptions
+    @Option(help: .init("Remove the check with this rule.", valueName: "rule")) var removeCheck: [String] = []
+    @Option(help: timeUnitHelp) var timeUnit: String?
+    @Flag(help: "Also keep the newest row of each key in the online store.") var online = false
+    @Option(help: .init("Description.", valueName: "text")) var description: String?
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        guard !(addFeatures + removeCheck).isEmpty || !checks.all.isEmpty || online || (timeUnit ?? description) != nil
+        else { throw HopsError(.invalid, "no change is given", hint: "add --add-features, --check or another option") }
+        var request = UpdateGroupRequest(Reference(name, version: version))
+        request.addFeatures = try Feature.list(parsing: addFeatures).map { Field($0.name, $0.type) }
+        (request.addChecks, request.removeChecks, request.description) = (checks.all, removeCheck, description)
+        request.timeUnit = try timeUnit.map { try TimeUnit(parsing: $0) }
+        request.onlineEnabled = online ? true : nil
+        let reply = try global.client().call(GroupOperations.update, request)
+        reply.warnings.forEach(Output.warn)
+        try global.output.done(reply.group, "Updated feature group \(reply.group.reference)")
+    }
+}

@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
+internal import HopsModel
+internal import HopsStorage
+internal import HopsViews
+
+/// Runs the ordinary handlers on a draft of the catalog, so a plan finds every error that applying it would find.
+func applyDefinitions(_ definitions: Definitions, isDryRun: Bool, in context: StoreContext) throws -> DefinitionChanges
+{
+    for _ in 0..<10 {
+        var planner = try Planner(in: context)
+        for group in definitions.groups ?? [] { try planner.plan(group) }
+        for functions in definitions.functions ?? [] { try planner.plan(functions) }
+        for view in definitions.views ?? [] { try planner.plan(view) }
+        var result = planner.result
+        if isDryRun { return result }
+        guard try result.changes.allSatisfy({ $0.action == .unchanged }) || planner.draft.publish() else { continue }
+        result.applied = true
+        for change in result.changes where change.action == .update && change.kind == FeatureGroup.kind {
+            let group = try context.store.get(FeatureGroup.self, Reference(change.name, version: change.version))
+            do { if group.onlineEnabled { try context.syncOnline(group) } } catch {
+                result.warnings.append("the online update is postponed: \(HopsError(wrapping: error).message)")
+            }
+        }
+        return result
+    }
+    throw HopsError(.conflict, "other writers keep changing the definitions", hint: "try again later")
+}
+
+private struct Planner {
+    let draft: CatalogDraft
+    private(set) var result = DefinitionChanges()
+    /// For trials that must leave no trace in `draft`.
+    private let trial: CatalogDraft
+    private let handlers = viewHandlers(spark: nil) + transformationHandlers
+
+    init(in context: StoreContext) throws {
+        (draft, trial) = try (CatalogDraft(in: context), CatalogDraft(in: context))
+    }
+
+    mutating func plan(_ request: CreateGroupRequest) throws {
+        let wanted = try Self.explaining(FeatureGroup.kind, request.name) { try makeGroup(request) }
+        guard let stored = try draft.store.find(FeatureGroup.self, wanted.reference) else {
+            let features = wanted.features.map { "\($0.name):\($0.type)" }.joined(separator: ", ")
+            return try record(.create, draft.store.create(wanted), [features])
+        }
+        var (fixed, details, update) = ([String](), [String](), UpdateGroupRequest(stored.reference))
+        let settings: [(String, Bool)] = [
+            ("the type \(stored.type.rawValue)", stored.type == .stored),
+            ("the primary key", Set(stored.primaryKey) == Set(wanted.primaryKey)),
+            ("the partition key", Set(stored.partitionKey) == Set(wanted.partitionKey)),
+            ("the event time", stored.eventTime == wanted.eventTime),
+            ("the TTL", stored.ttlSeconds == wanted.ttlSeconds),
+            ("the embeddings", Set(stored.embeddings) == Set(wanted.embeddings)),
+            ("`online: true`", wanted.onlineEnabled || !stored.onlineEnabled),
+            ("the time unit", wanted.timeUnit == nil || stored.timeUnit == nil || stored.timeUnit == wanted.timeUnit),
+        ]
+        fixed += settings.filter { !$0.1 }.map(\.0)
+        let wantedFields = Set(wanted.fields)
+        fixed += stored.fields.filter { !wantedFields.contains($0) }.map { "the feature `\($0.name):\($0.type)`" }
+        guard fixed.isEmpty else { throw Self.conflict(stored, fixed.prefix(10).joined(separator: ", ")) }
+        if let unit = wanted.timeUnit, stored.timeUnit == nil {
+            throw HopsError(
+                .conflict, "feature group \(stored.reference) has no time unit yet, and its rows must be checked",
+                hint:
+                    "first run `hops fg update \(stored.name) --version \(stored.version) --time-unit \(unit.rawValue)`"
+            )
+        }
+        let storedFields = Set(stored.fields)
+        let (old, new) = (stored.checks ?? [], wanted.checks ?? [])
+        update.addFeatures = wanted.fields.filter { !storedFields.contains($0) }
+        update.removeChecks = old.filter { !new.contains($0) }.map(\.rule).withoutDuplicates
+        update.addChecks = new.filter { !old.contains($0) }
+        (update.onlineEnabled, update.description) = (wanted.onlineEnabled, wanted.description)
+        details += (update.addFeatures ?? []).map { "add the feature \($0.name):\($0.type)" }
+        details += (update.removeChecks ?? []).map { "remove the check `\($0)`" }
+        details += (update.addChecks ?? []).map { "add the check `\($0.rule)` (\($0.action.rawValue))" }
+        if wanted.onlineEnabled != stored.onlineEnabled { details.append("turn on the online store") }
+        if wanted.description != stored.description { details.append("change the description") }
+        if !details.isEmpty { try draft.store.update(stored) { try $0.apply(update, at: .now) } }
+        try record(details.isEmpty ? .unchanged : .update, stored, details)
+    }
+
+    mutating func plan(_ request: CreateFunctionsRequest) throws {
+        // Only running the code tells the names of its functions.
+        try trial.reset(before: 0)
+        let functions = try handlers.call(TransformationOperations.create, request, in: StoreContext(trial.store))
+        for function in functions {
+            guard let stored = try draft.store.find(TransformationFunction.self, function.reference) else {
+                try record(.create, draft.store.create(function), [])
+                continue
+            }
+            guard stored.sourceCode?.trimmed == function.sourceCode?.trimmed else {
+                throw Self.conflict(stored, "the source code")
+            }
+            try record(.unchanged, stored, [])
+        }
+    }
+
+    mutating func plan(_ request: CreateViewRequest) throws {
+        let reference = Reference(Name.folded(request.name), version: request.version ?? 1)
+        guard let stored = try draft.store.find(FeatureView.self, reference) else {
+            let view = try Self.explaining(FeatureView.kind, request.name) {
+                try handlers.call(ViewOperations.create, request, in: StoreContext(draft.store))
+            }
+            result.warnings += view.warnings ?? []
+            return try record(.create, view, [view.features.map(\.name).joined(separator: ", ")])
+        }
+        try requireUnique(stored)
+        // The definition meant the features and versions of its time, so it is compared in the catalog of that time.
+        try trial.reset(before: stored.id)
+        for reference in Set(stored.featureGroups) {
+            try trial.store.update(trial.store.get(FeatureGroup.self, reference)) { group in
+                group.features.removeAll { $0.added ?? stored.created > stored.created }
+            }
+        }
+        let wanted: FeatureView
+        do { wanted = try handlers.call(ViewOperations.create, request, in: StoreContext(trial.store)) } catch {
+            throw Self.conflict(stored, "its definition (\(HopsError(wrapping: error).message))")
+        }
+        let (old, new) = try (Value(encoding: stored), Value(encoding: wanted))
+        let different = ((old.members ?? []) + (new.members ?? [])).map(\.name).withoutDuplicates.filter {
+            Self.definingKeys.contains($0) && old[$0] != new[$0]
+        }
+        guard different.isEmpty else {
+            throw Self.conflict(stored, different.map { "`\($0)`" }.joined(separator: ", "))
+        }
+        guard stored.description != wanted.description else { return try record(.unchanged, stored, []) }
+        try draft.store.update(stored) { $0.description = wanted.description }
+        try record(.update, stored, ["change the description"])
+    }
+
+    private static let definingKeys: Set = [
+        "features", "label", "featureGroups", "joins", "transformations", "requestValues",
+    ]
+
+    private mutating func record<T: StoredRecord>(
+        _ action: DefinitionChanges.Change.Action, _ record: T, _ details: [String]
+    ) throws {
+        try requireUnique(record)
+        result.changes.append(
+            .init(action: action, kind: T.kind, name: record.name, version: record.version, details: details))
+    }
+
+    private func requireUnique<T: StoredRecord>(_ record: T) throws {
+        if result.changes.contains(where: { ($0.kind, $0.name, $0.version) == (T.kind, record.name, record.version) }) {
+            throw HopsError(.invalid, "\(T.kind) \(record.reference) is defined twice")
+        }
+    }
+
+    private static func conflict<T: StoredRecord>(_ record: T, _ parts: String) -> HopsError {
+        HopsError(
+            .conflict, "\(T.kind) \(record.reference) exists, and the definition would change or remove \(parts)",
+            hint: "give the definition a new `version`, or delete the \(T.kind) first")
+    }
+
+    private static func explaining<T>(_ kind: String, _ name: String, _ body: () throws -> T) throws -> T {
+        do { return try body() } catch var error as HopsError {
+            error.message = "\(kind) `\(name)`: \(error.message)"
+            throw error
+        }
+    }
+}

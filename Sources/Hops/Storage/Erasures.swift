@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import GRDB
+internal import Glibc
+internal import HopsFiles
+public import HopsModel
+
+public struct Erasure {
+    /// Nil if no file and no online row had a selected row.
+    public var commit: Int64?
+    /// The distinct rows that were erased, whether current, replaced or deleted.
+    public var rows: Int64 = 0
+    /// The oldest commit that had such a row.
+    public var firstCommit: Int64?
+}
+
+/// Removes rows from every file of a group.
+///
+/// New copies of the affected files are written first. One transaction then adds a commit and moves the copies to
+/// `erasurePath`, and from then on the erasure counts. Every reader puts the copies in place before it lists files, and
+/// every write operation completes the remaining steps, so a kill at any point leaves the old rows or the new ones.
+extension StoreContext {
+    /// Offline reads and all writes of the project wait while the files are rewritten.
+    public func erase(_ selection: RowSelection, from group: FeatureGroup) throws -> Erasure {
+        try finishErasures()
+        let erasure = try commitErasure(selection, from: group)
+        do {
+            try finishErasures()
+            // A repeated erasure also clears what deleted datasets left in the catalog.
+            if erasure.commit == nil { try purge(group) }
+        } catch {
+            var failure = HopsError(wrapping: error)
+            failure.message = "the rows are deleted, but not yet erased everywhere: \(failure.message)"
+            failure.hint = "run the command again" + (failure.hint.map { "; \($0)" } ?? "")
+            throw failure
+        }
+        return erasure
+    }
+
+    /// Completes the erasures that are committed.
+    func finishErasures() throws {
+        for (id, commit) in try store.unfinishedErasures() {
+            guard let group = try store.find(FeatureGroup.self, id: id) else { continue }
+            try ensureReaderLock()
+            try replaceErasedFiles(of: group)
+            try purge(group)
+            try Files.sync(store.directory(of: group), recursively: false)
+            Files.remove(store.erasurePath(id, commit))
+            try Files.sync(store.directory(of: group), recursively: false)
+        }
+    }
+
+    /// Several readers may do this at the same time. None of them has an old file open.
+    func replaceErasedFiles(of group: FeatureGroup) throws {
+        for (_, commit) in try store.unfinishedErasures(of: group) {
+            let (source, target) = (store.erasurePath(group.id, commit) + "/files", store.directory(of: group))
+            for name in Files.list(source) {
+                if rename("\(source)/\(name)", "\(target)/\(name)") != 0, errno != ENOENT {
+                    throw Files.error("write `\(target)/\(name)`")
+                }
+            }
+        }
+    }
+
+    private func commitErasure(_ selection: RowSelection, from group: FeatureGroup) throws -> Erasure {
+        try excludeReaders()
+        defer { admitReaders() }
+        try replaceErasedFiles(of: group)
+        try rewindOnlineStore(group)
+        let files = try historyFiles(of: group)
+        var tables = [try onlineOnlyRows(of: group), Self.resolve(GroupFiles(), of: group)].compactMap { $0 }
+            .map { "(\($0))" }
+        var affected: Set<String> = []
+        if !files.isEmpty {
+            let all = Engine.parquet(files.map(\.path), options: "union_by_name = true, filename = '_hops_file'")
+            let found = try engine.run("SELECT DISTINCT _hops_file AS path FROM (\(selection.rows(in: all)))")
+            affected = Set(found.compactMap { $0["path"]?.plainText })
+        }
+        if !affected.isEmpty { tables.append(Engine.parquet(affected.sorted(), options: "union_by_name = true")) }
+        let keys = try identities(selection, in: tables, of: group)
+        guard keys.rows > 0 else { return Erasure() }
+
+        let staged = try scratchPath()
+        try Files.ensureDirectory(staged + "/files")
+        try Files.move(keys.path, to: staged + "/keys.parquet")
+        var sizes: [(id: Int64, rows: Int64, bytes: Int64)] = []
+        for (index, file) in files.enumerated() where affected.contains(file.path) {
+            progress(0.2 + 0.6 * Double(index) / Double(files.count), "rewriting the files")
+            let copy = staged + "/files" + file.path.dropFirst(store.directory(of: group).count)
+            let rows = try engine.copy(selection.rows(in: Engine.parquet([file.path]), matching: false), to: copy).rows
+            if file.path == store.commitPath(group.id, file.id) { sizes.append((file.id, rows, Files.size(copy))) }
+        }
+        try Files.sync(staged)
+        let marker = try emptyBatch(for: group)
+        let commit = try store.catalog.write { db in
+            guard try store.exists(group.id, in: db) else { throw FeatureStore.deleted(group) }
+            for (id, rows, bytes) in sizes {
+                try db.execute(
+                    sql: "UPDATE commits SET row_count = ?, bytes = ? WHERE id = ?", arguments: [rows, bytes, id])
+            }
+            try db.execute(sql: "UPDATE commits SET total_rows = NULL WHERE group_id = ?", arguments: [group.id])
+            let id = try append(marker, to: group, kind: .erase, in: db).id
+            Files.remove(store.erasurePath(group.id, id))
+            try Files.move(staged, to: store.erasurePath(group.id, id))
+            return id
+        }
+        return Erasure(commit: commit, rows: keys.rows, firstCommit: sizes.first?.id)
+    }
+
+    /// The files of all commits and the snapshot, oldest first. It removes all other files that can hold values: old
+    /// snapshots, statistics, and what killed processes left. The caller must have excluded the readers.
+    private func historyFiles(of group: FeatureGroup) throws -> [(id: Int64, path: String)] {
+        let rows = try store.catalog.read {
+            try Row.fetchAll(
+                $0, sql: "SELECT id, has_snapshot FROM commits WHERE group_id = ? ORDER BY id", arguments: [group.id])
+        }
+        var files: [(id: Int64, path: String)] = rows.map { ($0[0], store.commitPath(group.id, $0[0])) }
+        for row in rows where row[1] as Bool { files.append((row[0], store.snapshotPath(group.id, row[0]))) }
+        let directory = store.directory(of: group)
+        let kept = Set(files.map(\.path) + [directory + "/online-only"])
+        for path in Files.list(directory).map({ "\(directory)/\($0)" })
+        where Files.isRegular(path) && !kept.contains(path) {
+            Files.remove(path)
+        }
+        return files
+    }
+
+    /// Removes the copies outside the group's files.
+    private func purge(_ group: FeatureGroup) throws {
+        if group.onlineEnabled {
+            try syncOnline(group, fromStart: true)
+            let path = store.directory + "/online.sqlite"
+            if let embedded = store.online as? SQLiteOnlineStore {
+                try embedded.purge()
+            } else if Files.exists(path) {
+                // The store used this file before it moved to Valkey.
+                let unused = try SQLiteOnlineStore(path)
+                try unused.drop(group)
+                try unused.purge()
+            }
+        }
+        try store.sweep()
+        // A killed command leaves its upload. A recent one can belong to a command that still runs.
+        for name in Files.list(store.directory + "/transfers")
+        where Files.isRandomName(String(name.trimmingPrefix(".hops-"))) {
+            let path = "\(store.directory)/transfers/\(name)"
+            if Files.age(path) > 3600 { Files.remove(path) }
+        }
+        // The message of a failed job can quote a value.
+        try store.catalog.write {
+            try $0.execute(
+                sql: """
+                    UPDATE jobs SET json = json_set(json, '$.message', 'the message was erased')
+                    WHERE instr(name, ?) = 1 AND json_extract(json, '$.state') = 'FAILED'
+                    """, arguments: ["\(group.name)_\(group.version)_"])
+        }
+        try store.catalog.purge()
+    }
+}
+
+extension FeatureStore {
+    /// The identities of the erased rows, for the online store.
+    func erasedKeysPath(_ group: Int64, _ commit: Int64) -> String { erasurePath(group, commit) + "/keys.parquet" }
+
+    fileprivate func unfinishedErasures(of group: FeatureGroup? = nil) throws -> [(group: Int64, commit: Int64)] {
+        let filter = group.map { " AND group_id = \($0.id)" } ?? ""
+        let rows = try catalog.read {
+            try Row.fetchAll(
+                $0,
+                sql: "SELECT group_id, id FROM commits WHERE replaces = \(Commit.Kind.erase.code)\(filter) ORDER BY id")
+        }
+        return rows.map { (group: $0[0], commit: $0[1]) }.filter { Files.exists(erasurePath($0.group, $0.commit)) }
+    }
+}

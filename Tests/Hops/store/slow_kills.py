@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A kill at any step that changes the disk leaves the old state or the new one."""
+
+import contextlib
+import shutil
+import sqlite3
+import sys
+
+import kills
+from support import CHECKOUT
+
+sys.path.append(str(CHECKOUT / "Tests/Released"))
+from recordings import unpacked  # noqa: E402
+
+CALLS = ["fsync", "fdatasync", "/^rename", "/^unlink", "ftruncate"]
+
+
+class Kills(kills.KillTest):
+    def test_insert(self):
+        self.create()
+        rows = self.write("rows.csv", f"id,at,v\n{kills.SECRET},2024-01-03,3\nkept,2024-01-02,4\n")
+        self.kill_at_each(CALLS, "fg", "insert", "g", "--file", rows, state=self.state)
+
+    def test_delete(self):
+        self.create()
+        self.kill_at_each(CALLS, "fg", "delete-rows", "g", "--entry=id=kept,at=2024-01-02", "--yes", state=self.state)
+
+    def test_erase(self):
+        self.kill_an_erasure(CALLS)
+
+    def test_apply(self):
+        self.create()
+        file = self.write(
+            "features.yaml",
+            "groups:\n- {name: g, primary_key: id, event_time: at, online: true, features: 'id,at:date,v:int,w'}\n"
+            "- {name: h, primary_key: id}\nviews:\n- {name: both, feature_group: g, joins: h LEFT id}\n",
+        )
+
+        def state():
+            return self.json("plan", "-f", file), self.state()
+
+        self.kill_at_each(
+            CALLS, "apply", "-f", file, state=state, then=lambda is_new: is_new and self.insert("h", {"id": "a"})
+        )
+
+    def test_migration(self):
+        folder = next(folder for folder in unpacked("hops", self.directory) if folder.name == "0.3.0")
+        shutil.move(folder / "store", self.store)
+
+        def state():
+            rows = self.rows("orders"), self.json("fv", "get", "sales", "--entry=id=2")
+            with contextlib.closing(sqlite3.connect(self.store / "catalog.sqlite")) as db:
+                return rows, db.execute("PRAGMA user_version").fetchone()
+
+        self.assertEqual(state()[1], (1,))
+        self.kill_at_each(CALLS, "fg", "update", "orders", "--version=1", "--add-features=note", state=state)
+        self.assertEqual(state()[1], (2,))
