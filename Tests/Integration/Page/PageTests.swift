@@ -142,15 +142,17 @@ extension BlackBox {
             }
             _ = try await browser.run("location.hash = '#/apps'")
             try await browser.click("deploy")
-            try await browser.fill("name", "store")
+            try await browser.click("tab-image")
             try await browser.fill("image", image)
-            try await browser.click("add-volume")
-            try await browser.fill("volume-name", "data")
-            try await browser.fill("volume-path", "/data")
+            try await browser.fill("name", "store")
+            try await browser.click("mounts-add")
+            try await browser.fill("mounts.0.source", "data")
+            try await browser.fill("mounts.0.target", "/data")
+            try await browser.click("advanced")
             try await browser.fill("replicas", "2")
             try await shows("sharing", "2 replicas would write to data")
             try await browser.fill("replicas", "1")
-            try await browser.click("confirm")
+            for mark in ["review", "apply", "open-app"] { try await browser.click(mark) }
             try await shows("sentence", "1 of 1 replica ready.")
             try await daemon.cli("exec", "store", "--", "sh", "-c", "printf kept > /data/note").checked()
 

@@ -55,6 +55,9 @@ UNUSED: dict[str, list[str]] = {
     ],
     "A step of `cluster join --discover`, for machines that join unattended.": ["POST /v1/cluster/discover"],
     "A short form of the endpoint that names the token.": ["POST /v1/cluster/tokens/rotate"],
+    "It checks a file without an app. The UI plans the deploy, which reports the same findings.": [
+        "POST /v1/compose/check"
+    ],
     "A step of a deploy from the CLI. The UI sends the whole project in one request.": ["POST /v1/apps/{name}/files"],
     "The operator of a custom resource reports its status and its apps with it.": [
         "PUT /v1/resources/{kind}/{name}/status",

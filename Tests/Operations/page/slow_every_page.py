@@ -13,7 +13,7 @@ from projects import RARELY
 from page.support import MARKUP, PageTest
 
 # Pages that only buttons lead to.
-STARTS = ["", "new", "compose"]
+STARTS = ["", "new"]
 LINKS = "[...document.querySelectorAll('a[href^=\"#/\"]')].filter(e => e.checkVisibility()).map(e => e.hash.slice(2))"
 BUTTONS = "[...document.querySelectorAll('button[data-endpoint]')].filter(e => e.checkVisibility())"
 WIDGET = f"""apiVersion: apiextensions.k8s.io/v1

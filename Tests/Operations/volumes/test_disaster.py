@@ -25,6 +25,8 @@ class Disaster(NodeTest):
         old.cli("secret", "set", "word", stdin="swordfish")
         flags = ["--image", FILES_IMAGE, "--secret", "word", "--port", "8080:8080"]
         old.cli("deploy", "web", *flags, "--volume", "data:/data")
+        project = f"services: {{idle: {{image: {FILES_IMAGE}, deploy: {{replicas: 0}}}}}}"
+        old.api("PUT", "/v1/apps/idle/project", project, {"Content-Type": "application/yaml"})
         (volume_path([old], "data") / "note").write_text("the only copy")
         before = time.time()
         code = old.json("cluster", "backup", "--to", target)["recovery_code"]
@@ -37,4 +39,5 @@ class Disaster(NodeTest):
         self.assertGreaterEqual(seconds(items(report)["volume", "data"]["data_at"]), int(before))
         self.assertEqual(eventually(lambda: new.get(f"http://{new.address}:8080/note")), "the only copy")
         self.assertEqual(new.cli("exec", "web", "--", "cat", "/run/secrets/word").stdout, "swordfish")
+        self.assertEqual(new.api("GET", "/v1/apps/idle/project")["project"]["files"][0]["text"], project)
         self.assertNotIn(code, new.log + new.cli("audit", "export").stdout)

@@ -31,6 +31,7 @@ class Editor {
     Object.defineProperties(node, {
       value: { get: () => this.text, set: text => this.show(text) },
       focus: { value: () => (this.mirror ?? this.area).focus() },
+      select: { value: () => (this.mirror ? this.mirror.execCommand('selectAll') : this.area.select()) },
       mark: { value: marks => this.mark(marks) },
     });
     // On a touch screen, the browser's own selection and keyboard work better.

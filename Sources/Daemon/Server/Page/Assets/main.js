@@ -4,7 +4,6 @@ import { ask, whenWarned } from './api.js';
 import { turnTheme } from './appearance.js';
 import { appList } from './apps.js';
 import { clusterName, selectCluster } from './clusters.js';
-import { composePage } from './compose.js';
 import { draw, h, onDraw, patch, plain } from './dom.js';
 import { find, finder, isFinding } from './find.js';
 import { logPage, overview } from './overview.js';
@@ -28,7 +27,6 @@ const views = {
   checkup: { nav: 'overview', title: 'Checkup', list: onDemand('./checkup.js', 'checkupPage') },
   logs: { nav: 'overview', title: 'Logs', list: logPage },
   apps: { title: 'Apps', list: appList, detail: onDemand('./app.js', 'appView', inDrawer), size: 2 },
-  compose: { nav: 'apps', title: 'Compose file', list: composePage },
   new: { nav: 'apps', title: 'New app', list: onDemand('./deploy.js', 'newAppPage') },
   templates: { title: 'Templates', list: onDemand('./templates.js', 'templateList'), detail: onDemand('./templates.js', 'templateView', inDrawer), size: 2 },
   'template-sources': { nav: 'templates', title: 'Sources of templates', list: onDemand('./templates.js', 'sourceList') },
@@ -61,6 +59,7 @@ const read = part => { try { return decodeURIComponent(part); } catch { return p
 function route() {
   // Bookmarks have it.
   if (location.hash === '#/security/quotas') history.replaceState(null, '', '#/settings/quotas');
+  if (location.hash === '#/compose') history.replaceState(null, '', '#/new/compose');
   const [name = '', ...rest] = location.hash.replace(/^#\/?/, '').split('/').map(read);
   return { name: views[name] ? name : '', rest: rest.filter(Boolean) };
 }
@@ -199,7 +198,7 @@ document.getElementById('skip').onclick = event => { event.preventDefault(); (si
 const keys = [['Ctrl K', 'search for an object or action'], ['/', 'filter the list, search the log'], ['↑ ↓', 'move through a list'], ['Enter', 'open'], ['Esc', 'close or return'], ['g, then a letter', 'go to a view: o a t b c j v k i d w l n m r s'], ['?', 'this']];
 whenWarned(text => tell(text, { tone: 'warn' }));
 
-const jumps = { o: '', a: 'apps', t: 'templates', b: 'databases', c: 'compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', d: 'models', w: 'weights', l: 'library', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
+const jumps = { o: '', a: 'apps', t: 'templates', b: 'databases', c: 'new/compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', d: 'models', w: 'weights', l: 'library', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
 let wantsJump = 0;
 
 addEventListener('keydown', event => {
@@ -228,6 +227,17 @@ addEventListener('keydown', event => {
   else if ((key === 'ArrowDown' || key === 'ArrowUp') && target === document.body && !opened) main.querySelector('.rows')?.focus();
   else return;
   event.preventDefault();
+});
+
+const hasFiles = event => event.dataTransfer?.types.includes('Files') && can('PUT /v1/apps/{name}/project') && !isOpen() && event.target.type !== 'file';
+// Without this, a browser leaves the page for the file.
+addEventListener('dragover', event => { if (hasFiles(event)) event.preventDefault(); });
+addEventListener('drop', event => {
+  if (!hasFiles(event)) return;
+  event.preventDefault();
+  // The browser empties these when the event ends.
+  const folder = [...event.dataTransfer.items].map(item => item.webkitGetAsEntry?.()).find(entry => entry?.isDirectory), files = [...event.dataTransfer.files];
+  import('./deploy.js').then(module => module.takeDropped(folder, files));
 });
 
 addEventListener('hashchange', () => { leaveQuestion(); draw(); });

@@ -33,7 +33,7 @@ const serviceWarnings = ({ name, image, unplaced, reason, interruption, interrup
   interruption === 'stopped_first' && why({ message: `\`${name}\` stops before its replacement starts${cause ? `: ${cause}` : '.'}` })];
 
 /** The losses come first. The settings of a new app are folded, because every one of them is a change. */
-export function planView({ name, version, services = [], losses, changes, warnings, builds, findings }) {
+export function planView({ name, version, services = [], losses, changes, warnings, builds, findings, privileges }) {
   const kept = services.filter(service => service.action !== 'removed').map(service => service.name), isNew = services.length > 0 && !version;
   const isIdle = !changes?.length && !losses?.length && services.every(service => service.action === 'unchanged');
   const table = changes?.length > 0 && limited(['Service', 'Setting', 'Now', 'Afterwards'], changes,
@@ -41,6 +41,7 @@ export function planView({ name, version, services = [], losses, changes, warnin
   return h('div.form', { 'data-test': 'plan' },
     losses?.length > 0 && note(losses.some(loss => loss.kind !== 'setting') ? 'bad' : 'warn',
       h('div', { 'data-test': 'plan-losses' }, h('p', h('b', 'This removes parts of the app:')), losses.map(loss => h('p', prose(loss.message))))),
+    privileges?.length > 0 && note('warn', h('div', { 'data-test': 'plan-privileges' }, h('p', h('b', 'This gives the app access to its nodes:')), privileges.map(text => h('p', prose(text))))),
     h('p', { 'data-test': 'plan-sentence' }, isIdle ? 'No service changes.' : kept.length > 0 && [h('b', name), ` will have ${plural(kept.length, 'service')}: ${kept.join(', ')}.`],
       builds?.length > 0 && ` ${plural(builds.length, 'image')} will be built first.`),
     warnings?.map(warning => why(warning)), services.map(serviceWarnings),

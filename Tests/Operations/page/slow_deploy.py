@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The other ways through "New app", the Source tab, and the rules of the kept Compose file."""
+
+import json
+
+from git_servers import Repository, compose
+from nodes import NodeTest, eventually
+
+from page.support import MARKUP, PageTest
+
+TEMPLATE = f"""# slogan: A wiki. {MARKUP}
+# port: 80
+services:
+  wiki:
+    image: wiki:1
+    environment: [SERVICE_FQDN_WIKI_80, PASSWORD=$SERVICE_PASSWORD_WIKI, "TITLE=${{TITLE:-Wiki}}"]
+"""
+SITE = """services:
+  web:
+    image: web:1
+    env_file: web.env
+    volumes: ["./site:/site:ro", "./app.conf:/app.conf:ro"]
+    secrets: [key]
+    labels: {tag: "${TAG}"}
+secrets: {key: {file: key.txt}}
+"""
+
+
+class Flows(PageTest):
+    def spec(self, app):
+        return self.one.api("GET", f"/v1/apps/{app}")["services"][0]["spec"]
+
+    def folder(self, name):
+        folder = self.one.directory / name
+        (folder / "site").mkdir(parents=True)
+        files = {"compose.yaml": SITE, "web.env": "A=1\n", "site/index.html": "hello", "app.conf": "on"}
+        for path, text in (files | {"key.txt": "key-value", ".env": "TAG=one\nOTHER=unused-value\n"}).items():
+            (folder / path).write_text(text)
+        return folder
+
+    def deploy(self, name):
+        self.page.press("review")
+        self.page.shows("plan-sentence", name)
+        self.page.inspect(f"plan-{name}")
+        self.page.press("apply")
+        self.page.shows("rollout-stage-state", "Deployed")
+
+    def edit(self, app, values, shown):
+        self.page.go(f"apps/default/{app}/file")
+        self.page.fill_in(values)
+        self.page.press("review")
+        self.page.shows("plan", shown)
+        self.page.press("apply")
+        self.page.lacks("project-form")
+
+    def test_an_image_gets_a_generated_secret_and_a_domain(self):
+        page = self.page
+        page.go("new/image")
+        page.fill_in({"image": "registry.test/team/blog:1", "domain": "https://blog.localhost"})
+        page.press("new_secrets-add")
+        page.fill("new_secrets.0.key", "ADMIN_PASSWORD")
+        page.press("new_secrets.0-generate")
+        page.press("review")
+        page.shows("field-error", "without")
+        page.fill_in({"domain": "blog.localhost", "port": "2368"})
+        page.inspect("new-image")
+        self.assertNotIn(page.value("new_secrets.0"), page.command())
+        self.deploy("blog")
+        self.assertEqual(self.spec("blog")["secrets"][0]["variable"], "ADMIN_PASSWORD")
+        self.assertEqual(self.one.api("GET", "/v1/routes/blog.localhost")["port"], 2368)
+        page.go("new/image")
+        page.fill("image", "blog:2")
+        page.press("review")
+        page.shows("field-error", "exists")
+        page.go("apps/default/blog/file")
+        page.shows("drawer", "no Compose file")
+
+    def test_a_template_is_deployed_and_its_file_edited(self):
+        page, folder = self.page, self.one.directory / "templates"
+        folder.mkdir()
+        (folder / "wiki.yaml").write_text(TEMPLATE)
+        self.one.cli("template", "source", "add", "team", folder)
+        page.go("new/template")
+        page.press("template-wiki")
+        page.shows("chosen", MARKUP)
+        page.fill_in({"domain": "wiki.localhost", "variables.TITLE": "Handbook"})
+        page.inspect("new-template")
+        self.deploy("wiki")
+        before = self.spec("wiki")
+        self.assertEqual(before["environment"]["TITLE"], "Handbook")
+        page.go("apps/default/wiki/file")
+        page.shows("project-origin", "template")
+        self.edit("wiki", {"project-text": page.value("project-text").replace("wiki:1", "wiki:2")}, "wiki:2")
+        after = self.spec("wiki")
+        self.assertEqual([after[key] for key in ("secrets", "environment")], [before["secrets"], before["environment"]])
+
+    def test_a_folder_is_deployed_and_edited_without_its_other_files(self):
+        page = self.page
+        page.go("new/compose")
+        page.inspect("new-compose")
+        page.fill("compose-folder", self.folder("site"))
+        page.shows("chosen", "site/")
+        self.deploy("site")
+        before = self.spec("site")
+        self.edit("site", {"project-web.env": "A=2\n"}, "env")
+        after = self.spec("site")
+        self.assertEqual(after, before | {"environment": {"A": "2"}})
+        page.go("apps/default/site/file")
+        page.fill("project-text", SITE.replace("./app.conf", "./other.conf"))
+        page.press("review")
+        page.shows("form-error", "other.conf")
+        page.inspect("editor")
+
+    def test_the_file_of_up_is_sealed_follows_a_rollback_and_is_not_overwritten(self):
+        page, folder, path = self.page, self.folder("local"), "/v1/apps/local/project"
+        self.one.cli("up", folder)
+        before, kept = self.spec("local"), json.dumps(self.one.api("GET", path))
+        self.assertNotIn("-value", kept)
+        self.assertNotIn("key.txt", self.one.cli("query", "SELECT value FROM feature_records", code=None).stdout)
+        self.edit("local", {"variables.0": "two"}, "two")
+        # The directory is a path of this node, and must stay mounted.
+        self.assertEqual(self.spec("local"), before | {"labels": before["labels"] | {"tag": "two"}})
+        self.one.cli("rollout", "status", "local")
+        self.one.cli("rollback", "local", "--yes")
+        self.assertEqual(self.one.api("GET", path)["project"], json.loads(kept)["project"])
+
+        page.go("apps/default/local/file")
+        page.fill("project-web.env", "A=mine\n")
+        (folder / "compose.yaml").write_text(f"# theirs\n{SITE}")
+        self.one.cli("up", folder)
+        page.press("review")
+        page.press("merge")
+        page.until(lambda: "# theirs" in page.value("project-text"), "their file")
+        self.assertEqual(page.value("project-web.env"), "A=mine\n")
+
+        for flags in (["viewer"], ["operator", "--without", "secret"]):
+            self.log_in_as(*flags)
+            page.go("apps/default/local/file")
+            page.shows("drawer", "can contain passwords")
+        self.one.cli("app", "delete", "local", "--yes")
+        self.one.cli("deploy", "local", "--image", "web:1")
+        self.assertEqual(self.one.http("GET", path)[0], 404)
+
+    def test_a_private_repository_is_planned_deployed_and_managed(self):
+        page, repo, path = self.page, self.keep(Repository()), "/v1/apps/shop/source"
+        self.addCleanup(self.one.http, "DELETE", path)
+        commit = repo.push(compose(environment=["PASSWORD=${PASSWORD:?}"], expose=["80"]), "-m", MARKUP)
+        page.go("new")
+        page.fill("git", repo.serve_http(login="ana:sesame"))
+        page.press("continue")
+        page.shows("field-error")
+        page.fill_in({"token": "ana:sesame", "branch": "mian"})
+        page.press("continue")
+        page.shows("field-error", "mian")
+        page.inspect("new-git")
+        page.fill("branch", "")
+        page.press("continue")
+        page.shows("chosen", commit[:8])
+        password = page.value("variables.PASSWORD")
+        page.fill("domain", "shop.localhost")
+        page.shows("certificate-check", "own CA")
+        page.inspect("new-git-settings")
+        self.assertEqual(self.one.http("GET", path)[0], 404)
+        self.deploy("shop")
+        page.inspect("progress")
+        self.assertEqual(self.spec("shop")["environment"], {"PASSWORD": password})
+        self.assertNotIn(password, json.dumps(self.one.api("GET", "/v1/apps/shop/project")))
+
+        page.go("apps/default/shop/file")
+        page.shows("git-notice", "next commit will replace")
+        self.edit("shop", {"project-text": page.value("project-text").replace("web:1", "web:9")}, "web:9")
+        self.assertEqual(self.spec("shop")["environment"], {"PASSWORD": password})
+        page.go("apps/default/shop/source")
+        page.shows("drift", "image")
+        page.act("edit-source", {"preview_domain": "preview.localhost", "branch": "main"})
+        repo.push({}, branch="idea")
+        second = repo.push(compose("web:2", expose=["80"]))
+        page.press("sync")
+        page.shows("source", second[:8], "Up to date")
+        page.shows("previews", "idea")
+        self.assertEqual(self.one.api("GET", "/v1/routes/shop.localhost")["app"], "shop")
+        page.press("webhook")
+        page.press("confirm")
+        page.shows("webhook-url", "/source/webhook")
+        signed = {"X-Gitlab-Token": page.text("webhook-secret")}
+        self.assertEqual(self.one.http("POST", f"{path}/webhook", {}, signed)[0], 202)
+        page.press("confirm")
+        page.inspect("source")
+        page.press("disconnect")
+        page.shows("loses", "1 preview")
+        page.press("confirm")
+        eventually(lambda: self.one.http("GET", path)[0] == 404, "the source to be deleted")
+        page.press("connect")
+        self.assertEqual(page.value("name"), "shop")
+
+
+class WithoutClusterKey(NodeTest):
+    def test_a_node_that_is_no_voter_keeps_and_opens_a_file(self):
+        nodes, text = self.cluster(2), compose()["compose.yaml"]
+        roles = {row["name"]: row["role"] for row in nodes[0].api("GET", "/v1/nodes")["items"]}
+        self.assertNotEqual(roles["node2"], "voter")
+        nodes[1].api("PUT", "/v1/apps/shop/project", text, {"Content-Type": "application/yaml"})
+        self.assertEqual(nodes[1].api("GET", "/v1/apps/shop/project")["project"]["files"][0]["text"], text)
