@@ -10,7 +10,10 @@ extension FuzzTarget {
         FuzzTarget("hops-json", kib: 1024) { _ = try Value(json: $0.bytes).json },
         FuzzTarget("hops-features", kib: 1024) { _ = try Feature.list(parsing: [$0.text]).map(\.type.sql) },
         FuzzTarget("hops-names", kib: 1024) { _ = try Name.list([$0.text], of: "column") },
-        FuzzTarget("hops-join", kib: 64) { _ = try JoinSpec(parsing: $0.text) },
+        FuzzTarget("hops-join", kib: 64) { input in
+            _ = try? WindowClause(parsing: input.text)
+            _ = try JoinSpec(parsing: input.text)
+        },
         FuzzTarget("hops-options", kib: 64) { input in
             _ = Timestamp(parsing: input[0])?.description
             _ = try? parseSeconds(input[1])

@@ -38,6 +38,7 @@ private let spark: JoinEngine = { task, context in
 func storeExtensions() -> StoreExtensions {
     var extensions = StoreExtensions()
     extensions.externalRows = externalRows
+    extensions.syncWindows = syncWindows
     extensions.online = { directory, project in
         try ValkeyOnlineStore.configured(
             setting: Settings.readConfig()["online_store"], project: project, directory: directory)

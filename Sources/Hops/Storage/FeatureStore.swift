@@ -10,6 +10,8 @@ public struct StoreExtensions: Sendable {
     public var online: @Sendable (_ directory: String, _ project: String) throws -> (any OnlineStore)? = { _, _ in nil }
     /// Returns a query for the rows of an external group: its features, in order and with their types.
     public var externalRows: (@Sendable (FeatureGroup, _ limit: Int?, StoreContext) throws -> String)?
+    /// Updates the online rows that feature views compute from a group, after the group's own.
+    public var syncWindows: (@Sendable (FeatureGroup, _ fromStart: Bool, StoreContext) throws -> Void)?
     /// Whether the store runs in its user's own process. Only then may a request name files of this machine.
     public var isLocal = false
     /// Whether users' Python functions run in a sandbox, unless the store is local.

@@ -73,9 +73,9 @@ extension StoreContext {
     /// Reads the newest rows. It starts the engine only if a crash left the online store behind.
     /// - Parameter keys: from `FeatureGroup.onlineKey`.
     /// - Returns: for each key the values of all features, or nil if the key is unknown or its row is older than the TTL.
-    public func onlineRows(of group: FeatureGroup, keys: [String]) throws -> [[Value]?] {
+    public func onlineRows(of group: FeatureGroup, keys: [String], at time: Timestamp? = nil) throws -> [[Value]?] {
         try syncOnline(group, waits: false)
-        let oldest = group.ttlSeconds.map { Timestamp.now.microseconds - $0 * 1_000_000 } ?? .min
+        let oldest = group.ttlSeconds.map { (time ?? .now).microseconds - $0 * 1_000_000 } ?? .min
         return try store.online.read(group, keys: keys).map { row in
             guard let row, row.eventTime >= oldest else { return nil }
             return try row.values(in: group)
@@ -111,6 +111,7 @@ extension StoreContext {
                 """
         }
         try load(rows, removing: removals, into: group, commit: head, after: files.isComplete ? nil : last)
+        try store.extensions.syncWindows?(group, fromStart, self)
     }
 
     /// A query for the online-only rows, with the types of the features. Nil if there are none.

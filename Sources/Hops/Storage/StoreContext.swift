@@ -97,7 +97,7 @@ public final class StoreContext {
     /// Keeps sweeps and erasures away from the files that this operation may read. Take it before any other lock.
     /// - Returns: false if `waits` is false and an erasure runs.
     @discardableResult
-    func ensureReaderLock(waits: Bool = true) throws -> Bool {
+    public func ensureReaderLock(waits: Bool = true) throws -> Bool {
         if readerLock == nil { readerLock = try FileLock(store.directory + "/groups", shared: true, waits: waits) }
         return readerLock != nil
     }

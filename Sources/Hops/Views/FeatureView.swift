@@ -18,8 +18,26 @@ public struct FeatureView: StoredRecord {
     public var featureGroups: [Reference]
     public var joins: [JoinStep]
     public var transformations: [Transformation]
+    /// The values that each entry of a read must give. Training data takes those among `features` from their groups.
+    public var requestValues: [Field]?
     /// It is set in the reply to the creation only.
     public var warnings: [String]?
+
+    /// The request values that no group has. Only a table of entities can supply them for training.
+    public var unstoredValues: [Field] {
+        (requestValues ?? []).filter { value in !features.contains { $0.name == value.name } }
+    }
+
+    /// The columns of a feature vector, before the transformations.
+    public var inputFields: [Field] { features.filter { !label.contains($0.name) }.map(\.field) + unstoredValues }
+
+    /// The time that transformations get for the event time of the first group, if any of them takes it.
+    func transformedTime(of base: FeatureGroup) -> ReadTime? {
+        guard let clock = ReadTime(base), features.contains(where: { $0.source == ColumnSource(0, clock.field.name) }),
+            transformations.contains(where: { $0.inputs.contains(clock.field.name) })
+        else { return nil }
+        return clock
+    }
 }
 
 extension FeatureStore {

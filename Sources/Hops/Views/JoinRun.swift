@@ -68,25 +68,13 @@ extension StoreContext {
     public func currentRows(of groups: [FeatureGroup], compacting: Bool) throws -> [TableRows] {
         var known: [Int64: TableRows] = [:]
         for group in groups where known[group.id] == nil {
-            try warnIfOutdated(group)
+            try store.outdatedWarnings(for: group).forEach(warn)
             known[group.id] =
                 try group.type == .external
                 ? .file(saveScratch(relation(of: group)).path)
                 : .commit(compacting ? compact(group) : store.head(of: group))
         }
         return groups.compactMap { known[$0.id] }
-    }
-
-    /// Commit IDs grow across all groups, so a parent with a greater one was written after the derived group.
-    private func warnIfOutdated(_ group: FeatureGroup) throws {
-        guard group.type == .derived else { return }
-        let head = try store.head(of: group)
-        let changed = try group.parents.filter { try store.head(of: store.get(FeatureGroup.self, $0)) > head }
-        guard !changed.isEmpty else { return }
-        warn(
-            "the derived group \(group.reference) lacks the latest rows of "
-                + changed.map(\.description).joined(separator: ", ")
-                + "; `hops fg materialize \(group.name) --version \(group.version)` updates it")
     }
 
     /// Writes the result of a query to a scratch Parquet file.
@@ -100,17 +88,20 @@ extension StoreContext {
 struct JoinedGroups {
     let base: FeatureGroup
     let joins: [(clause: JoinClause, group: FeatureGroup)]
+    let windows: [(clause: WindowClause, group: FeatureGroup)]
     /// One for each group whose version was not given and is not the newest.
     private(set) var warnings: [String] = []
 
-    init(base: Reference, joins texts: [String], in store: FeatureStore) throws {
-        guard texts.count <= JoinPlan.joinsMax else {
-            throw HopsError(.invalid, "there are more than \(JoinPlan.joinsMax) joins")
+    init(base: Reference, joins texts: [String], windows windowTexts: [String] = [], in store: FeatureStore) throws {
+        guard texts.count + windowTexts.count <= JoinPlan.joinsMax else {
+            throw HopsError(.invalid, "there are more than \(JoinPlan.joinsMax) joins and windows")
         }
         let clauses = try texts.map { try JoinClause(parsing: $0) }
-        let references = [base] + clauses.map(\.spec.group)
+        let windowClauses = try windowTexts.map { try WindowClause(parsing: $0) }
+        let references = [base] + (clauses + windowClauses.map(\.join)).map(\.spec.group)
         let groups = try references.map { try store.oldest(FeatureGroup.self, $0) }
         (self.base, joins) = (groups[0], zip(clauses, groups.dropFirst()).map { ($0, $1) })
+        windows = zip(windowClauses, groups.dropFirst(1 + clauses.count)).map { ($0, $1) }
         for (reference, group) in zip(references, groups) where reference.version == nil {
             let newest = try store.get(FeatureGroup.self, reference)
             if newest.version != group.version {

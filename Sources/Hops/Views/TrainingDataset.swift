@@ -44,6 +44,12 @@ public struct TrainingDataset: StoredRecord {
     public var commits: [Source] = []
     /// When the commits were read.
     public var readTime: Timestamp
+    /// The table of labels that the rows are for. Nil for the rows of the view's first group.
+    public var entities: EntityTable?
+    /// The rules that give its rows. Nil for those of version 0.3.0.
+    public var rules: Int? = 2
+    /// When the statistics were computed. Nil if version 0.3.0 did that.
+    public var fitted: Timestamp?
     public var seed: Int64 = 0
     public var splits: [Split] = []
     public var filter: String?
@@ -89,15 +95,37 @@ extension FeatureStore {
                 : "its versions are: " + versions.joined(separator: ", "))
     }
 
-    /// The statistics for a view's transformations. Without a version, they come from the newest computed dataset.
-    func statistics(of view: FeatureView, datasetVersion: Int?) throws -> TransformationStatistics {
-        let chosen = try datasetVersion.map { try dataset(of: view, version: $0) }
-        guard view.transformations.needsStatistics else { return TransformationStatistics() }
-        let candidates = try chosen.map { [$0] } ?? datasets(of: view)
-        if let statistics = candidates.compactMap(\.statistics).last { return statistics }
-        let option = datasetVersion.map { " --td-version \($0)" } ?? ""
-        throw HopsError(
-            .invalid, "the transformations of feature view \(view.reference) need the statistics of a training dataset",
-            hint: "run `hops td compute \(view.name) \(view.version)\(option)` first")
+    /// The dataset whose statistics a read uses if it names none. It is the first one that was computed, so that
+    /// later ones do not change what existing callers get. Version 0.3.0 used the newest, and its datasets still do.
+    public func defaultDataset(of view: FeatureView) throws -> TrainingDataset? {
+        guard view.transformations.needsStatistics else { return nil }
+        let computed = try datasets(of: view).filter { $0.statistics != nil }
+        func rank(_ dataset: TrainingDataset) -> (Int, Int64) {
+            (dataset.numRows == 0 ? 1 : 0, dataset.fitted?.microseconds ?? 0)
+        }
+        return computed.last { $0.fitted == nil } ?? computed.min { rank($0) < rank($1) }
+    }
+
+    /// The statistics for a view's transformations, with a warning if the caller may have meant a newer dataset.
+    public func statistics(of view: FeatureView, datasetVersion: Int?) throws -> (
+        values: TransformationStatistics, warning: String?
+    ) {
+        let chosen = try datasetVersion.map { try dataset(of: view, version: $0) } ?? defaultDataset(of: view)
+        guard view.transformations.needsStatistics else { return (TransformationStatistics(), nil) }
+        guard let chosen, let statistics = chosen.statistics else {
+            let option = datasetVersion.map { " --td-version \($0)" } ?? ""
+            throw HopsError(
+                .invalid,
+                "the transformations of feature view \(view.reference) need the statistics of a training dataset",
+                hint: "run `hops td compute \(view.name) \(view.version)\(option)` first")
+        }
+        guard datasetVersion == nil, let newest = try datasets(of: view).last, newest.id != chosen.id else {
+            return (statistics, nil)
+        }
+        return (
+            statistics,
+            "reads of \(view.reference) use the statistics of training dataset \(chosen.version); "
+                + "for a model that was trained on dataset \(newest.version), add --td-version \(newest.version)"
+        )
     }
 }

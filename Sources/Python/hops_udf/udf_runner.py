@@ -7,7 +7,8 @@ Each line on descriptor 4 is a JSON request with a `verb`:
     inspect  describes the @udf functions of `source`
     load     keeps the function that `call` describes under `key`
     rows     applies the function `key` to `rows` (online)
-    file     applies the function `key` to the JSON lines on descriptor `input`, and writes to `output` (offline)
+    file     applies the function `key` to the JSON lines on descriptor `input`, and writes to `output` (offline);
+             the result tells whether the value for a row depends on the other rows
 
 The reply on descriptor 5 has `result` or `error`. An empty line before it reports progress and renews the deadline.
 """
@@ -37,6 +38,8 @@ from typing import Any
 
 SOURCE_NAME = "<source>"
 BATCH_BYTES = 16 << 20
+# The type of a pandas column of these features depends on whether it has nulls.
+NOT_NULLABLE = ("bigint", "boolean")
 TYPE_NAMES = {
     float: "double",
     int: "bigint",
@@ -234,6 +237,7 @@ class Call:
     def __init__(self, call: dict[str, Any], report_progress: Callable[[], None]) -> None:
         self.function = next(f for f in load_functions(call["source"]) if f.name.lower() == call["name"])
         self.shapes, self.output_names, self.report_progress = call["types"], call["outputs"], report_progress
+        self.uses_old_rules: bool = call["usesOldRules"]
         shapes = dict(zip(self.function.inputs, self.shapes))
         statistics = {name: feature_statistics(given, shapes[name]) for name, given in call["statistics"].items()}
         extras = {"statistics": types.SimpleNamespace(**statistics), "context": call["context"]}
@@ -241,36 +245,73 @@ class Call:
         if not call["context"] and isinstance(getattr(self.function.parameters.get("context"), "default", None), dict):
             del self.extras["context"]
 
-    def transform(self, rows: Iterable[Iterable[Any]], online: bool) -> Sequence[Sequence[Any]]:
-        values = [[from_json(value, shape) for value, shape in zip(row, self.shapes)] for row in rows]
-        mode = self.function.mode
-        if mode == "pandas" or (mode == "default" and not online and pandas()):
-            return self.on_columns(values)
-        return [self.on_values(row) for row in values] if mode == "python" else self.on_values_or_columns(values)
+    def parse(self, rows: Iterable[Iterable[Any]]) -> list[list[Any]]:
+        return [[from_json(value, shape) for value, shape in zip(row, self.shapes)] for row in rows]
+
+    @property
+    def takes_columns(self) -> bool:
+        return self.function.mode == "pandas" or (self.function.mode == "default" and pandas() is not None)
+
+    def transform(self, rows: list[list[Any]]) -> Sequence[Sequence[Any]]:
+        """Offline and online reads both call this, and the types that a row gets do not depend on the other rows."""
+        if not self.takes_columns:
+            return [self.on_values(row) for row in rows]
+        places = [place for place, shape in enumerate(self.shapes) if shape in NOT_NULLABLE]
+        if self.uses_old_rules or not any(row[place] is None for place in places for row in rows):
+            return self.on_columns(rows)
+        batches: dict[tuple[bool, ...], list[int]] = {}
+        for index, row in enumerate(rows):
+            batches.setdefault(tuple(row[place] is None for place in places), []).append(index)
+        results: dict[int, Sequence[Any]] = {}
+        for indexes in batches.values():
+            results.update(zip(indexes, self.on_columns([rows[index] for index in indexes])))
+        return [results[index] for index in range(len(rows))]
+
+    def transform_online(self, given: Iterable[Iterable[Any]]) -> Sequence[Sequence[Any]]:
+        """In the default mode, a row that fails as a column is tried as single values. No training row can fail so."""
+        rows = self.parse(given)
+        try:
+            return self.transform(rows)
+        except Exception:
+            if self.function.mode != "default" or not self.takes_columns:
+                raise
+        results = []
+        for row in rows:
+            try:
+                results.append(self.on_columns([row])[0])
+            except Exception as error:
+                try:
+                    results.append(self.on_values(row))
+                except Exception:
+                    raise error from None
+        return results
+
+    def depends_on_batch(self, rows: list[list[Any]], results: Sequence[Sequence[Any]]) -> bool:
+        """Transforms some rows alone, as an online read does: evenly spaced ones, those with nulls, and extremes."""
+        indexes = {*range(0, len(rows), len(rows) // 8 + 1)}
+        for values in zip(*rows):
+            numbers = [value for value in values if isinstance(value, (int, float)) and not math.isnan(value)]
+            special = [None] * (None in values) + ([min(numbers), max(numbers)] if numbers else [])
+            indexes.update(map(values.index, special))
+        try:
+            pairs = [pair for index in indexes for pair in zip(self.on_columns([rows[index]])[0], results[index])]
+        except Exception:
+            return True
+        return not all(a == b or (type(a) is type(b) is float and math.isclose(a, b)) for a, b in pairs)
 
     def invoke(self, arguments: Sequence[Any]) -> Any:
         self.report_progress()
         return self.function.body(**dict(zip(self.function.inputs, arguments)), **self.extras)
 
     def on_values(self, row: Sequence[Any]) -> list[Any]:
+        if self.function.mode == "default":
+            row = [
+                math.nan if v is None and s in ("double", "float", "bigint") else v for v, s in zip(row, self.shapes)
+            ]
         result, kinds = self.invoke(row), self.function.outputs
         several = list(result) if isinstance(result, (tuple, list)) else [result]
         self.check_count(len(several))
         return [to_json(value, kind) for value, kind in zip(several, kinds)]
-
-    def on_values_or_columns(self, rows: list[list[Any]]) -> Sequence[Sequence[Any]]:
-        """Gives what the default mode gives for a column, also for null, a division by zero or a method of Series."""
-        numbers = ("double", "float", "bigint")
-        try:
-            return [
-                self.on_values([math.nan if v is None and s in numbers else v for v, s in zip(row, self.shapes)])
-                for row in rows
-            ]
-        except Exception:
-            if not pandas():
-                raise
-            # One call for all rows: a column for each row would take milliseconds a row.
-            return self.on_columns(rows)
 
     def on_columns(self, rows: list[list[Any]]) -> Sequence[Sequence[Any]]:
         if not pandas():
@@ -287,9 +328,10 @@ class Call:
             zip(*(self.column(values, kind, len(rows)) for values, kind in zip(columns, self.function.outputs)))
         )
 
-    @staticmethod
-    def series(values: list[Any], shape: Any) -> Any:
+    def series(self, values: list[Any], shape: Any) -> Any:
         dtypes = {"double": "float64", "float": "float64", "timestamp": "datetime64[us]"}
+        if not self.uses_old_rules:
+            dtypes["string"] = pandas().Series([""]).dtype
         if shape == "bigint" and None in values:
             return pandas().Series(values, dtype="float64")
         return pandas().Series(values, dtype=dtypes.get(str(shape)))
@@ -310,14 +352,20 @@ class Call:
         if count != len(self.function.outputs):
             raise UserError(f"it returned {count} outputs, but @udf declares {len(self.function.outputs)}")
 
-    def transform_file(self, source: int, target: int) -> None:
+    def transform_file(self, source: int, target: int) -> bool:
+        """Returns whether the results depend on how the rows are batched."""
+        depends = None
         with open(source, "rb") as reader, open(target, "w", encoding="utf-8") as writer:
             while lines := reader.readlines(BATCH_BYTES):
                 self.report_progress()
-                rows = map(operator.methodcaller("values"), json.loads(b"[" + b",".join(lines) + b"]"))
-                for row in self.transform(rows, online=False):
+                rows = self.parse(map(operator.methodcaller("values"), json.loads(b"[" + b",".join(lines) + b"]")))
+                results = self.transform(rows)
+                if depends is None:
+                    depends = self.takes_columns and self.depends_on_batch(rows, results)
+                for row in results:
                     self.report_progress()
                     writer.write(json.dumps(dict(zip(self.output_names, row))) + "\n")
+        return bool(depends)
 
 
 def failure(error: BaseException) -> dict[str, Any]:
@@ -364,9 +412,9 @@ class Session:
         elif request["verb"] == "load":
             self.calls[request["key"]] = Call(request["call"], self.report_progress)
         elif request["verb"] == "file":
-            self.calls[request["key"]].transform_file(request["input"], request["output"])
+            return {"dependsOnBatch": self.calls[request["key"]].transform_file(request["input"], request["output"])}
         else:
-            return self.calls[request["key"]].transform(request["rows"], online=True)
+            return self.calls[request["key"]].transform_online(request["rows"])
         return None
 
     def serve(self) -> None:

@@ -45,6 +45,12 @@ JOINS = [
     "rates LEFT region r_",
     "empty LEFT user e_",
 ]
+WINDOWS = [
+    "clicks user 1h,1d count,sum:x,mean:x,min:x,max:at",
+    "visits user 6h count:y,mean:y,sum:user",
+    "orders user,region 2d sum:amount",
+    "empty user 1d count",
+]
 
 
 class SparkTables(HopsTest):
@@ -86,7 +92,7 @@ class SparkTables(HopsTest):
         rates = {"region": region, "day:date": one_of("2024-03-30", "2024-04-01", "2024-04-02"), "z:double": value}
         group("rates", rates, "region --event-time day", [8])
         group("empty", {"user:int": None, "at:timestamp": None, "w:struct<a:date>": None}, "user --event-time at", [])
-        joins = [f"--join={join}" for join in JOINS]
+        joins = [f"--join={join}" for join in JOINS] + [f"--window={window}" for window in WINDOWS]
         self.hops("fv", "create", "v", "--feature-group", "orders", *joins, "--transform", "standard_scaler:c_x")
 
     def assert_same_dataset(self, **options):

@@ -64,11 +64,13 @@ class Datasets(TableTest):
         self.hops(*COMPUTE, "--split", "test:2024-02-01..2024-02-03 00:00:01,train:..2024-02-01")
         test = self.json(*READ, "--split", "test")
         self.assertEqual([(row["id"], row["min_max_scaler_x_"]) for row in test], [(n, n / 30) for n in (31, 32, 33)])
-        self.hops(*COMPUTE, "--start-time", "2024-01-11", "--end-time", "2024-01-22")
-        self.assertEqual(self.json(*get, "--td-version", 1)["min_max_scaler_x_"], 2)
-        self.assertEqual(self.json(*get)["min_max_scaler_x_"], 5)
+        experiment = self.json(*COMPUTE, "--start-time", "2024-01-11", "--end-time", "2024-01-22")
+        self.assertIn("keep using the statistics of training dataset 1", experiment["warnings"][0])
+        self.assertEqual(self.json(*get)["min_max_scaler_x_"], 2)
+        self.assertEqual(self.json(*get, "--td-version", 2)["min_max_scaler_x_"], 5)
         (row,) = self.json("fv", "read", "v", "--td-version", 1, "--filter", "x == 60")
         self.assertEqual(row["min_max_scaler_x_"], 2)
+        self.assertIn("now use the statistics of training dataset 2", self.run_hops("td", "delete", "v", 1, 1).stderr)
 
     def test_filters_are_read_from_left_to_right(self):
         self.create_view("--features", "id")

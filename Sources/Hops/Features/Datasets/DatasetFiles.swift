@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import HopsFiles
 internal import HopsModel
 internal import HopsStorage
 internal import HopsViews
@@ -15,20 +16,25 @@ extension TrainingDataset {
 /// Computes the rows of a dataset from its record alone.
 struct DatasetComputation {
     private let view: FeatureView
-    private let query: RowQuery
+    private let read: OfflineRead
+    private var query: RowQuery { read.query }
     /// For time splits, the condition of each split.
     private let conditions: [String]
 
     /// Checks the filter and the times against the view.
     init(_ dataset: TrainingDataset, of view: FeatureView, plan: JoinPlan) throws {
-        let query = try RowQuery(plan, filter: dataset.filter, start: dataset.startTime, end: dataset.endTime)
-        conditions = try dataset.splits.filter { $0.share == nil }.map { try query.range($0.start, $0.end) }
-        (self.view, self.query) = (view, query)
+        var plan = plan
+        plan.usesOldRules = dataset.rules == nil
+        let read = try OfflineRead(
+            view, plan: plan, entities: dataset.entities, filter: dataset.filter, start: dataset.startTime,
+            end: dataset.endTime)
+        conditions = try dataset.splits.filter { $0.share == nil }.map { try read.query.range($0.start, $0.end) }
+        (self.view, self.read) = (view, read)
     }
 
     /// Writes the data files, and sets the counts, the columns and the statistics of the dataset.
     /// - Parameters:
-    ///   - sources: the directory with the copies of external groups.
+    ///   - sources: the directory with the copies of external groups and of the entities.
     ///   - directory: a scratch directory.
     func write(
         _ dataset: inout TrainingDataset, sources: String, to directory: String, with runner: JoinRunner,
@@ -38,17 +44,18 @@ struct DatasetComputation {
         let tables: [TableRows] = dataset.commits.enumerated().map { table, source in
             source.commit.map { .commit($0) } ?? .file("\(sources)/\(TrainingDataset.sourceFile(table: table))")
         }
-        let rows = try runner.rows(
-            of: query.plan, from: tables, at: dataset.readTime, engine: dataset.engine, in: context)
+        let rows = try read.rows(
+            from: tables, entitiesPath: "\(sources)/\(EntityTable.fileName)", at: dataset.readTime,
+            engine: dataset.engine, with: runner, in: context)
         let parts = try split(rows, for: dataset, in: context)
         // Sums of floats depend on the order of the additions, so recorded statistics are never replaced.
         let training = parts[dataset.parts.firstIndex(of: Split.training) ?? 0]
-        let statistics = try dataset.statistics ?? view.transformations.fit(on: training, in: context)
+        let statistics = try dataset.statistics ?? read.fit(on: training, in: context)
         var total: Int64 = 0
         for (index, name) in dataset.parts.enumerated() {
             context.progress(0.6 + 0.3 * Double(index) / Double(parts.count), "writing \(name)")
             let path = "\(directory)/\(name).parquet"
-            let transformed = try view.transformations.apply(to: parts[index], statistics: statistics, in: context)
+            let transformed = try read.transform(parts[index], statistics: statistics, in: context)
             let written = try context.engine.copy(transformed, to: path)
             if dataset.dataFormat == .csv {
                 _ = try context.writeSpreadsheetCSV("FROM \(Engine.parquet([path]))", to: "\(directory)/\(name).csv")
@@ -57,6 +64,7 @@ struct DatasetComputation {
             dataset.columns = written.columns
             total += written.rows
         }
+        if dataset.statistics == nil { dataset.fitted = .now }
         (dataset.numRows, dataset.statistics) = (total, statistics)
     }
 

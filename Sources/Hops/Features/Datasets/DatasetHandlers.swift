@@ -18,8 +18,15 @@ public func datasetHandlers(spark: JoinEngine?) -> [Handler] {
             perform: { try compute($0, with: runner, in: $1) }),
         Handler(DatasetOperations.read) { try read($0, with: runner, in: $1) },
         Handler(DatasetOperations.delete) { request, context in
-            let dataset = try context.store.dataset(request)
+            var dataset = try context.store.dataset(request)
+            let view = try context.store.view(request.name, request.version)
+            let wasDefault = try context.store.defaultDataset(of: view)?.id == dataset.id
             try context.store.delete([dataset])
+            if wasDefault, let next = try context.store.defaultDataset(of: view) {
+                dataset.warnings = [
+                    "reads of \(view.reference) without --td-version now use the statistics of training dataset \(next.version)"
+                ]
+            }
             return dataset
         },
     ]
@@ -66,9 +73,16 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
     let view = try context.store.view(request.name, request.version)
     let plan = try context.store.plan(of: view, withLabels: true)
     var dataset = try makeDataset(request, of: view)
+    let entities = try EntityTable.read(
+        request.entities, timeColumn: request.timeColumn, options: request.inputOptions, for: view, plan: plan,
+        in: context)
+    dataset.entities = entities?.table
     let computation = try DatasetComputation(dataset, of: view, plan: plan)
     let directory = try context.scratchPath()
     try Files.ensureDirectory(directory)
+    if let entities { try Files.move(entities.path, to: "\(directory)/\(EntityTable.fileName)") }
+    try context.store.leakWarnings(for: plan).forEach(context.warn)
+    if entities == nil { try warnAboutMovedRows(of: plan.tables[0], in: context) }
     context.progress(0.05, "compacting")
     for (table, rows) in try context.currentRows(of: plan.tables, compacting: runner != nil).enumerated() {
         var source = TrainingDataset.Source(featureGroup: view.featureGroups[table], commit: nil)
@@ -81,7 +95,20 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
         dataset.commits.append(source)
     }
     if let runner { try computation.write(&dataset, sources: directory, to: directory, with: runner, in: context) }
-    return reply(try context.store.create(dataset, parents: [view.id], owner: view.id, files: directory), context)
+    return try reply(
+        context.store.create(dataset, parents: [view.id], owner: view.id, files: directory), of: view, context)
+}
+
+/// A row whose partition key changed is stored twice, and the first group gives a training row for each.
+private func warnAboutMovedRows(of group: FeatureGroup, in context: StoreContext) throws {
+    let key = group.identity.filter { group.primaryKey.contains($0) || $0 == group.eventTime }
+    guard key != group.identity, group.type != .external else { return }
+    let repeated = "SELECT 1 FROM (\(try context.relation(of: group))) GROUP BY \(key.sqlNames) HAVING count(*) > 1"
+    guard let count = try context.engine.run("SELECT count(*) AS n FROM (\(repeated))").first?["n"]?.integer, count > 0
+    else { return }
+    context.warn(
+        "\(count) of the keys of \(group.reference) are in more than one partition; the dataset has a row for each "
+            + "partition, but online reads serve only the one written last")
 }
 
 private func compute(_ request: DatasetRequest, with runner: JoinRunner, in context: StoreContext) throws
@@ -90,7 +117,8 @@ private func compute(_ request: DatasetRequest, with runner: JoinRunner, in cont
     let view = try context.store.view(request.name, request.version)
     guard let version = request.tdVersion else { return try create(request, computingWith: runner, in: context) }
     var dataset = try context.store.dataset(of: view, version: version)
-    guard request.splits ?? [] == [], request.seed == nil, request.filter == nil, request.startTime == nil,
+    guard request.entities == nil, request.timeColumn == nil, request.splits ?? [] == [], request.seed == nil,
+        request.filter == nil, request.startTime == nil,
         request.endTime == nil, request.dataFormat == nil, request.description == nil
     else {
         throw HopsError(
@@ -98,17 +126,25 @@ private func compute(_ request: DatasetRequest, with runner: JoinRunner, in cont
             hint: "leave out --td-version to compute a new dataset")
     }
     dataset.engine = request.engine ?? dataset.engine
+    return try reply(computeAgain(dataset, of: view, with: runner, in: context), of: view, context)
+}
+
+/// Writes the files and the statistics of a recorded dataset.
+func computeAgain(_ dataset: TrainingDataset, of view: FeatureView, with runner: JoinRunner, in context: StoreContext)
+    throws
+    -> TrainingDataset
+{
+    var dataset = dataset
     let (scratch, directory) = (
         try recompute(&dataset, of: view, with: runner, in: context), context.store.directory(of: dataset)
     )
     try Files.sync(scratch)
     // The catalog is locked meanwhile, so the files and the statistics come from the same run.
-    let updated = try context.store.update(dataset) { current in
+    return try context.store.update(dataset) { current in
         try Files.ensureDirectory(directory)
         for name in Files.list(scratch) { try Files.move("\(scratch)/\(name)", to: "\(directory)/\(name)") }
         current = dataset
     }
-    return reply(updated, context)
 }
 
 /// - Returns: a scratch directory with the data files.
@@ -122,7 +158,13 @@ private func recompute(
     return scratch
 }
 
-private func reply(_ dataset: TrainingDataset, _ context: StoreContext) -> TrainingDataset {
+private func reply(_ dataset: TrainingDataset, of view: FeatureView, _ context: StoreContext) throws -> TrainingDataset
+{
+    if let usual = try context.store.defaultDataset(of: view), usual.id != dataset.id {
+        context.warn(
+            "`fv get` and `fv read` keep using the statistics of training dataset \(usual.version); "
+                + "add --td-version \(dataset.version) for those of this one")
+    }
     let empty =
         dataset.numRows == 0
         ? ["the dataset has no rows"]

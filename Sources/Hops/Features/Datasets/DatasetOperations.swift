@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsModel
+public import HopsStorage
 public import HopsViews
 
 /// In all requests, `name` and `version` are those of the feature view.
@@ -34,6 +35,10 @@ public struct DatasetRequest: Codable, Sendable {
     public var version: Int?
     /// Nil for the next version.
     public var tdVersion: Int?
+    /// A table of keys, times and labels. Without it, the dataset has the rows of the first group.
+    public var entities: FileReference?
+    public var inputOptions: InputOptions?
+    public var timeColumn: String?
     /// As `--split` takes them.
     public var splits: [String]?
     public var seed: Int64?

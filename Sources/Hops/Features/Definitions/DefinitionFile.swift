@@ -72,12 +72,17 @@ extension Definitions {
     private static func view(_ node: Node) throws -> CreateViewRequest {
         let entry = try Entry(
             node,
-            keys: ["name", "version", "description", "feature_group", "joins", "features", "labels", "transformations"])
+            keys: [
+                "name", "version", "description", "feature_group", "joins", "windows", "request", "features", "labels",
+                "transformations",
+            ])
         var request = CreateViewRequest(
             name: try entry.required("name") { try Name.normalized($0, of: FeatureView.kind) },
             featureGroup: try entry.required("feature_group") { try Reference(parsing: $0) })
         (request.version, request.description) = try (entry.version(), entry.text("description") { $0 })
         request.joins = try entry.texts("joins") { [$0] }
+        request.windows = try entry.texts("windows") { [$0] }
+        request.requestValues = try entry.texts("request") { [$0] }
         request.features = try entry.texts("features") { [$0] }
         request.labels = try entry.texts("labels") { [$0] }
         request.transformations = try entry.texts("transformations") { [$0] }

@@ -14,10 +14,19 @@ struct SparkQuery {
     init(_ task: JoinTask) {
         self.task = task
         var parts = plan.tables.indices.map { "table_\($0) AS (\(table($0)))" }
-        let first = carried(afterSteps: 0).map { "\(quoted($0.feature)) AS \(name($0)), " }
+        let first = plan.carried(afterSteps: 0).map { "\(quoted($0.feature)) AS \(name($0)), " }
         parts.append("step_0 AS (SELECT \(first.joined())_hops_time FROM table_0)")
         for (index, step) in plan.steps.enumerated() {
-            parts.append("step_\(index + 1) AS (\(step.match == .asOf ? asOfJoin(index) : plainJoin(index)))")
+            let rows =
+                switch step.match {
+                case .all, .newest: plainJoin(index)
+                case .asOf: asOfJoin(index)
+                case .window:
+                    plan.windowSQL(
+                        step: index, left: "step_\(index)", right: "table_\(index + 1)", time: task.time, quoted: quoted
+                    )
+                }
+            parts.append("step_\(index + 1) AS (\(rows))")
         }
         let columns = plan.columns.map { "CAST(\(name($0.source)) AS \($0.type.sparkSQL)) AS \(quoted($0.name))" }
         sql = "WITH \(parts.joined(separator: ",\n"))\nSELECT \(list(columns)) FROM step_\(plan.steps.count)"
@@ -51,9 +60,10 @@ struct SparkQuery {
             right += " WHERE _hops_time >= \(task.time.microseconds - ttl * 1_000_000)L"
         }
         if plan.hasTies(step: index) {
-            right = firstOfEach(group.entityKey, greatest: ["_hops_time"] + plan.tieBreakers(step: index), in: right)
+            right = firstOfEach(
+                plan.uniqueKey(step: index), greatest: ["_hops_time"] + plan.tieBreakers(step: index), in: right)
         }
-        let cells = carried(afterSteps: index + 1).map { source in
+        let cells = plan.carried(afterSteps: index + 1).map { source in
             var value = source.table > index ? "_hops_right.\(quoted(source.feature))" : "_hops_left.\(name(source))"
             if let key = step.keys.first(where: { $0.isMerged && $0.left == source }) {
                 value = "coalesce(\(value), _hops_right.\(quoted(key.right)))"
@@ -71,7 +81,7 @@ struct SparkQuery {
     /// row before it. That needs one sort, while a join on `>=` would compare all pairs of rows of a key.
     private func asOfJoin(_ index: Int) -> String {
         let (step, group) = (plan.steps[index], plan.tables[index + 1])
-        let outputs = carried(afterSteps: index + 1)
+        let outputs = plan.carried(afterSteps: index + 1)
         let left = outputs.filter { $0.table <= index }.map(name)
         let right = outputs.filter { $0.table > index }.map { "\(quoted($0.feature)) AS \(name($0))" }
         let ties = plan.hasTies(step: index) ? plan.tieBreakers(step: index) : []
@@ -101,12 +111,6 @@ struct SparkQuery {
             WHERE _hops_is_left\(step.kind == .inner ? " AND " + isMatch : "")
             """
     }
-
-    /// The columns that the result or a later step needs.
-    private func carried(afterSteps count: Int) -> [ColumnSource] {
-        (plan.columns.map(\.source) + plan.steps[count...].flatMap { $0.keys.map(\.left) }).filter { $0.table <= count }
-            .withoutDuplicates
-    }
 }
 
 private func firstOfEach(_ key: [String], greatest order: [String], in rows: String) -> String {
@@ -132,8 +136,7 @@ private func eventMicroseconds(of group: FeatureGroup) -> String {
 private func partition(_ columns: [String]) -> String { columns.isEmpty ? "" : "PARTITION BY " + list(columns) }
 private func list(_ items: [String]) -> String { items.joined(separator: ", ") }
 private func quoted(_ name: String) -> String { "`" + name.replacingBytes("`", with: "``") + "`" }
-/// The name of a column between the steps.
-private func name(_ source: ColumnSource) -> String { quoted("\(source.table)_\(source.feature)") }
+private func name(_ source: ColumnSource) -> String { quoted(source.carriedName) }
 
 extension FeatureType {
     fileprivate var sparkSQL: String {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-public import HopsModel
+internal import HopsModel
 
 /// Plans that look up given entities. Batch reads and online reads both run them, which keeps their values equal.
 extension JoinPlan {
@@ -16,25 +16,42 @@ extension JoinPlan {
         }
     }
 
-    /// A plan whose first table is a table of entities. It has `fields` and `rowColumn`.
+    /// A plan whose first table is a table of entities. It has `rowColumn`, `fields`, and `ReadTime.column` if the
+    /// first group has an event time. That group is left out if the entities lack its key and nothing needs it.
     ///
-    /// A serving key and the time take the place of the column with their name. Other fields are passed through.
+    /// A serving key, a request value, a label and the time take the place of the column with their name. Other
+    /// fields are passed through.
     /// - Parameter time: the field that all groups are read as of. Without it, the newest rows are read.
-    public func lookingUp(_ fields: [Field], time: String?) throws(HopsError) -> JoinPlan {
-        var entities = try FeatureGroup(name: "entities", features: [Feature("id", .bigint)], primaryKey: ["id"])
-        entities.features[0].name = Self.rowColumn
-        entities.features += fields.map { Feature($0.name, $0.type) }
-        entities.eventTime = time
+    func lookingUp(_ fields: [Field], time: String?, unit: TimeUnit? = nil, for view: FeatureView) throws(HopsError)
+        -> JoinPlan
+    {
+        let entities = try entityGroup(fields, time: time, unit: unit)
+        let names = Set(fields.map(\.name))
         var given: [ColumnSource: String] = [:]
-        for key in servingKeys where fields.contains(where: { $0.name == key.name }) {
+        for key in servingKeys where names.contains(key.name) {
             // The time selects the row that was valid then. It does not have to equal that row's event time.
             if key.name != time || !isEventTime(key.source) { given[key.source] = key.name }
         }
-        func moved(_ source: ColumnSource) -> ColumnSource {
-            given[source].map { ColumnSource(0, $0) } ?? ColumnSource(source.table + 1, source.feature)
+        let supplied = names.intersection(view.label + (view.requestValues ?? []).map(\.name))
+        for column in columns where supplied.contains(column.name) && column.name != time {
+            given[column.source] = column.name
         }
-        var plan = JoinPlan(tables: [entities] + tables, steps: [], columns: [])
-        for (table, group) in tables.enumerated() {
+        let leftKeys = steps.flatMap { $0.keys.map(\.left) }
+        var needed = Set((columns.filter { $0.name != time }.map(\.source) + leftKeys).filter { $0.table == 0 })
+            .subtracting(given.keys)
+        let hasKey = tables[0].entityKey.allSatisfy { given[ColumnSource(0, $0)] != nil }
+        // A group of labels has no row for a new prediction, whose time is the time of the read.
+        if let clock = ReadTime(tables[0]), !clock.needsStoredTime, case let source = ColumnSource(0, clock.field.name),
+            needed == [source], !leftKeys.contains(source), !hasKey || (!tables[0].onlineEnabled && !steps.isEmpty)
+        {
+            (given[source], needed) = (ReadTime.column, [])
+        }
+        let skipped = hasKey || !needed.isEmpty ? 0 : 1
+        func moved(_ source: ColumnSource) -> ColumnSource {
+            given[source].map { ColumnSource(0, $0) } ?? ColumnSource(source.table + 1 - skipped, source.feature)
+        }
+        var plan = JoinPlan(tables: [entities] + tables[skipped...], steps: [], columns: [])
+        for (table, group) in tables.enumerated().dropFirst(skipped) {
             var step = table == 0 ? JoinStep(kind: .left, keys: [], match: .newest) : steps[table - 1]
             // Only the given entities are returned, so rows that exist on the right side alone do not count.
             step.kind = step.kind == .left || step.kind == .full ? .left : .inner
@@ -42,34 +59,49 @@ extension JoinPlan {
             step.keys += openKeys(table).filter { given[$0] != nil }.map { JoinKey(left: moved($0), right: $0.feature) }
             if group.eventTime == nil {
                 step.match = .newest
-            } else if step.match != .all {
+            } else if step.match == .newest || step.match == .asOf {
                 step.match = time == nil ? .newest : .asOf
-            } else if time != nil, group.ttlSeconds != nil {
+            } else if step.match == .all, time != nil, group.ttlSeconds != nil {
                 // The keys name one row, but that row expires as it does in the online store.
                 step.match = .asOf
             }
             plan.steps.append(step)
         }
-        let names = Set(columns.map(\.name))
-        plan.columns = fields.filter { !names.contains($0.name) }.map { plan.column(ColumnSource(0, $0.name)) }
+        let unstored = view.unstoredValues.map(\.name)
+        let ownNames = Set(columns.map(\.name) + unstored)
+        plan.columns = fields.filter { !ownNames.contains($0.name) }.map { plan.column(ColumnSource(0, $0.name)) }
         for column in columns {
-            if !fields.contains(where: { $0.name == column.name }) {
+            if !names.contains(column.name) {
                 plan.columns.append(PlanColumn(column.name, column.type, moved(column.source)))
             } else if given[column.source] != nil || column.name == time {
                 plan.columns.append(plan.column(ColumnSource(0, column.name)))
             } else {
                 throw HopsError(
                     .invalid, "the entities have a column `\(column.name)`, which is also a feature of the view",
-                    hint: "remove or rename that column")
+                    hint: "remove or rename that column, or create the view with --request \(column.name)")
             }
         }
+        plan.columns += unstored.map { plan.column(ColumnSource(0, $0)) }
         return plan
+    }
+
+    private func entityGroup(_ fields: [Field], time: String?, unit: TimeUnit?) throws(HopsError) -> FeatureGroup {
+        var entities = try FeatureGroup(name: "entities", features: [Feature("id", .bigint)], primaryKey: ["id"])
+        entities.features[0].name = Self.rowColumn
+        entities.features += fields.map { Feature($0.name, $0.type) }
+        if let clock = ReadTime(tables[0]) { entities.features.append(Feature(ReadTime.column, clock.field.type)) }
+        entities.eventTime = time
+        if entities.hasIntegerEventTime {
+            try entities.setTimeUnit(unit ?? (tables.first { $0.eventTime == time } ?? tables[0]).timeUnit)
+        }
+        return entities
     }
 
     public func isEventTime(_ source: ColumnSource) -> Bool { tables[source.table].eventTime == source.feature }
 
     /// The features of a table's primary key that its join does not match.
     public func openKeys(_ table: Int) -> [ColumnSource] {
+        guard table == 0 || steps[table - 1].match != .window else { return [] }
         let matched = table == 0 ? [] : steps[table - 1].keys.map(\.right)
         return tables[table].primaryKey.filter { !matched.contains($0) }.map { ColumnSource(table, $0) }
     }

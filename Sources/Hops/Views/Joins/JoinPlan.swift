@@ -8,6 +8,9 @@ public struct ColumnSource: Codable, Hashable, Sendable {
     public var feature: String
 
     public init(_ table: Int, _ feature: String) { (self.table, self.feature) = (table, feature) }
+
+    /// The name of the column between the steps of a query.
+    public var carriedName: String { "\(table)_\(feature)" }
 }
 
 /// A column of the result of a plan.
@@ -34,19 +37,23 @@ public struct JoinKey: Codable, Hashable, Sendable {
 /// Joins one table to the result of the earlier steps.
 public struct JoinStep: Codable, Hashable, Sendable {
     public enum Match: String, Codable, CaseIterable, Sendable {
-        /// A plain join on all rows.
+        /// A plain join on all rows. Of rows that differ only in a partition key, the one written last counts.
         case all
         /// A plain join on the newest row of each `entityKey`. The TTL counts back from the time of the run.
         case newest
         /// The newest row with equal keys that is not later than the event time of the first table. The TTL counts
         /// back from that time. The kind is INNER or LEFT, and `keys` may be empty.
         case asOf
+        /// The step adds the `aggregates` of the rows with equal keys, before the event time of the first table.
+        /// Without one, the periods end at the time of the run. The kind is LEFT, and the TTL does not apply.
+        case window
     }
 
     public var kind: JoinSpec.Kind
     public var keys: [JoinKey]
     public var match: Match
     public var prefix: String?
+    public var aggregates: [Aggregate]?
 }
 
 /// The tables, joins and output columns, for any engine. A row that is exactly as old as the TTL is still valid.
@@ -56,6 +63,9 @@ public struct JoinPlan: Hashable, Sendable {
     /// Step `i` joins table `i + 1`.
     public var steps: [JoinStep]
     public var columns: [PlanColumn]
+    /// Gives the rows of version 0.3.0, so that its datasets keep their values: a join finds a row in each partition,
+    /// and a filter takes NaN for the greatest number.
+    public var usesOldRules = false
 
     public init(tables: [FeatureGroup], steps: [JoinStep], columns: [PlanColumn]) {
         (self.tables, self.steps, self.columns) = (tables, steps, columns)
@@ -68,12 +78,18 @@ public struct JoinPlan: Hashable, Sendable {
         return (["_hops_commit"] + group.partitionKey + group.identity).withoutDuplicates
     }
 
+    /// A step that is not a point-in-time join uses one right row for each value of these features.
+    public func uniqueKey(step: Int) -> [String] {
+        let group = tables[step + 1]
+        if steps[step].match == .newest, group.eventTime != nil { return group.entityKey }
+        let named = group.primaryKey + [group.eventTime].compactMap { $0 } + steps[step].keys.map(\.right)
+        return group.identity.filter { usesOldRules || named.contains($0) }
+    }
+
     /// Whether a step can meet several right rows with equal keys and equal times.
     public func hasTies(step: Int) -> Bool {
         let group = tables[step + 1]
-        guard steps[step].match == .asOf else {
-            return steps[step].match == .newest && group.identity.contains { !group.entityKey.contains($0) }
-        }
+        guard steps[step].match == .asOf else { return uniqueKey(step: step) != group.identity }
         // Different counts of nanoseconds can be the same microsecond.
         let isExact = group.features.contains { $0.name == group.eventTime && $0.type != .bigint }
         let keys = steps[step].keys.map(\.right)
@@ -86,9 +102,10 @@ public struct JoinPlan: Hashable, Sendable {
             (tables[table].entityKey + tables[table].identity).withoutDuplicates.map { ColumnSource(table, $0) }
         }
         let addingRows = steps.indices.filter { index in
-            let (step, group) = (steps[index], tables[index + 1])
-            let unique = step.match == .newest ? group.entityKey : group.identity
-            let repeats = step.match != .asOf && unique.contains { !step.keys.map(\.right).contains($0) }
+            let step = steps[index]
+            let unique = uniqueKey(step: index)
+            let repeats =
+                [.all, .newest].contains(step.match) && unique.contains { !step.keys.map(\.right).contains($0) }
             return repeats || step.kind == .right || step.kind == .full
         }
         return sources(0) + addingRows.flatMap { sources($0 + 1) }
@@ -97,7 +114,8 @@ public struct JoinPlan: Hashable, Sendable {
     /// The column for a feature, whether the result has it or not.
     public func column(_ source: ColumnSource) -> PlanColumn {
         func declared(_ table: Int, _ name: String) -> FeatureType {
-            tables[table].features.first { $0.name == name }?.type ?? .string
+            (aggregates(of: table)?.first { $0.name == name }?.type)
+                ?? tables[table].features.first { $0.name == name }?.type ?? .string
         }
         let type = declared(source.table, source.feature)
         let isWidened = steps.enumerated().contains { index, step in
@@ -110,7 +128,20 @@ public struct JoinPlan: Hashable, Sendable {
     /// The columns of the result, followed by the columns for all features.
     public var knownColumns: [PlanColumn] {
         columns
-            + tables.indices.flatMap { table in tables[table].features.map { column(ColumnSource(table, $0.name)) } }
+            + tables.indices.flatMap { table in featureNames(of: table).map { column(ColumnSource(table, $0)) } }
+    }
+
+    /// The features that a table offers. Those of a window are its aggregates.
+    func featureNames(of table: Int) -> [String] {
+        aggregates(of: table)?.map(\.name) ?? tables[table].features.map(\.name)
+    }
+
+    private func aggregates(of table: Int) -> [Aggregate]? { table == 0 ? nil : steps[table - 1].aggregates }
+
+    /// The columns that the result or a later step needs.
+    public func carried(afterSteps count: Int) -> [ColumnSource] {
+        (columns.map(\.source) + steps[count...].flatMap { $0.keys.map(\.left) }).filter { $0.table <= count }
+            .withoutDuplicates
     }
 }
 

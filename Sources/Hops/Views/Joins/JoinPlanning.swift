@@ -8,11 +8,7 @@ public struct JoinClause: Sendable {
     var pairs: [(left: String, right: String)]
 
     public init(parsing text: String) throws(HopsError) {
-        var tight = text.replacingBytes("\t", with: " ")
-        for separator: Unicode.Scalar in ["=", ","] {
-            tight = tight.splitOutsideBrackets(at: separator).joined(separator: String(separator))
-        }
-        var words = tight.splitBytes(at: " ")
+        var words = Self.words(text)
         var specs: [JoinSpec] = []
         for pair in words.count > 2 ? words[2].splitBytes(at: ",", omittingEmpty: false) : [] {
             guard !pair.isEmpty else { throw HopsError(.invalid, "invalid join `\(text)`: a column name is empty") }
@@ -21,6 +17,15 @@ public struct JoinClause: Sendable {
         }
         if let first = specs.first { spec = first } else { spec = try JoinSpec(parsing: text) }
         pairs = specs.map { ($0.leftColumn, $0.rightColumn) }
+    }
+
+    /// Splits at spaces, except at those around `=` and `,`.
+    static func words(_ text: String) -> [String] {
+        var tight = text.replacingBytes("\t", with: " ")
+        for separator: Unicode.Scalar in ["=", ","] {
+            tight = tight.splitOutsideBrackets(at: separator).joined(separator: String(separator))
+        }
+        return tight.splitBytes(at: " ")
     }
 }
 
@@ -39,25 +44,60 @@ extension JoinPlan {
     /// - Parameters:
     ///   - features: the names of the columns, with their prefixes. An empty list selects all.
     ///   - required: more columns that the result must have.
-    public init(
-        base: FeatureGroup, joins: [(clause: JoinClause, group: FeatureGroup)], features: [String] = [],
-        selection: Selection = .exactly, required: [String] = []
+    ///   - requested: request values. The result has those that are columns, and `features` may name the others.
+    init(
+        base: FeatureGroup, joins: [(clause: JoinClause, group: FeatureGroup)],
+        windows: [(clause: WindowClause, group: FeatureGroup)] = [], features: [String] = [],
+        selection: Selection = .exactly, required: [String] = [], requested: [String] = []
     ) throws(HopsError) {
         self.init(tables: [base], steps: [], columns: [])
         columns = knownColumns
         for join in joins { try add(join.clause, join.group) }
+        for window in windows { try add(window.clause, window.group) }
         var selected = features.isEmpty ? columns : []
-        for name in features { selected.append(try find(name)) }
+        let unstored = Set(requested).subtracting(knownColumns.map(\.name))
+        for name in features where !unstored.contains(name) { selected.append(try find(name)) }
         if selection == .withJoinedGroups, selected.allSatisfy({ $0.source.table == 0 }) {
             selected += columns.filter { $0.source.table > 0 }
         }
-        for name in required where !selected.contains(where: { $0.name == name }) { selected.append(try find(name)) }
+        for name in required + requested
+        where !unstored.contains(name) && !selected.contains(where: { $0.name == name }) {
+            selected.append(try find(name))
+        }
         var owners: [String: PlanColumn] = [:]
         for column in selected {
             _ = try Name.normalized(column.name, of: "feature")
             if let other = owners.updateValue(column, forKey: column.name) { throw clash(other, column) }
         }
         columns = selected.map { column($0.source) }
+    }
+
+    private mutating func add(_ clause: WindowClause, _ group: FeatureGroup) throws(HopsError) {
+        var step = JoinStep(
+            kind: .left, keys: [], match: .window, prefix: clause.join.spec.prefix,
+            aggregates: try clause.aggregates(of: group))
+        for pair in clause.join.pairs {
+            let (left, right) = (try find(pair.left), try group.feature(pair.right))
+            try Self.checkKey(left, right, of: group, in: step, merging: false)
+            step.keys.append(JoinKey(left: left.source, right: right.name))
+        }
+        tables.append(group)
+        steps.append(step)
+        columns += featureNames(of: steps.count).map { column(ColumnSource(steps.count, $0)) }
+    }
+
+    private static func checkKey(
+        _ left: PlanColumn, _ right: Feature, of group: FeatureGroup, in step: JoinStep, merging: Bool
+    ) throws(HopsError) {
+        guard !step.keys.contains(where: { $0.right == right.name }) else {
+            throw HopsError(.invalid, "the join with `\(group.name)` lists the column `\(right.name)` twice")
+        }
+        guard canCompare(left.type, right.type, merging: merging) else {
+            throw HopsError(
+                .invalid,
+                "cannot join `\(left.name)` (\(left.type)) with `\(right.name)` (\(right.type)) of `\(group.name)`",
+                hint: "join columns of the same type, and no arrays or structs")
+        }
     }
 
     private mutating func add(_ clause: JoinClause, _ group: FeatureGroup) throws(HopsError) {
@@ -76,18 +116,10 @@ extension JoinPlan {
         }
         var repeated: Set<String> = []
         for (left, right) in pairs {
-            guard !step.keys.contains(where: { $0.right == right.name }) else {
-                throw HopsError(.invalid, "the join with `\(group.name)` lists the column `\(right.name)` twice")
-            }
             let name = (step.prefix ?? "") + right.name
             let isRepeated = left.name == right.name || columns.contains { $0.name == name }
             let isMerged = isRepeated && keepsRightRows
-            guard Self.canCompare(left.type, right.type, merging: isMerged) else {
-                throw HopsError(
-                    .invalid,
-                    "cannot join `\(left.name)` (\(left.type)) with `\(right.name)` (\(right.type)) of `\(group.name)`",
-                    hint: "join columns of the same type, and no arrays or structs")
-            }
+            try Self.checkKey(left, right, of: group, in: step, merging: isMerged)
             if isRepeated { repeated.insert(right.name) }
             step.keys.append(JoinKey(left: left.source, right: right.name, isMerged: isMerged))
         }
@@ -129,6 +161,11 @@ extension JoinPlan {
         }
         let table = max(first.source.table, second.source.table)
         let (step, name) = (steps[table - 1], tables[table].name)
+        guard step.match != .window else {
+            return HopsError(
+                .invalid, "the view has the column `\(first.name)` twice",
+                hint: "end the window over `\(name)` with a prefix of its own")
+        }
         let keys = step.keys.map { key in [column(key.left).name, key.right].withoutDuplicates.joined(separator: "=") }
         return HopsError(
             .invalid,
@@ -156,6 +193,10 @@ extension JoinStep {
         let pairs = keys.map { key in
             let prefix = key.left.table == 0 ? nil : steps[key.left.table - 1].prefix
             return "\(prefix ?? "")\(key.left.feature) = \(key.right)"
+        }
+        if let aggregates {
+            return "\(group) ON \(pairs.joined(separator: " AND ")): "
+                + aggregates.map { (prefix ?? "") + $0.name }.joined(separator: ", ")
         }
         let notes = [[.asOf: "point in time", .newest: "newest row"][match], prefix.map { "prefix \($0)" }]
             .compactMap { $0 }

@@ -25,23 +25,23 @@ extension JoinPlan {
         cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
         var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0].sql))"
         for index in steps.indices {
-            if steps[index].match == .asOf, steps[..<index].contains(where: { $0.match == .asOf }) {
+            let sorts = steps[...index].map { $0.match == .asOf || $0.match == .window }
+            if sorts[index], sorts[..<index].contains(true) {
                 rows = try materialize(rows)
             }
             var right = timedRows(index, in: relations[index + 1].sql, time: time)
-            if steps[index].match == .asOf, let few = relations[0].rows, let many = relations[index + 1].rows {
+            if sorts[index], tables[0].eventTime != nil, let few = relations[0].rows,
+                let many = relations[index + 1].rows
+            {
                 right = reachable(index, in: right, from: rows, sizeRatio: many / max(few, 1))
             }
-            rows = join(index, left: rows, right: withoutTies(index, in: right))
+            rows =
+                steps[index].match == .window
+                ? windowSQL(step: index, left: "(\(rows))", right: "(\(right))", time: time) { $0.sqlName }
+                : join(index, left: rows, right: withoutTies(index, in: right))
         }
         let result = columns.map { "\($0.source.sqlName)::\($0.type.sql) AS \($0.name.sqlName)" }
         return "SELECT \(result.joined(separator: ", ")) FROM (\(rows))"
-    }
-
-    /// The columns that the result or a later step needs.
-    private func carried(afterSteps count: Int) -> [ColumnSource] {
-        (columns.map(\.source) + steps[count...].flatMap { $0.keys.map(\.left) }).filter { $0.table <= count }
-            .withoutDuplicates
     }
 
     /// The right rows of a step, with their event time as `_hops_time`.
@@ -54,10 +54,11 @@ extension JoinPlan {
 
     /// Drops right rows that no left row can match, because a hash lookup costs much less than the sort of an ASOF
     /// join. With time cut into periods of one TTL, a left row can match only in its own period and the one before.
+    /// For a window, its longest period takes the place of the TTL.
     /// - Parameter sizeRatio: right rows for each left row. If it is small, too few rows are dropped to gain time.
     private func reachable(_ index: Int, in right: String, from left: String, sizeRatio: Int64) -> String {
         var pairs = steps[index].keys.map { (left: $0.left.sqlName, right: $0.right.sqlName) }
-        let ttl = tables[index + 1].ttlSeconds.map { $0 * 1_000_000 }
+        let ttl = (steps[index].aggregates?.map(\.seconds).max() ?? tables[index + 1].ttlSeconds).map { $0 * 1_000_000 }
         if let ttl {
             pairs.append(("unnest([_hops_time // \(ttl), (_hops_time - \(ttl)) // \(ttl)])", "_hops_time // \(ttl)"))
         }
@@ -70,8 +71,8 @@ extension JoinPlan {
     /// DuckDB's ASOF join picks any of tied rows, so only the winner may reach it.
     private func withoutTies(_ index: Int, in rows: String) -> String {
         guard hasTies(step: index) else { return rows }
-        let (step, group) = (steps[index], tables[index + 1])
-        let partition = step.match == .asOf ? step.keys.map(\.right) + ["_hops_time"] : group.entityKey
+        let step = steps[index]
+        let partition = step.match == .asOf ? step.keys.map(\.right) + ["_hops_time"] : uniqueKey(step: index)
         let order = (["_hops_time"] + tieBreakers(step: index)).map { $0.sqlName + " DESC NULLS LAST" }
         let window = (partition.isEmpty ? "" : "PARTITION BY \(partition.sqlNames) ") + "ORDER BY "
         return "SELECT * FROM (\(rows)) QUALIFY row_number() OVER (\(window)\(order.joined(separator: ", "))) = 1"
@@ -107,6 +108,5 @@ extension JoinPlan {
 }
 
 extension ColumnSource {
-    /// The name of the column between the steps.
-    fileprivate var sqlName: String { "\(table)_\(feature)".sqlName }
+    fileprivate var sqlName: String { carriedName.sqlName }
 }

@@ -53,7 +53,7 @@ struct RowFilter {
     }
 
     /// - Parameter column: returns the column that holds a feature.
-    func sql(column: (String) throws -> Field) throws -> String {
+    func sql(nanIsNull: Bool = true, column: (String) throws -> Field) throws -> String {
         var condition = "true"
         for comparison in comparisons {
             let field = try column(comparison.feature)
@@ -71,7 +71,8 @@ struct RowFilter {
                 }
                 test = comparison.relation == "=" ? "IS NULL" : "IS NOT NULL"
             }
-            condition = "(\(condition) \(comparison.connective) \(field.name.sqlName) \(test))"
+            condition =
+                "(\(condition) \(comparison.connective) \(nanIsNull ? field.presentSQL : field.name.sqlName) \(test))"
         }
         return condition
     }

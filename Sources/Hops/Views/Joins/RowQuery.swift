@@ -27,7 +27,7 @@ public struct RowQuery: Sendable {
         if start != nil || end != nil { condition = try range(start, end) }
         guard let filter else { return }
         let known = given.knownColumns
-        let matches = try RowFilter(parsing: filter).sql { name in
+        let matches = try RowFilter(parsing: filter).sql(nanIsNull: !given.usesOldRules) { name in
             guard let column = known.first(where: { $0.name == name }) else {
                 throw HopsError(
                     .invalid, "invalid filter: there is no feature `\(name)`",

@@ -84,20 +84,23 @@ enum Formula {
 }
 
 extension Field {
-    /// The value, with null for NaN and with 0 for -0.
-    var presentSQL: String {
-        let column = name.sqlName
-        guard type == .float || type == .double else { return column }
-        return "(CASE WHEN \(column) = 0 THEN 0::\(type.sql) WHEN NOT isnan(\(column)) THEN \(column) END)"
-    }
-
-    /// The value as a double. A decimal goes through its text, because only that conversion rounds as Swift does.
-    var numberSQL: String {
-        if case .decimal = type { "\(presentSQL)::VARCHAR::DOUBLE" } else { "\(presentSQL)::DOUBLE" }
-    }
+    var presentSQL: String { type.presentSQL(name.sqlName) }
+    var numberSQL: String { type.numberSQL(name.sqlName) }
 }
 
 extension FeatureType {
+    /// The value of a column, with null for NaN and with 0 for -0. Spark also understands this and `numberSQL`.
+    func presentSQL(_ column: String) -> String {
+        guard self == .float || self == .double else { return column }
+        return "(CASE WHEN \(column) = 0 THEN CAST(0 AS \(sql)) WHEN NOT isnan(\(column)) THEN \(column) END)"
+    }
+
+    /// The value as a double. A decimal goes through its text, because only that conversion rounds as Swift does.
+    func numberSQL(_ column: String) -> String {
+        if case .decimal = self { return "CAST(CAST(\(column) AS STRING) AS DOUBLE)" }
+        return "CAST(\(presentSQL(column)) AS DOUBLE)"
+    }
+
     var isMeasurable: Bool { isNumeric || self == .boolean }
     var isCategory: Bool { !isNested && self != .binary }
 

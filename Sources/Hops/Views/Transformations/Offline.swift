@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import HopsModel
-public import HopsStorage
+internal import HopsStorage
 
 extension [Transformation] {
     /// Computes the statistics that these transformations need.
     /// - Parameter query: the rows of the training split.
-    public func fit(on query: String, in context: StoreContext) throws -> TransformationStatistics {
+    func fit(on query: String, usesOldRules: Bool, in context: StoreContext) throws -> TransformationStatistics {
         var (statistics, query) = (TransformationStatistics(), query)
         var needs: [String: StatisticsNeeds] = [:]
         for (field, some) in flatMap(\.needs) { needs[field.name, default: []].formUnion(some) }
@@ -16,18 +16,21 @@ extension [Transformation] {
             if !columns.isEmpty {
                 statistics.features += try ColumnStatistics.compute(columns, on: query, with: context.engine)
             }
-            if !needs.isEmpty { query = try stage.addOutputs(to: query, statistics, in: context) }
+            if !needs.isEmpty { query = try stage.addOutputs(to: query, statistics, usesOldRules, in: context) }
         }
         for item in self { _ = try item.formula(statistics) }
         return statistics
     }
 
     /// A query for the transformed rows, in the same order. Python functions run now and write scratch files.
-    public func apply(to query: String, statistics: TransformationStatistics, in context: StoreContext) throws -> String
+    func apply(to query: String, statistics: TransformationStatistics, usesOldRules: Bool, in context: StoreContext)
+        throws -> String
     {
         guard !isEmpty else { return query }
         let fields = try context.engine.columns(of: query)
-        let all = try applicable(to: fields).stages.reduce(query) { try $1.addOutputs(to: $0, statistics, in: context) }
+        let all = try applicable(to: fields).stages.reduce(query) {
+            try $1.addOutputs(to: $0, statistics, usesOldRules, in: context)
+        }
         return "SELECT \(outputFields(of: fields, statistics: statistics).map(\.name).sqlNames) FROM (\(all)\n)"
     }
 
@@ -42,13 +45,15 @@ extension [Transformation] {
         return stages
     }
 
-    private func addOutputs(to query: String, _ statistics: TransformationStatistics, in context: StoreContext) throws
+    private func addOutputs(
+        to query: String, _ statistics: TransformationStatistics, _ usesOldRules: Bool, in context: StoreContext
+    ) throws
         -> String
     {
         var (operands, outputs, calls) = ([(name: String, sql: String)](), [String](), [PythonCall]())
         for item in self {
             guard let formula = try item.formula(statistics) else {
-                calls.append(try PythonCall(item, statistics))
+                calls.append(try PythonCall(item, statistics, usesOldRules: usesOldRules))
                 continue
             }
             let name = "_hops_operand_\(operands.count)"
@@ -81,7 +86,9 @@ extension [Transformation] {
         let python = try PythonProcess(PythonSandbox(context.store), transfers: files)
         var tables = [Engine.parquet([saved])]
         for (index, (call, file)) in zip(calls, files).enumerated() {
-            try call.run(transfer: index, in: python)
+            if let warning = try call.run(transfer: index, in: python), !context.warnings.contains(warning) {
+                context.warn(warning)
+            }
             let types = call.transformation.outputs().map { "\($0.name.sqlName): \($0.type.sql.sqlText)" }
             tables.append(
                 "read_json(\(file.output.sqlText), format = 'newline_delimited', hive_partitioning = false, "

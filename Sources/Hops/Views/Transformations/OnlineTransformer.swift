@@ -15,11 +15,15 @@ public struct OnlineTransformer: Sendable {
     /// The positions of `fields` in a row to which each step has appended its outputs.
     fileprivate let kept: [Int]
 
-    /// - Parameter rows: each has one value for each field that was passed to `online`.
-    public func apply(rows: [[Value]]) throws -> [[Value]] {
+    /// - Parameters:
+    ///   - rows: each has one value for each field that was passed to `online`.
+    ///   - replacements: for each row, values that take the place of outputs, by their index in `fields`. Later
+    ///     transformations get these values.
+    public func apply(rows: [[Value]], replacements: [[Int: Value]]) throws -> [[Value]] {
         guard !steps.isEmpty, !rows.isEmpty else { return rows }
         var rows = rows
         for step in steps {
+            let width = rows[0].count
             switch step {
             case .builtIn(let input, let evaluate):
                 for index in rows.indices { rows[index] += evaluate(rows[index][input]) }
@@ -27,6 +31,11 @@ public struct OnlineTransformer: Sendable {
                 let arguments = rows.map { row in inputs.map { row[$0] } }
                 let results = try PythonPool.shared.withProcess(sandbox) { try call.run(rows: arguments, in: $0) }
                 for index in rows.indices { rows[index] += results[index] }
+            }
+            for (index, values) in replacements.enumerated() {
+                for (field, value) in values where (width..<rows[index].count).contains(kept[field]) {
+                    rows[index][kept[field]] = value
+                }
             }
         }
         return rows.map { row in kept.map { row[$0] } }

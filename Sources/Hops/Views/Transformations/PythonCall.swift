@@ -9,7 +9,8 @@ struct PythonCall: Sendable {
     private let key = Files.randomName()
     private let definition: Value
 
-    init(_ item: Transformation, _ all: TransformationStatistics) throws {
+    /// - Parameter usesOldRules: passes columns as version 0.3.0 did, so that its datasets keep their values.
+    init(_ item: Transformation, _ all: TransformationStatistics, usesOldRules: Bool = false) throws {
         let statistics = try zip(item.definition.inputs, item.inputs)
             .filter { item.definition.statistics.contains($0.0) }
             .map { Value.Member($0, try Value(encoding: item.statistics(of: $1, in: all))) }
@@ -18,15 +19,19 @@ struct PythonCall: Sendable {
             .init("source", .text(item.definition.sourceCode ?? "")), .init("name", .text(item.function)),
             .init("types", .list(item.features.map { Self.shape(of: $0.type) })),
             .init("outputs", .list(item.outputs().map { .text($0.name) })), .init("statistics", .object(statistics)),
-            .init("context", item.parameters ?? .object([])),
+            .init("context", item.parameters ?? .object([])), .init("usesOldRules", .bool(usesOldRules)),
         ])
     }
 
     /// Transforms a file of JSON lines.
     /// - Parameter transfer: the position of the files among those that the process was started with.
-    func run(transfer: Int, in python: PythonProcess) throws {
+    /// - Returns: a warning if the result for a row depends on the other rows.
+    func run(transfer: Int, in python: PythonProcess) throws -> String? {
         let (input, output) = PythonProcess.descriptors(ofTransfer: transfer)
-        _ = try send("file", [.init("input", Value(Int(input))), .init("output", Value(Int(output)))], to: python)
+        let files: [Value.Member] = [.init("input", Value(Int(input))), .init("output", Value(Int(output)))]
+        guard try send("file", files, to: python)["dependsOnBatch"] == .bool(true) else { return nil }
+        return "transformation `\(transformation)` gives a row another value alone than in a batch, so online values "
+            + "differ from training; use the argument `statistics` instead of aggregating a column"
     }
 
     /// - Returns: the outputs for each row.

@@ -31,14 +31,18 @@ struct DatasetOptions: ParsableArguments {
     var split: [String] = []
     @Option(help: .init("Seed for random splits (default: a random one).", valueName: "n")) var seed: Int64?
     @OptionGroup var rows: RowOptions
+    @OptionGroup var entities: EntityOptions
+    @OptionGroup var input: InputFlags
     @Option(help: "parquet (default) or csv.") var format: String?
     @Option(help: .init("Description.", valueName: "text")) var description: String?
 
-    func request(_ view: Reference, tdVersion: Int?) throws -> DatasetRequest {
+    func request(_ view: Reference, tdVersion: Int?, client: any StoreClient) throws -> DatasetRequest {
         var request = DatasetRequest(view)
         (request.tdVersion, request.splits, request.seed, request.filter) = (tdVersion, split, seed, rows.filter)
         (request.startTime, request.endTime) = try rows.times()
         (request.dataFormat, request.description) = (format, description)
+        (request.entities, request.timeColumn) = (try entities.upload(to: client), entities.timeColumn)
+        if request.entities != nil { request.inputOptions = input.options }
         return request
     }
 }
@@ -75,6 +79,7 @@ struct DatasetInfo: ParsableCommand {
             ("Seed", dataset.splits.first?.share == nil ? nil : "\(dataset.seed)"),
             ("Filter", dataset.filter), ("Start time", dataset.startTime?.description),
             ("End time", dataset.endTime?.description), ("Labels", dataset.label.listed),
+            ("Entities", dataset.entities.map { counted($0.numRows, "row") + " (copied)" }),
         ]
         for source in dataset.commits {
             details.append(
@@ -105,8 +110,9 @@ struct DatasetCreate: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        let request = try options.request(view.reference, tdVersion: tdVersion)
-        let dataset = try global.client().call(DatasetOperations.create, request)
+        let client = try global.client()
+        let request = try options.request(view.reference, tdVersion: tdVersion, client: client)
+        let dataset = try client.call(DatasetOperations.create, request)
         dataset.warnings?.forEach(Output.warn)
         try global.output.done(dataset, "Created training dataset version \(dataset.version) of \(dataset.featureView)")
     }
@@ -123,9 +129,10 @@ struct DatasetCompute: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
-        var request = try options.request(view.reference, tdVersion: tdVersion)
+        let client = try global.client()
+        var request = try options.request(view.reference, tdVersion: tdVersion, client: client)
         request.engine = try engine.name()
-        let dataset = try global.client().call(DatasetOperations.compute, request)
+        let dataset = try client.call(DatasetOperations.compute, request)
         dataset.warnings?.forEach(Output.warn)
         let splits = dataset.splits.map { "\($0.name) \($0.numRows ?? 0)" }.listed.map { " (\($0))" } ?? ""
         try global.output.done(
@@ -162,6 +169,7 @@ struct DatasetDelete: ParsableCommand {
 
     func run() throws {
         let dataset = try global.client().call(DatasetOperations.delete, .init(view.reference, tdVersion: tdVersion))
+        dataset.warnings?.forEach(Output.warn)
         try global.output.done(dataset, "Deleted training dataset version \(dataset.version) of \(dataset.featureView)")
     }
 }

@@ -19,7 +19,7 @@ struct GroupDerive: ParsableCommand {
     var primaryKey: [String] = []
     @Option(
         help: .init(
-            "Feature that holds the time of a row (without --primary-key: that of the base).", valueName: "name"))
+            "Feature that holds the time of a row (default: that of the base).", valueName: "name"))
     var eventTime: String?
     @Option(help: .init("Features to keep besides the keys (default: all).", valueName: "a,b"))
     var features: [String] = []

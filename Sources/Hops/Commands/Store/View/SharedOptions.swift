@@ -34,12 +34,27 @@ struct RowOptions: ParsableArguments {
     }
 }
 
+struct EntityOptions: ParsableArguments {
+    @Option(
+        help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
+    var entities: String?
+    @Option(
+        help: .init(
+            "Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
+    var timeColumn: String?
+
+    func upload(to client: any StoreClient) throws -> FileReference? {
+        try entities.map { try client.upload($0 == "-" ? nil : $0) }
+    }
+}
+
 /// The view and the statistics that a read uses.
 struct ServedView: ParsableArguments {
     @Argument(help: "Name.") var name: String
     @Option(help: .init("Version (default: the oldest).", valueName: "n")) var version: Int?
     @Option(
-        help: .init("Training dataset whose statistics the transformations use (default: the newest).", valueName: "n"))
+        help: .init(
+            "Training dataset whose statistics the transformations use (default: the first computed).", valueName: "n"))
     var tdVersion: Int?
 
     var reference: Reference { Reference(name, version: version) }

@@ -8,7 +8,8 @@ public struct ViewCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "fv", abstract: "Manage and read feature views.",
         subcommands: [
-            ViewList.self, ViewInfo.self, ViewCreate.self, ViewGet.self, ViewRead.self, ViewDrift.self, ViewDelete.self,
+            ViewList.self, ViewInfo.self, ViewCreate.self, ViewGet.self, ViewRead.self, ViewVerify.self, ViewDrift.self,
+            ViewDelete.self,
         ])
 
     public init() {}
@@ -42,11 +43,11 @@ struct ViewInfo: ParsableCommand {
             ("Description", view.description.isEmpty ? nil : view.description), ("Created", "\(view.created)"),
             ("Feature group", view.featureGroups.first?.description),
         ]
-        details += joins.map { ("Join", $0) }
+        details += zip(view.joins, joins).map { ($0.match == .window ? "Window" : "Join", $1) }
+        details.append(("Request values", view.requestValues?.map { "\($0.name):\($0.type)" }.listed))
         details += [("Labels", view.label.listed), ("Transformations", view.transformations.map(\.description).listed)]
         if !view.transformations.isEmpty {
-            let inputs = view.features.filter { !view.label.contains($0.name) }.map(\.field)
-            details.append(("Model inputs", view.transformations.outputFields(of: inputs).map(\.name).listed))
+            details.append(("Model inputs", view.transformations.outputFields(of: view.inputFields).map(\.name).listed))
         }
         try output.details(details)
         try output.line("")
@@ -68,6 +69,16 @@ struct ViewCreate: ParsableCommand {
     @OptionGroup var joins: JoinOption
     @Option(
         help: .init(
+            "Aggregate a group's recent rows: \"GROUP KEY[=RIGHT_KEY][,...] PERIOD[,...] FUNCTION[:FEATURE][,...] [PREFIX]\", "
+                + "such as \"payments user_id 1h,7d count,sum:amount\". The functions are count, sum, mean, min and max.",
+            valueName: "spec"))
+    var window: [String] = []
+    @Option(
+        name: .customLong("request"),
+        help: .init("Values that each request gives. One that no group has needs a type.", valueName: "a,b:type"))
+    var requestValues: [String] = []
+    @Option(
+        help: .init(
             "Features to include (default: all). If all are in the first group, joined groups add all of theirs.",
             valueName: "a,b"))
     var features: [String] = []
@@ -86,6 +97,10 @@ struct ViewCreate: ParsableCommand {
         (request.version, request.description) = (version, description)
         (request.joins, request.transformations) = (joins.join, transform)
         (request.features, request.labels) = (features, labels)
+        // An older server rejects these keys.
+        (request.windows, request.requestValues) = (
+            window.isEmpty ? nil : window, requestValues.isEmpty ? nil : requestValues
+        )
         let view = try global.client().call(ViewOperations.create, request)
         view.warnings?.forEach(Output.warn)
         try global.output.done(view, "Created feature view \(view.reference)")

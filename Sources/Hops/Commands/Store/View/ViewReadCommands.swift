@@ -10,7 +10,9 @@ struct ViewGet: ParsableCommand {
         discussion: "The features of an unknown or expired key are null. Labels are left out.")
     @OptionGroup var view: ServedView
     @Option(
-        help: .init("Keys of one row, or a JSON object with them. Repeat for more rows.", valueName: "key=value,..."))
+        help: .init(
+            "Keys and request values of one row, or a JSON object with them. Repeat for more rows.",
+            valueName: "key=value,..."))
     var entry: [String]
     @OptionGroup var global: GlobalOptions
 
@@ -18,6 +20,7 @@ struct ViewGet: ParsableCommand {
         let request = VectorsRequest(
             view.reference, tdVersion: view.tdVersion, entries: try entry.map { try Value(entry: $0) })
         let reply = try global.client().call(ViewOperations.vectors, request)
+        reply.warnings?.forEach(Output.warn)
         for index in reply.missing where entry.indices.contains(index) {
             Output.warn("no features found for `\(entry[index])`")
         }
@@ -34,13 +37,7 @@ struct ViewRead: ParsableCommand {
     @OptionGroup var view: ServedView
     @Option(name: [.long, .short], help: "Number of rows (default: all).") var n: Int?
     @Option(help: .init("Save the rows as .csv, .json or Parquet.", valueName: "file")) var output: String?
-    @Option(
-        help: .init("Read the features for the keys and times in this CSV, Parquet or JSON file.", valueName: "file"))
-    var entities: String?
-    @Option(
-        help: .init(
-            "Column of that file with the times (default: the event time or event_timestamp).", valueName: "name"))
-    var timeColumn: String?
+    @OptionGroup var entities: EntityOptions
     @Flag(help: "Include the labels.") var withLabels = false
     @OptionGroup var rows: RowOptions
     @OptionGroup var engine: EngineOption
@@ -50,12 +47,12 @@ struct ViewRead: ParsableCommand {
     func run() throws {
         var request = ReadViewRequest(view.reference)
         (request.tdVersion, request.limit, request.format) = (view.tdVersion, n, ResultFormat(output: output))
-        (request.timeColumn, request.withLabels, request.filter) = (timeColumn, withLabels, rows.filter)
+        (request.timeColumn, request.withLabels, request.filter) = (entities.timeColumn, withLabels, rows.filter)
         (request.startTime, request.endTime) = try rows.times()
         request.engine = try engine.name()
         request.inputOptions = input.options
         let client = try global.client()
-        request.entities = try entities.map { try client.upload($0 == "-" ? nil : $0) }
+        request.entities = try entities.upload(to: client)
         let reply = try client.call(ViewOperations.read, request)
         reply.warnings.forEach(Output.warn)
         try global.output.rows(reply.result, from: client, to: output)
