@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import datetime
+import decimal
 import hashlib
 import hmac
 import http.client
@@ -19,9 +21,11 @@ import json
 import math
 import os
 import pickle
+import re
 import select
 import signal
 import socket
+import struct
 import sys
 import tempfile
 import threading
@@ -42,6 +46,18 @@ PREDICTION_SECONDS_MAX = 300
 STORE_WAIT_SECONDS = 120
 # A large batch is looked up in parts, so that it does not keep the store from answering others.
 LOOKUP_ENTRIES_MAX = 200
+
+# pandas reads these feature types from Parquet as these column types. An integer column with nulls becomes float64.
+DTYPES = {
+    "tinyint": "int8",
+    "smallint": "int16",
+    "int": "int32",
+    "bigint": "int64",
+    "float": "float32",
+    "double": "float64",
+    "boolean": "bool",
+    "timestamp": "datetime64[us]",
+}
 
 Result = TypeVar("Result")
 
@@ -103,7 +119,7 @@ class Store:
         target += urllib.parse.urlencode(query, quote_via=urllib.parse.quote)
         try:
             with contextlib.closing(kind(self.url.netloc, timeout=30)) as connection:
-                content = None if body is None else json.dumps(body)
+                content = None if body is None else json.dumps(body, default=plain)
                 connection.request("GET" if body is None else "POST", target, content, self.headers)
                 reply = connection.getresponse()
                 if reply.status != 200:
@@ -139,33 +155,91 @@ class Store:
         return model
 
 
+def typed(value: Any, kind: str) -> Any:
+    """Converts a JSON value to the Python value that a Parquet file gives for the feature type `kind`."""
+    if value is None:
+        return None
+    if kind in ("float", "double"):
+        # JSON has no numbers that are not finite, so the store sends them as text.
+        return float(value) if kind == "double" else struct.unpack("f", struct.pack("f", float(value)))[0]
+    if kind.startswith("decimal"):
+        return decimal.Decimal(str(value))
+    if kind.startswith("array<"):
+        return [typed(element, kind[6:-1]) for element in value]
+    if kind.startswith("struct<"):
+        members, depth = [""], 0
+        for character in kind[7:-1]:
+            depth += (character in "<(") - (character in ">)")
+            members[-1:] = [members[-1], ""] if character == "," and not depth else [members[-1] + character]
+        return {name: typed(value[name], member) for name, member in (text.split(":", 1) for text in members)}
+    if not isinstance(value, str):
+        return value
+    if kind == "date":
+        return datetime.date.fromisoformat(value)
+    if kind == "timestamp":
+        # Before version 3.11, Python reads neither `Z` nor fractions of any length.
+        text = re.sub(r"\.(\d+)", lambda match: "." + match[1].ljust(6, "0")[:6], value.replace("Z", "+00:00"))
+        moment = datetime.datetime.fromisoformat(text)
+        return moment.astimezone(datetime.timezone.utc).replace(tzinfo=None) if moment.tzinfo else moment
+    if kind == "binary":
+        return re.sub(rb"\\x(..)", lambda match: bytes([int(match[1], 16)]), value.encode())
+    return value
+
+
+def series(values: list[Any], kind: str | None) -> Any:
+    """The column that `pandas.read_parquet` gives for these values of a feature."""
+    pandas = importlib.import_module("pandas")
+    if kind is None:
+        return pandas.Series([math.nan if value is None else value for value in values])
+    if kind.startswith("array<"):
+        values = [None if value is None else series(value, kind[6:-1]).to_numpy() for value in values]
+    dtype = pandas.Series([""]).dtype if kind == "string" else DTYPES.get(kind, object)
+    if kind.endswith("int") and not all(isinstance(value, int) for value in values):
+        dtype = "float64"
+    elif kind == "boolean" and any(value is None for value in values):
+        dtype = object
+    return pandas.Series(values, dtype=dtype)
+
+
 class Features:
-    """The online features of the model's feature view, transformed as its training dataset was."""
+    """The online features of the model's feature view, transformed and typed as its training dataset was."""
 
     def __init__(self, store: Store, model: dict[str, Any]) -> None:
         self.store, self.path = store, f"/v1/views/{model['featureView']['name']}"
         self.request = {"version": model["featureView"]["version"], "tdVersion": model.get("trainingDatasetVersion")}
         features = store.call(f"/v1/models/{model['name']}/features", version=model["version"])
-        self.keys: list[str] = features["keys"]
-        self.names: list[str] = [column["name"] for column in features["columns"]]
-        self.floats = {column["name"] for column in features["columns"] if column["type"] in ("float", "double")}
+        self.keys: list[str] = features["keys"] + [value["name"] for value in features.get("requestValues", [])]
+        self.types: dict[str, str] = {column["name"]: column["type"] for column in features["columns"]}
+        self.names = list(self.types)
+        self.warnings: list[str] = []
 
-    def get(self, entries: list[dict[str, Any]]) -> list[dict[str, Any]]:
-        """Returns one row of features for each entry. An entry has the keys of the view."""
+    def get(
+        self, entries: list[dict[str, Any]], replacements: list[dict[str, Any]] | None = None
+    ) -> list[dict[str, Any]]:
+        """Returns one row of features for each entry. An entry has the keys and the request values of the view.
+
+        `replacements` has, for each entry, values that replace features. The features computed from them follow.
+        """
         rows = []
         for start in range(0, len(entries), LOOKUP_ENTRIES_MAX):
-            part = entries[start : start + LOOKUP_ENTRIES_MAX]
-            reply = self.store.call(f"{self.path}/vectors", {**self.request, "entries": part})
-            if reply.get("missing"):
-                raise Failure(404, f"the online store has no features for {json.dumps(part[reply['missing'][0]])}")
+            part = slice(start, start + LOOKUP_ENTRIES_MAX)
+            request = {**self.request, "entries": entries[part]}
+            if replacements and any(replacements[part]):
+                request["replacements"] = replacements[part]
+            # A double cannot hold all digits of a decimal.
+            text = b"".join(self.store.chunks(f"{self.path}/vectors", request))
+            reply = json.loads(text, parse_float=decimal.Decimal)
+            if unknown := reply.get("unknown", reply["missing"]):
+                entry = json.dumps(entries[start + unknown[0]], default=plain)
+                raise Failure(404, f"the online store has no features for {entry}")
             rows += reply["rows"]
+            known, self.warnings = self.warnings, reply.get("warnings", [])
+            for warning in self.warnings:
+                if warning not in known:
+                    LOG.event(f"warning: {warning}")
         with LOG.transformer():
             LOG.event(f"looked up the features of {len(entries)} instance(s)")
-        # JSON has no numbers that are not finite, so the store sends them as text.
-        return [
-            {name: float(value) if name in self.floats and value is not None else value for name, value in row.items()}
-            for row in rows
-        ]
+        return [{name: typed(value, self.types[name]) for name, value in row.items()} for row in rows]
 
 
 class PickledModel:
@@ -186,7 +260,7 @@ class PickledModel:
             self.estimator = load(file)
         if not hasattr(self.estimator, "predict"):
             raise Failure(500, f"the object in `{found[0]}` has no method `predict`; serve it with --script")
-        self.features = features
+        self.features, self.types = features, features.types if features else {}
         self.fitted_names = list(map(str, getattr(self.estimator, "feature_names_in_", [])))
         self.names = self.fitted_names or [column["name"] for column in model.get("modelSchema", {}).get("inputs", [])]
         example = model.get("inputExample")
@@ -197,37 +271,48 @@ class PickledModel:
 
     def prepare(self, instances: list[Any]) -> list[Any]:
         """Turns objects into lists in the model's order. It looks up the inputs that an object does not have."""
-        lookups = {}
+        keys = self.features.keys if self.features else []
+        indexes, entries, replacements = [], [], []
         for index, instance in enumerate(instances):
             if self.features and isinstance(instance, dict) and not instance.keys() >= {*self.names}:
-                lookups[index] = {key: value for key, value in instance.items() if key in self.features.keys}
-        rows = self.features.get([*lookups.values()]) if self.features and lookups else []
-        found = {index: rows[place] for place, index in enumerate(lookups)}
+                replaced = (instance.keys() & self.names & self.types.keys()) - {*keys}
+                indexes.append(index)
+                entries.append({name: value for name, value in instance.items() if name in keys})
+                replacements.append({name: instance[name] for name in replaced})
+        found = dict(zip(indexes, self.features.get(entries, replacements))) if self.features and entries else {}
         return [self.row(instance, found.get(index, {}), index + 1) for index, instance in enumerate(instances)]
 
     def row(self, instance: Any, stored: dict[str, Any], number: int) -> Any:
-        if not isinstance(instance, dict):
-            if self.fitted_names and not (isinstance(instance, list) and len(instance) == len(self.names)):
-                raise Failure(400, f"instance {number} must have these values: {', '.join(self.names)}")
-            return instance
         names = self.names
+        if not isinstance(instance, dict):
+            if not self.fitted_names:
+                return instance
+            if not (isinstance(instance, list) and len(instance) == len(names)):
+                raise Failure(400, f"instance {number} must have these values: {', '.join(names)}")
+            instance = dict(zip(names, instance))
         if not names:
             raise Failure(400, "the model has no names for its inputs; send lists, or register it with --schema")
         keys = self.features.keys if self.features else []
-        values = {**instance, **stored, **{name: value for name, value in instance.items() if name not in keys}}
         for problem, culprits in [
             ("has the unknown input", [name for name in instance if name not in names and name not in keys]),
-            ("lacks the input", [name for name in names if name not in values]),
+            ("lacks the input", [name for name in names if name not in instance and name not in stored]),
         ]:
             if culprits:
                 raise Failure(400, f"instance {number} {problem} `{culprits[0]}`; the model takes {', '.join(names)}")
-        return [values[name] for name in names]
+        return [stored[name] if name in stored else self.given(name, instance[name], number) for name in names]
+
+    def given(self, name: str, value: Any, number: int) -> Any:
+        try:
+            return typed(value, self.types.get(name, ""))
+        except (ValueError, TypeError, KeyError, ArithmeticError):
+            raise Failure(400, f"the input `{name}` of instance {number} is not a valid {self.types[name]}") from None
 
     def predict(self, rows: list[Any]) -> Any:
         table: Any = [[math.nan if v is None else v for v in row] if isinstance(row, list) else row for row in rows]
         if self.fitted_names:
             with contextlib.suppress(ImportError):
-                table = importlib.import_module("pandas").DataFrame(table, columns=self.fitted_names)
+                columns = {name: series([*v], self.types.get(name)) for name, v in zip(self.names, zip(*rows))}
+                table = importlib.import_module("pandas").DataFrame(columns)
         return self.estimator.predict(table)
 
 
@@ -271,6 +356,8 @@ def plain(value: Any) -> Any:
         return {str(key): plain(item) for key, item in value.items()}
     if isinstance(value, (list, tuple)):
         return [plain(item) for item in value]
+    if isinstance(value, decimal.Decimal):
+        value = float(value)
     if isinstance(value, float) and not math.isfinite(value):
         return None
     return value if value is None or isinstance(value, (str, int, float)) else str(value)

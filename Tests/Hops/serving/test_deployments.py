@@ -18,6 +18,18 @@ class Echo:
     def predict(self, rows):
         return rows
 """
+# It compares the table that it is given with the rows of its training data.
+COMPARE = """
+import pandas
+
+class Compare:
+    training = pandas.read_parquet("train.parquet")
+    feature_names_in_ = list(training)
+
+    def predict(self, table):
+        pandas.testing.assert_frame_equal(table, self.training, check_exact=True)
+        return [repr(cell) for cell in table.iloc[0]] == [repr(cell) for cell in self.training.iloc[0]]
+"""
 
 
 class DeploymentTest(HopsTest):
@@ -102,6 +114,50 @@ class DeploymentTest(HopsTest):
         self.write("p.py", "class Predictor:\n  def __init__(self, features): self.predict = features.get\n")
         self.hops("deployment", "update", "echo", "--script", "p.py")
         self.assertEqual(self.predict("echo", {"id": 2}), [{"id": 2, "min_max_scaler_x_": 1}])
+
+    def test_a_model_gets_the_types_of_its_training_data(self):
+        values = {"born:date": "1990-05-17", "seen:timestamp": "2024-03-01 12:00:00.5", "tag:binary": "a\\xFF"}
+        values |= {"rate:float": 0.1, "money:decimal(30,10)": "12345678901234567890.0123456789", "n:smallint": 3}
+        values |= {"flag:boolean": True, "word:string": "a", "v:array<float>": [0.1], "p:struct<a:date,b:double>": None}
+        row = {name.partition(":")[0]: value for name, value in values.items()} | {"p": {"a": "2024-01-01", "b": 0.5}}
+        self.hops("fg", "create", "g", "--primary-key=id", "--features", ",".join(["id:int", *values]), "--online")
+        self.insert("g", [{"id": 1} | row, {"id": 2}])
+        self.hops("fv", "create", "v", "--feature-group=g")
+        (self.directory / "m").mkdir()
+        self.hops("fv", "read", "v", "--output", "m/train.parquet")
+        self.write("m/compare.py", COMPARE)
+        self.write("m/model.pkl", b"ccompare\nCompare\n)R.")
+        self.hops("model", "register", "m", "m", "--feature-view=v")
+        self.deploy("m")
+        self.assertIs(self.predict("m", [{"id": 1}, {"id": 2}]), True)
+        self.assertIs(self.predict("m", [{"id": 1} | row, {"id": 2, "born": None}]), True)
+        self.assertIn("`born`", self.fails("deployment", "predict", "m", '{"id": 1, "born": "May"}', code=2))
+
+    def test_request_values_and_replacements_are_transformed_and_missing_rows_imputed(self):
+        self.hops("fg", "create", "labels", "--primary-key=user", "--features=user:int,km:int,y:int")
+        self.hops("fg", "create", "spend", "--primary-key=user", "--features=user:int,total:double", "--online")
+        self.insert("labels", [{"user": 1, "km": 1, "y": 0}, {"user": 2, "km": 3, "y": 1}])
+        self.insert("spend", [{"user": 1, "total": 40}])
+        self.hops("tf", "create", "--code", '@udf(float, mode="python")\ndef times(a, b): return a * b')
+        options = ("--transform=impute_mean:total", "--transform=times:impute_mean_total_,km", "--request=km")
+        self.hops("fv", "create", "v", "--feature-group=labels", "--join=spend LEFT user", "--labels=y", *options)
+        self.hops("td", "compute", "v", 1)
+        self.register_echo("--feature-view=v")
+        self.deploy("echo")
+        requests = [{"user": 2, "km": 5}, {"user": 1, "km": 2, "impute_mean_total_": 7}]
+        self.assertEqual(self.predict("echo", requests), [[2, 5, 40, 200], [1, 2, 7, 14]])
+        self.assertIn("request value `km`", self.fails("deployment", "predict", "echo", '{"user": 1}', code=2))
+
+    def test_an_update_rolls_out_the_version_that_has_the_alias(self):
+        for factor in [100, 10]:
+            register_factor(self, factor)
+        self.hops("model", "alias", "set", "sum_up", "production", "--version", 1)
+        self.assertEqual(self.deploy("sum_up@production")["modelAlias"], "production")
+        self.assertIn("deployment update sumup", self.run_hops("model", "alias", "set", "sum_up", "production").stderr)
+        self.assertEqual(self.predict("sumup", [1, 2]), [3])
+        self.hops("deployment", "update", "sumup")
+        self.assertEqual(self.predict("sumup", [1, 2]), [30])
+        self.assertNotIn("modelAlias", self.json("deployment", "update", "sumup", "--version", 1))
 
     def test_a_new_version_waits_for_the_store_to_predict_its_example(self):
         register_factor(self, 100)

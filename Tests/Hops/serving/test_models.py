@@ -68,6 +68,38 @@ class ModelTest(HopsTest):
         self.fails("model", "info", "m", "--version", 1, code=6)
         self.assertEqual(len(list((self.store / "models").iterdir())), 3)
 
+    def test_an_alias_names_a_version_and_a_number_is_not_used_again(self):
+        register = ("model", "register", "m", self.write("m.pkl", "x"))
+        for _ in range(2):
+            self.hops(*register)
+        self.assertEqual(self.json("model", "alias", "set", "m", "production")["aliases"], ["production"])
+        self.assertIn("alias `production`", self.fails("model", "delete", "m", "--version", 2, code=7))
+        self.hops("model", "alias", "set", "m", "production", "--version", 1)
+        self.assertEqual(self.json("model", "download", "m@production")["version"], 1)
+        self.assertRegex(self.hops("model", "list"), r"ALIASES\n.* production\n")
+        self.assertIn("did you mean `production`", self.fails("model", "info", "m@prodution", code=6))
+        self.fails("model", "info", "m@production", "--version", 1, code=2)
+        self.fails("model", "alias", "set", "m", "2", code=2)
+        self.fails("model", "alias", "set", "m", "staging", "--version", 3, code=6)
+        self.hops("model", "alias", "delete", "m", "production")
+        for version in (2, 1):
+            self.hops("model", "delete", "m", "--version", version)
+        self.fails(*register, "--version", 2, code=7)
+        self.assertEqual(self.json(*register)["version"], 3)
+
+    def test_a_model_always_has_the_statistics_of_one_dataset(self):
+        self.hops("fg", "create", "g", "--primary-key=id", "--features=id:int,city")
+        self.insert("g", [{"id": 1, "city": "Oslo"}])
+        self.hops("fv", "create", "v", "--feature-group=g", "--transform=label_encoder:city")
+        register = ("model", "register", "m", self.write("m.pkl", "x"), "--feature-view=v")
+        self.assertIn("td compute", self.fails(*register, code=2))
+        self.hops("td", "create", "v", 1)
+        self.insert("g", [{"id": 2, "city": "Bern"}])
+        self.assertEqual(self.json(*register)["trainingDatasetVersion"], 1)
+        self.assertIn("Categories of city: 0=Oslo\n", self.hops("td", "info", "v", 1, 1))
+        self.hops("td", "create", "v", 1)
+        self.assertIn("--td-version", self.json(*register)["warnings"][0])
+
     def test_bad_input_registers_nothing(self):
         self.write("m.pkl", "model")
         for name in ["empty", "link", "pipe"]:

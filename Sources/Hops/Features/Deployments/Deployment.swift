@@ -47,6 +47,8 @@ public struct DeploymentSpec: Codable, Hashable, Sendable {
 
     public var modelName: String
     public var modelVersion: Int
+    /// The alias that chose the version. Each update reads it again.
+    public var modelAlias: String?
     public var runtime: Runtime
     public var instances = 1
     public var script: Script?

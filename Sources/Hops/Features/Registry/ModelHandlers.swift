@@ -4,14 +4,16 @@ internal import HopsModel
 public import HopsStorage
 
 public let modelHandlers: [Handler] = [
-    Handler(ModelOperations.list) { _, context in try context.store.list(RegisteredModel.self) },
-    Handler(ModelOperations.get) { request, context in try context.store.get(RegisteredModel.self, request) },
+    Handler(ModelOperations.list) { _, context in
+        try context.store.list(RegisteredModel.self).map(context.store.withAliases)
+    },
+    Handler(ModelOperations.get) { try $1.store.model($0) },
     Handler(ModelOperations.register, perform: register),
     Handler(ModelOperations.file, perform: exportFile),
-    Handler(ModelOperations.features) { request, context in
-        try context.store.get(RegisteredModel.self, request).features(in: context.store)
-    },
-    Handler(ModelOperations.delete) { try $1.store.deleteVersion(RegisteredModel.self, $0) },
+    Handler(ModelOperations.features) { try $1.store.model($0).features(in: $1.store) },
+    Handler(ModelOperations.delete) { try $1.store.deleteModel($0) },
+    Handler(ModelOperations.setAlias) { try $1.store.setAlias($0) },
+    Handler(ModelOperations.deleteAlias) { try $1.store.deleteAlias($0) },
 ]
 
 private func register(_ request: RegisterModelRequest, _ context: StoreContext) throws -> RegisteredModel {
@@ -24,7 +26,7 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
     guard !sources.isEmpty else { throw HopsError(.invalid, "the model has no files") }
     try ModelFile.check(paths: request.files.map(\.path))
     let parents = try request.featureView.map {
-        try model.setProvenance(view: $0, datasetVersion: request.trainingDatasetVersion, in: context.store)
+        try model.setProvenance(view: $0, datasetVersion: request.trainingDatasetVersion, in: context)
     }
 
     let directory = try context.scratchPath()
@@ -37,7 +39,9 @@ private func register(_ request: RegisterModelRequest, _ context: StoreContext) 
         try ModelFile.check(paths: [file.path])
         model.programFile = try copy(programSource, as: file.path, to: directory + "/program")
     }
-    return try context.store.create(model, parents: parents ?? [], files: directory)
+    model = try context.store.addModel(model, parents: parents ?? [], files: directory)
+    model.warnings = context.warnings.isEmpty ? nil : context.warnings
+    return model
 }
 
 private func firstRow(of file: FileReference, in context: StoreContext) throws -> Value {
@@ -49,7 +53,7 @@ private func firstRow(of file: FileReference, in context: StoreContext) throws -
 }
 
 private func exportFile(_ request: ModelFileRequest, _ context: StoreContext) throws -> FileReference {
-    let model = try context.store.get(RegisteredModel.self, Reference(request.name, version: request.version))
+    let model = try context.store.model(Reference(request.name, version: request.version))
     let directory = context.store.directory(of: model)
     guard let path = request.path else {
         guard let program = model.programFile else {

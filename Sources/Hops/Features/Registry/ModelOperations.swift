@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import HopsModel
 
+/// In requests for one version, the name can be `NAME@ALIAS`.
 public enum ModelOperations {
     public static let list = Operation<Empty, [RegisteredModel]>(.get, "/v1/models", "List models")
     public static let get = Operation<Reference, RegisteredModel>(.get, "/v1/models/{name}", "Get a model")
@@ -12,6 +13,21 @@ public enum ModelOperations {
         .get, "/v1/models/{name}/features", "List the keys and features of a model's feature view")
     public static let delete = Operation<Reference, Reference>(
         .delete, "/v1/models/{name}", "Delete a version of a model")
+    public static let setAlias = Operation<ModelAliasRequest, RegisteredModel>(
+        .put, "/v1/models/{name}/aliases/{alias}", "Create an alias of a model, or move it to another version")
+    public static let deleteAlias = Operation<ModelAliasRequest, RegisteredModel>(
+        .delete, "/v1/models/{name}/aliases/{alias}", "Delete an alias of a model")
+}
+
+public struct ModelAliasRequest: Codable, Sendable {
+    public var name: String
+    public var alias: String
+    /// The version that gets the alias. Nil for the newest.
+    public var version: Int?
+
+    public init(name: String, alias: String, version: Int? = nil) {
+        (self.name, self.alias, self.version) = (name, alias, version)
+    }
 }
 
 public struct RegisterModelRequest: Codable, Sendable {

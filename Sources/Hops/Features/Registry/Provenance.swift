@@ -7,6 +7,8 @@ internal import HopsViews
 public struct ModelFeatures: Codable, Sendable {
     /// The columns that an entry of the feature view can have.
     public var keys: [String]
+    /// The values that each entry must give. Nil if there are none.
+    public var requestValues: [Field]?
     /// The features of a vector, after the transformations.
     public var columns: [Field]
 }
@@ -14,13 +16,27 @@ public struct ModelFeatures: Codable, Sendable {
 extension RegisteredModel {
     /// Pins the versions of the view and the dataset, so that later ones do not change what the model is served.
     /// - Returns: their IDs.
-    mutating func setProvenance(view reference: Reference, datasetVersion: Int?, in store: FeatureStore) throws
+    mutating func setProvenance(view reference: Reference, datasetVersion: Int?, in context: StoreContext) throws
         -> [Int64]
     {
+        let store = context.store
         let view = try store.oldest(FeatureView.self, reference)
         var dataset = try datasetVersion.map { try store.dataset(of: view, version: $0) }
         if view.transformations.needsStatistics {
-            dataset = try dataset ?? store.datasets(of: view).last { $0.statistics != nil }
+            let all = try store.datasets(of: view)
+            guard let chosen = dataset ?? all.last(where: { $0.statistics != nil }) ?? all.last else {
+                throw HopsError(
+                    .invalid, "the model needs the statistics of a training dataset, and \(view.reference) has none",
+                    hint: "run `hops td compute \(view.name) \(view.version)`, and train the model on that dataset")
+            }
+            if dataset == nil, all.count > 1 {
+                context.warn(
+                    "the model gets the statistics of training dataset \(chosen.version); "
+                        + "if it was trained on another one, register it with --td-version")
+            }
+            dataset =
+                chosen.statistics != nil
+                ? chosen : try computeAgain(chosen, of: view, with: JoinRunner(spark: nil), in: context)
         }
         (featureView, trainingDatasetVersion) = (view.reference, dataset?.version)
         return [view.id] + (dataset.map { [$0.id] } ?? [])
@@ -30,11 +46,9 @@ extension RegisteredModel {
         guard let featureView else { throw HopsError(.notFound, "model `\(reference)` has no feature view") }
         let view = try store.get(FeatureView.self, featureView)
         let plan = try store.plan(of: view, withLabels: false)
-        // Without a pinned dataset, online reads use the newest statistics.
-        let datasets = try store.datasets(of: view).filter { $0.version == trainingDatasetVersion ?? $0.version }
-        let statistics = datasets.compactMap(\.statistics).last
+        let statistics = try store.statistics(of: view, datasetVersion: trainingDatasetVersion).values
         return ModelFeatures(
-            keys: plan.servingKeys.map(\.name),
-            columns: view.transformations.outputFields(of: plan.columns.map(\.field), statistics: statistics))
+            keys: plan.servingKeys.map(\.name), requestValues: view.requestValues,
+            columns: view.transformations.outputFields(of: view.inputFields, statistics: statistics))
     }
 }

@@ -24,6 +24,9 @@ public struct RegisteredModel: StoredRecord {
     public var programFile: ModelFile?
     public var featureView: Reference?
     public var trainingDatasetVersion: Int?
+    /// These two are set in replies only.
+    public var aliases: [String]?
+    public var warnings: [String]?
 
     static func checkName(_ name: String) throws(HopsError) {
         let allowed = "abcdefghijklmnopqrstuvwxyz0123456789_-".utf8

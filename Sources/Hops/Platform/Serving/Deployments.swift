@@ -13,6 +13,7 @@ public struct DeploymentView: Encodable, Sendable {
     public var name: String
     public var modelName: String
     public var modelVersion: Int
+    public var modelAlias: String?
     public var status: DeploymentStatus
     public var requestedInstances: Int
     public var availableInstances: Int
@@ -210,7 +211,8 @@ public struct Deployments {
         let spec = current.spec
         return DeploymentView(
             id: current.deploymentId, name: current.name, modelName: spec.modelName, modelVersion: spec.modelVersion,
-            status: state.status, requestedInstances: spec.instances, availableInstances: state.ready,
+            modelAlias: spec.modelAlias, status: state.status, requestedInstances: spec.instances,
+            availableInstances: state.ready,
             runtime: spec.runtime, created: current.deploymentCreated,
             endpoint: state.address.map { $0 + predictPath(current.name) },
             publishedPort: spec.runtime == .cluster ? spec.port : nil,

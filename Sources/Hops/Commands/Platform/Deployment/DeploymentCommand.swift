@@ -96,7 +96,7 @@ struct DeploymentPredict: ParsableCommand {
         commandName: "predict", abstract: "Send a prediction request, and print the reply as JSON.",
         discussion: """
             An instance is a list of values, or an object. If the model has a feature view,
-            an object needs only the view's keys: the features are looked up online.
+            an object needs only the view's keys and request values: the features are looked up online.
 
             Examples:
               hops deployment predict iris --data '{"instances": [[5.1, 3.5, 1.4, 0.2]]}'
@@ -147,7 +147,8 @@ extension DeploymentView {
 
     fileprivate var statusLines: [(String, String?)] {
         [
-            ("Name", name), ("Model", "\(modelName):\(modelVersion)"), ("Status", status.rawValue),
+            ("Name", name), ("Model", "\(modelName):\(modelVersion)"), ("Alias", modelAlias),
+            ("Status", status.rawValue),
             ("Instances", instancesText + " ready"), ("Endpoint", endpoint),
             ("Published", publishedPort.map { "port \($0) of every node" }), ("Key", requiresKey ? "required" : nil),
             ("Message", message),

@@ -18,7 +18,7 @@ struct DeploymentCreate: ParsableCommand {
             Example:
               hops deployment create delays --instances 3
             """)
-    @Argument(help: "Name of the model.") var model: String
+    @Argument(help: "Name of the model, or NAME@ALIAS.") var model: String
     @Option(help: .init("Version of the model (default: the newest).", valueName: "n")) var version: Int?
     @Option(help: "Name of the deployment (default: the model's, without `_` and `-`).") var name: String?
     @Flag(help: "Only record the deployment; `hops deployment start` starts it.") var noStart = false
@@ -28,6 +28,7 @@ struct DeploymentCreate: ParsableCommand {
 
     func run() throws {
         let deployments = try Deployments(global)
+        let alias = alias(in: model)
         let model = try deployments.client.call(ModelOperations.get, Reference(model, version: version))
         let name = name ?? Deployment.defaultName(forModel: model.name)
         let existing = try deployments.list().first { $0.name == name }
@@ -43,7 +44,7 @@ struct DeploymentCreate: ParsableCommand {
         let previous = existing == nil ? nil : try deployments.spec(name)
         let base = try previous ?? DeploymentSpec(model: model.reference, runtime: deployments.defaultRuntime())
         let view = try deployments.apply(
-            name, options.applied(to: base, model: model), replacing: previous,
+            name, options.applied(to: base, model: model, alias: alias), replacing: previous,
             timeoutSeconds: noStart ? nil : waiting.seconds())
         try report(view, previous == nil ? "Created" : "Updated", to: global.output)
     }
@@ -55,13 +56,15 @@ struct DeploymentUpdate: ParsableCommand {
         discussion: """
             Running instances stop only when new ones are ready. If the new ones fail, the
             deployment is rolled back. Settings that you do not give stay as they are.
+            A deployment of NAME@ALIAS gets the version that has the alias now.
 
             Example:
               hops deployment update delays --version 2
             """)
     @Argument(help: "Name of the deployment.") var name: String
-    @Option(help: .init("Model to serve; its newest version unless you give one.", valueName: "name")) var model:
-        String?
+    @Option(
+        help: .init("Model to serve; its newest version unless you give one or an alias.", valueName: "name[@alias]"))
+    var model: String?
     @Option(help: .init("Version of the model.", valueName: "n")) var version: Int?
     @OptionGroup var options: DeploymentOptions
     @OptionGroup var waiting: Waiting
@@ -70,9 +73,12 @@ struct DeploymentUpdate: ParsableCommand {
     func run() throws {
         let deployments = try Deployments(global)
         let previous = try deployments.spec(name)
+        let named = model ?? (version == nil ? previous.modelAlias.map { "\(previous.modelName)@\($0)" } : nil)
         let reference = Reference(
-            model ?? previous.modelName, version: version ?? (model == nil ? previous.modelVersion : nil))
-        let spec = try options.applied(to: previous, model: deployments.client.call(ModelOperations.get, reference))
+            named ?? previous.modelName, version: version ?? (named == nil ? previous.modelVersion : nil))
+        let spec = try options.applied(
+            to: previous, model: deployments.client.call(ModelOperations.get, reference),
+            alias: alias(in: reference.name))
         let view = try deployments.apply(name, spec, replacing: previous, timeoutSeconds: waiting.seconds())
         try report(view, "Updated", to: global.output)
     }
@@ -101,12 +107,12 @@ struct DeploymentOptions: ParsableArguments {
     var keyFile: String?
     @Flag(help: "Stop requiring a key for predictions.") var noKey = false
 
-    func applied(to base: DeploymentSpec, model: RegisteredModel) throws -> DeploymentSpec {
+    func applied(to base: DeploymentSpec, model: RegisteredModel, alias: String?) throws -> DeploymentSpec {
         guard instances == nil || replicas == nil else {
             throw HopsError(.invalid, "give either --instances or --replicas, not both")
         }
         var spec = base
-        (spec.modelName, spec.modelVersion) = (model.name, model.version)
+        (spec.modelName, spec.modelVersion, spec.modelAlias) = (model.name, model.version, alias)
         spec.instances = instances ?? replicas ?? base.instances
         spec.script = try script.map(read) ?? base.script
         spec.transformer = try transformer.map(read) ?? base.transformer
@@ -148,6 +154,10 @@ struct DeploymentOptions: ParsableArguments {
         let text = try Files.userText(path, bytesMax: DeploymentSpec.Script.bytesMax)
         return .init(name: path.splitBytes(at: "/").last ?? path, text: text)
     }
+}
+
+private func alias(in name: String) -> String? {
+    name.splitBytes(at: "@", maxSplits: 1).dropFirst().first.map(Name.folded)
 }
 
 /// Never empty.

@@ -7,7 +7,9 @@ internal import HopsTerminal
 public struct ModelCommand: ParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "model", abstract: "Manage the model registry.",
-        subcommands: [ModelList.self, ModelInfo.self, ModelRegister.self, ModelDownload.self, ModelDelete.self])
+        subcommands: [
+            ModelList.self, ModelInfo.self, ModelRegister.self, ModelDownload.self, ModelAlias.self, ModelDelete.self,
+        ])
 
     public init() {}
 }
@@ -18,8 +20,12 @@ struct ModelList: ParsableCommand {
 
     func run() throws {
         let models = try global.client().call(ModelOperations.list, Empty())
-        try global.output.list(models, ["NAME", "VERSION", "FRAMEWORK", "CREATED", "DESCRIPTION"]) {
-            [$0.name, "\($0.version)", $0.framework, "\($0.created)", $0.description]
+        let aliases = models.contains { $0.aliases != nil } ? ["ALIASES"] : []
+        try global.output.list(models, ["NAME", "VERSION", "FRAMEWORK", "CREATED", "DESCRIPTION"] + aliases) { model in
+            let cells: [String] = [
+                model.name, "\(model.version)", model.framework, "\(model.created)", model.description,
+            ]
+            return cells + aliases.map { _ in model.aliases?.listed ?? "" }
         }
     }
 }
@@ -40,7 +46,8 @@ struct ModelInfo: ParsableCommand {
         let versions = try client.call(ModelOperations.list, Empty()).filter { $0.name == model.name }
         let details: [(String, String?)] = [
             ("Name", model.name), ("Version", "\(model.version)"), ("ID", "\(model.id)"),
-            ("Framework", model.framework), ("Description", model.description.isEmpty ? nil : model.description),
+            ("Aliases", joined(model.aliases)), ("Framework", model.framework),
+            ("Description", model.description.isEmpty ? nil : model.description),
             ("Created", "\(model.created)"),
             ("Metrics", joined(model.metrics.members?.map { "\($0.name)=\($0.value.plainText)" })),
             ("Inputs", columns(model.modelSchema?.inputs)), ("Outputs", columns(model.modelSchema?.outputs)),

@@ -54,6 +54,7 @@ struct ModelRegister: ParsableCommand {
             Output.warn("`\(program)` is not a file, so only its name is recorded")
         }
         let model = try client.call(ModelOperations.register, request)
+        model.warnings?.forEach(Output.warn)
         let sources = [
             counted(files.count, "file"), model.featureView.map { "feature view \($0)" },
             model.trainingDatasetVersion.map { "training dataset \($0)" },
