@@ -28,7 +28,7 @@ class KillTest(HopsTest):
     def create(self):
         features = "--features=id,at:date,v:int"
         self.hops("fg", "create", "g", "--primary-key=id", "--event-time=at", features, "--online")
-        self.hops("fv", "create", "view", "--feature-group=g")
+        self.hops("fv", "create", "view", "--feature-group=g", "--window=g id 36500d sum:v")
         self.commits = [
             self.insert("g", [{"id": key, "at": f"2024-01-0{day}", "v": day} for key in (SECRET, "kept")])["commit"]
             for day in (1, 2)

@@ -126,17 +126,17 @@ extension StoreContext {
 
     /// Removes the copies outside the group's files.
     private func purge(_ group: FeatureGroup) throws {
-        if group.onlineEnabled {
-            try syncOnline(group, fromStart: true)
-            let path = store.directory + "/online.sqlite"
-            if let embedded = store.online as? SQLiteOnlineStore {
-                try embedded.purge()
-            } else if Files.exists(path) {
-                // The store used this file before it moved to Valkey.
-                let unused = try SQLiteOnlineStore(path)
-                try unused.drop(group)
-                try unused.purge()
-            }
+        if group.onlineEnabled { try syncOnline(group, fromStart: true) }
+        // The file can have bytes of an offline group too, from a version or a view that was deleted.
+        let path = store.directory + "/online.sqlite"
+        if let embedded = store.online as? SQLiteOnlineStore {
+            try embedded.purge()
+        } else if Files.exists(path) {
+            // The store used this file before it moved to Valkey. Its windows have rows of the group too.
+            let unused = try SQLiteOnlineStore(path)
+            try unused.drop(group)
+            try unused.dropCommittedRows()
+            try unused.purge()
         }
         try store.sweep()
         // A killed command leaves its upload. A recent one can belong to a command that still runs.

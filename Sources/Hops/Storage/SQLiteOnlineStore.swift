@@ -85,6 +85,16 @@ final class SQLiteOnlineStore: OnlineStore {
         }
     }
 
+    /// Removes all rows that a later read can load again.
+    func dropCommittedRows() throws {
+        try file.write { db in
+            for id in try Int64.fetchAll(db, sql: "SELECT group_id FROM loaded") {
+                try db.execute(sql: "DELETE FROM group_\(id) WHERE sequence % 2 = 0")
+            }
+            try db.execute(sql: "UPDATE loaded SET last_commit = 0")
+        }
+    }
+
     func purge() throws { try file.purge() }
 
     /// Nil if the group has no table yet.

@@ -143,4 +143,7 @@ class Quality(HopsTest):
         drifted = [feature["name"] for feature in json.loads(result.stdout)["features"] if feature["drifted"]]
         self.assertEqual((result.returncode, drifted), (8, ["x", "city", "y"]))
         self.hops("fv", "drift", "view", "--threshold=9")
+        for day, code in [(2, 0), (3, 8)]:
+            log = self.write("log.csv", "id,at\n" + "".join(f"{n},2024-01-0{day}\n" for n in range(400)))
+            self.assertEqual(self.run_hops("fv", "drift", "view", "--entities", log).returncode, code)
         self.assertIn("no rows", self.fails("fv", "drift", "view", "--since=1d", code=6))

@@ -46,7 +46,8 @@ private func readSelection(_ request: DeleteRowsRequest, for group: FeatureGroup
         throw HopsError(.invalid, "give exactly one of `entries` and `file`")
     }
     let table = try readTable(file, fields: group.fields, options: request.input, in: context)
-    let given = table.fields.map(\.name)
+    // An empty JSON list has no columns of its own.
+    let given = table.rows == 0 && table.fields == group.fields ? group.identity : table.fields.map(\.name)
     let columns = group.identity.filter(given.contains)
     let keys = "the keys are: " + group.identity.joined(separator: ", ")
     // A condition that is ignored would delete more rows than the user expects.

@@ -30,11 +30,14 @@ func drift(_ request: DriftRequest, _ context: StoreContext) throws -> DriftRepo
         var read = ReadViewRequest(view.reference)
         (read.tdVersion, read.filter, read.withLabels, read.format) = (dataset.version, dataset.filter, true, .parquet)
         (read.startTime, read.endTime) = (report.startTime, report.endTime)
+        (read.entities, read.inputOptions, read.timeColumn) = (
+            request.entities, request.inputOptions, request.timeColumn
+        )
         let result = try handlers.call(ViewOperations.read, read, in: context).result
         return (result, try table(result))
     }
     let groups = try view.featureGroups.map { try context.store.get(FeatureGroup.self, $0) }
-    let choosesTime = request.startTime == nil && request.endTime == nil
+    let choosesTime = request.startTime == nil && request.endTime == nil && request.entities == nil
     if choosesTime { report.startTime = try end(of: dataset, base: groups[0], in: context) }
     var current = try readCurrent()
     if choosesTime, report.startTime != nil, current.result.rowCount == 0 {

@@ -92,6 +92,10 @@ public struct DriftRequest: Codable, Sendable {
     /// Without both times, the rows are those with a later event time than the dataset has, or else all rows.
     public var startTime: Timestamp?
     public var endTime: Timestamp?
+    /// A table of keys, times and request values, such as a log of requests. Its rows are then the current ones.
+    public var entities: FileReference?
+    public var inputOptions: InputOptions?
+    public var timeColumn: String?
 
     public init(_ view: Reference, tdVersion: Int?) {
         (name, version, self.tdVersion) = (view.name, view.version, tdVersion)

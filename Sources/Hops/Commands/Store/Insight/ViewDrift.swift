@@ -25,6 +25,10 @@ struct ViewDrift: ParsableCommand {
     @Option(help: .init("Compare the rows of this last period, such as 1d.", valueName: "duration")) var since: String?
     @Option(help: .init("Compare the rows from this event time on (UTC).", valueName: "time")) var startTime: String?
     @Option(help: .init("Compare the rows before this event time (UTC).", valueName: "time")) var endTime: String?
+    @Option(help: .init("Compare the rows for the keys, times and request values in this file.", valueName: "file"))
+    var entities: String?
+    @Option(help: .init("Column of --entities with the time of each row.", valueName: "name")) var timeColumn: String?
+    @OptionGroup var input: InputFlags
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
@@ -39,7 +43,10 @@ struct ViewDrift: ParsableCommand {
             let seconds = min(try parseSeconds(since), 31_536_000_000)
             request.startTime = Timestamp(microseconds: Timestamp.now.microseconds - seconds * 1_000_000)
         }
-        let (report, output) = (try global.client().call(InsightOperations.drift, request), global.output)
+        let (client, output) = (try global.client(), global.output)
+        request.entities = try entities.map { try client.upload($0 == "-" ? nil : $0) }
+        (request.inputOptions, request.timeColumn) = (input.options, timeColumn)
+        let report = try client.call(InsightOperations.drift, request)
         report.warnings.forEach(Output.warn)
         if !output.isJSON {
             func change(_ old: Double?, _ new: Double?) -> String {
