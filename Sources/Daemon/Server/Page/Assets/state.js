@@ -13,13 +13,8 @@ export const known = {
   link: { state: 'connecting', since: Date.now() },
 };
 
-const roles = ['viewer', 'operator', 'admin'];
-export const may = role => roles.indexOf(known.me?.role) >= roles.indexOf(role);
-/** For what is in no namespace, as nodes and images are: a token that is bound to one is refused it. */
-export const mayAll = role => may(role) && !known.me.namespace;
-
 /** Whether the caller may use an endpoint, such as `PUT /v1/quotas/{name}`. */
-export const can = endpoint => known.me?.endpoints?.includes(endpoint) ?? may('operator');
+export const can = endpoint => Boolean(known.me?.endpoints?.includes(endpoint));
 
 export const keyOf = object => (object.namespace ? `${object.namespace}/${object.name}` : object.name);
 
