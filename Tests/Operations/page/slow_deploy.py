@@ -6,7 +6,7 @@ import json
 from git_servers import Repository, compose
 from nodes import NodeTest, eventually
 
-from page.support import MARKUP, PageTest
+from page.support import MARKUP, IsolatedPageTest
 
 TEMPLATE = f"""# slogan: A wiki. {MARKUP}
 # port: 80
@@ -26,7 +26,7 @@ secrets: {key: {file: key.txt}}
 """
 
 
-class Flows(PageTest):
+class Flows(IsolatedPageTest):
     def spec(self, app):
         return self.one.api("GET", f"/v1/apps/{app}")["services"][0]["spec"]
 
@@ -56,18 +56,18 @@ class Flows(PageTest):
     def test_an_image_gets_a_generated_secret_and_a_domain(self):
         page = self.page
         page.go("new/image")
-        page.fill_in({"image": "registry.test/team/blog:1", "domain": "https://blog.localhost"})
+        page.fill_in({"image": "registry.test/team/blog:1", "domain": "https://blog.test"})
         page.press("new_secrets-add")
         page.fill("new_secrets.0.key", "ADMIN_PASSWORD")
         page.press("new_secrets.0-generate")
         page.press("review")
         page.shows("field-error", "without")
-        page.fill_in({"domain": "blog.localhost", "port": "2368"})
+        page.fill_in({"domain": "blog.test", "port": "2368"})
         page.inspect("new-image")
         self.assertNotIn(page.value("new_secrets.0"), page.command())
         self.deploy("blog")
         self.assertEqual(self.spec("blog")["secrets"][0]["variable"], "ADMIN_PASSWORD")
-        self.assertEqual(self.one.api("GET", "/v1/routes/blog.localhost")["port"], 2368)
+        self.assertEqual(self.one.api("GET", "/v1/routes/blog.test")["port"], 2368)
         page.go("new/image")
         page.fill("image", "blog:2")
         page.press("review")
@@ -83,7 +83,7 @@ class Flows(PageTest):
         page.go("new/template")
         page.press("template-wiki")
         page.shows("chosen", MARKUP)
-        page.fill_in({"domain": "wiki.localhost", "variables.TITLE": "Handbook"})
+        page.fill_in({"domain": "wiki.test", "variables.TITLE": "Handbook"})
         page.inspect("new-template")
         self.deploy("wiki")
         before = self.spec("wiki")
@@ -97,6 +97,7 @@ class Flows(PageTest):
     def test_a_folder_is_deployed_and_edited_without_its_other_files(self):
         page = self.page
         page.go("new/compose")
+        page.shows("compose-text")
         page.inspect("new-compose")
         page.fill("compose-folder", self.folder("site"))
         page.shows("chosen", "site/")
@@ -121,7 +122,7 @@ class Flows(PageTest):
         # The directory is a path of this node, and must stay mounted.
         self.assertEqual(self.spec("local"), before | {"labels": before["labels"] | {"tag": "two"}})
         self.one.cli("rollout", "status", "local")
-        self.one.cli("rollback", "local", "--yes")
+        self.one.cli("rollback", "local")
         self.assertEqual(self.one.api("GET", path)["project"], json.loads(kept)["project"])
 
         page.go("apps/default/local/file")
@@ -142,7 +143,7 @@ class Flows(PageTest):
         self.assertEqual(self.one.http("GET", path)[0], 404)
 
     def test_a_private_repository_is_planned_deployed_and_managed(self):
-        page, repo, path = self.page, self.keep(Repository()), "/v1/apps/shop/source"
+        page, repo, path = self.page, self.keep(Repository(self.bridge.gateway)), "/v1/apps/shop/source"
         self.addCleanup(self.one.http, "DELETE", path)
         commit = repo.push(compose(environment=["PASSWORD=${PASSWORD:?}"], expose=["80"]), "-m", MARKUP)
         page.go("new")
@@ -157,7 +158,7 @@ class Flows(PageTest):
         page.press("continue")
         page.shows("chosen", commit[:8])
         password = page.value("variables.PASSWORD")
-        page.fill("domain", "shop.localhost")
+        page.fill("domain", "shop.test")
         page.shows("certificate-check", "own CA")
         page.inspect("new-git-settings")
         self.assertEqual(self.one.http("GET", path)[0], 404)
@@ -172,13 +173,13 @@ class Flows(PageTest):
         self.assertEqual(self.spec("shop")["environment"], {"PASSWORD": password})
         page.go("apps/default/shop/source")
         page.shows("drift", "image")
-        page.act("edit-source", {"preview_domain": "preview.localhost", "branch": "main"})
+        page.act("edit-source", {"preview_domain": "preview.test", "branch": "main"})
         repo.push({}, branch="idea")
         second = repo.push(compose("web:2", expose=["80"]))
         page.press("sync")
         page.shows("source", second[:8], "Up to date")
         page.shows("previews", "idea")
-        self.assertEqual(self.one.api("GET", "/v1/routes/shop.localhost")["app"], "shop")
+        self.assertEqual(self.one.api("GET", "/v1/routes/shop.test")["app"], "shop")
         page.press("webhook")
         page.press("confirm")
         page.shows("webhook-url", "/source/webhook")
@@ -192,6 +193,15 @@ class Flows(PageTest):
         eventually(lambda: self.one.http("GET", path)[0] == 404, "the source to be deleted")
         page.press("connect")
         self.assertEqual(page.value("name"), "shop")
+
+    def test_a_source_whose_first_deploy_has_failed_can_be_found(self):
+        repo = self.keep(Repository(self.bridge.gateway))
+        repo.push({"compose.yaml": "services: {web: {imag: web}}"})
+        self.addCleanup(self.one.http, "DELETE", "/v1/apps/typo/source")
+        self.one.api("PUT", "/v1/apps/typo/source", {"git": repo.url})
+        self.page.go("new")
+        self.page.press("css [data-test=source-without-app] a")
+        self.page.shows("css #main", "Failed", "imag")
 
 
 class WithoutClusterKey(NodeTest):

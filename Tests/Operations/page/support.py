@@ -14,7 +14,7 @@ import json
 import os
 from pathlib import Path
 
-from nodes import CHECKOUT, Node, NodeTest, eventually
+from nodes import CHECKOUT, Network, Node, NodeTest, eventually
 
 # isort: split
 from browser import Browser
@@ -245,3 +245,12 @@ class PageTest(NodeTest):
     def log_in_as(self, role: str, *flags: str) -> None:
         """Takes the flags of `auth token create`, such as `--namespace` and `--without`."""
         self.page.log_in(self.one, self.one.json("auth", "token", "create", "--role", role, *flags)["token"])
+
+
+class IsolatedPageTest(PageTest):
+    """Its node has a network without a route out, for pages that make the node look up or test a domain."""
+
+    @classmethod
+    def start(cls) -> Node:
+        cls.bridge = cls.enterClassContext(Network())
+        return cls.bridge.node("--min-healthy", "0s", "--listen", "127.0.0.1:4483", runtime="simulated").start()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """New app, and the editor of its Compose file, on a simulated node."""
 
-from page.support import MARKUP, PageTest
+from page.support import MARKUP, IsolatedPageTest
 
 SHOP = """name: shop
 services:
@@ -17,7 +17,7 @@ secrets: {mail: {external: true}}
 """
 
 
-class Deploy(PageTest):
+class Deploy(IsolatedPageTest):
     def environment(self):
         services = self.one.api("GET", "/v1/apps/shop")["services"]
         return next(service["spec"]["environment"] for service in services if service["name"] == "web")
@@ -32,8 +32,8 @@ class Deploy(PageTest):
         page.press("continue")
         password = page.value("variables.DB_PASSWORD")
         self.assertEqual(len(password), 32)
-        page.fill_in({"variables.TITLE": title, "secret-mail": "sesame", "domain": "shop.localhost"})
-        page.shows("dns-check", "shop.localhost")
+        page.fill_in({"variables.TITLE": title, "secret-mail": "sesame", "domain": "shop.test"})
+        page.shows("dns-check", "shop.test")
         self.assertNotIn(password, page.command())
         page.press("review")
         page.shows("plan-sentence", "shop will have 2 services")
@@ -41,7 +41,7 @@ class Deploy(PageTest):
         page.press("apply")
         page.shows("rollout-stage-state", "Deployed")
         self.assertEqual(self.environment(), {"TITLE": title, "DB_PASSWORD": password})
-        route = self.one.api("GET", "/v1/routes/shop.localhost")
+        route = self.one.api("GET", "/v1/routes/shop.test")
         self.assertEqual((route["service"], route["port"]), ("web", 3000))
 
         self.one.cli("app", "scale", "shop", "2", "--service", "web")
@@ -55,4 +55,4 @@ class Deploy(PageTest):
         page.press("apply")
         page.shows("toast", "Deploying")
         self.assertEqual(self.environment(), {"TITLE": title, "DB_PASSWORD": password})
-        self.assertEqual(self.one.api("GET", "/v1/routes/shop.localhost")["service"], "web")
+        self.assertEqual(self.one.api("GET", "/v1/routes/shop.test")["service"], "web")

@@ -106,7 +106,7 @@ struct ModelLoader {
     private mutating func noteNamesWithoutValue(in file: Value, _ variables: ProjectVariables) {
         for (_, service) in file["services"]?.map?.entries ?? [] {
             let pairs: [Mapping] = [service["environment"]?.map, service["build"]?["args"]?.map].compactMap(\.self)
-            for (name, value) in pairs.flatMap(\.entries) where value.isNull {
+            for (name, value) in pairs.flatMap(\.entries) where value.isNull && !name.isEmpty {
                 findings.uses.add(VariableUse(name: name, isSet: variables[name] != nil))
             }
         }

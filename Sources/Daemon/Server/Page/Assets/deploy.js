@@ -6,13 +6,13 @@ import { draw, h } from './dom.js';
 import { SECRET_ENDPOINT, base64, createSecrets, domainFields, domainText, domainView, envText, nameFields, nameOf, namespaceOf, putSecret, secretFields, slug, variableFields, withPasswords } from './inputs.js';
 import { button, field, note, refused, tabs } from './parts.js';
 import { gitNotice, planView } from './plan.js';
-import { follow, progressView } from './progress.js';
+import { follow, progressView, sourceLink } from './progress.js';
 import { sourcePage } from './source.js';
 import { serviceFields, serviceFlags, sharing, toSpec, valuesOf } from './spec.js';
 import { can, keyOf, need, one } from './state.js';
 import { templatePicker } from './templates.js';
 import { filesBelow, nameIn, projectRequest, readFiles, readFolder } from './upload.js';
-import { loaded } from './views.js';
+import { live, loaded } from './views.js';
 import { prose } from './words.js';
 
 const PROJECT = 'PUT /v1/apps/{name}/project', SOURCE = 'PUT /v1/apps/{name}/source', SOURCE_PLAN = 'POST /v1/apps/{name}/source/plan', APP_PLAN = 'POST /v1/apps/{name}/plan';
@@ -34,9 +34,10 @@ async function deployWith(plan, send, more) {
   Object.assign(draft, emptyDraft());
 }
 
-function planOf(plan) {
+function planOf(plan, domains) {
   const app = one('app', keyOf(plan));
-  return [h('h2', 'Plan'), app && note('warn', h('p', { 'data-test': 'replaces' }, 'The app ', h('b', plan.name), ' already exists. This deploy replaces it.')), app && gitNotice(app), planView(plan)];
+  return [h('h2', 'Plan'), app && note('warn', h('p', { 'data-test': 'replaces' }, 'The app ', h('b', plan.name), ' already exists. This deploy replaces it.')), app && gitNotice(app), planView(plan),
+    domains.length > 0 && h('p', { 'data-test': 'plan-domains' }, `It will serve ${domains.join(', ')}.`)];
 }
 
 // MARK: Reading a repository or a Compose project
@@ -68,7 +69,7 @@ async function read(project, request) {
   const { inputs, problem } = found, open = inputs.variables.filter(isUnset);
   draft.faults = inputs.faults.filter(fault => /^\.?\/?compose\.yaml$/.test(fault.file ?? ''));
   if (problem && !open.some(variable => variable.required) && (inputs.faults.length || !open.length)) throw refusal(problem);
-  Object.assign(draft, { faults: [], project: { ...project, id: ids += 1, inputs, entered, values, commit: found } });
+  Object.assign(draft, { faults: [], project: { ...project, id: ids += 1, inputs, entered, values, commit: found, generated: { ...values.variables, ...values.secrets } } });
 }
 
 const repositoryName = ({ git }) => slug(git?.replace(/(\.git)?\/*$/, '').split(/[/:]/).at(-1) ?? '');
@@ -91,7 +92,7 @@ const readRepository = action({
   async run(values, _, request) {
     const name = nameOf(values, repositoryName), namespace = namespaceOf(values), secret = values.token ?? values.key;
     if ((await get('/v1/sources', { namespace })).items.some(source => source.app === name)) {
-      throw Object.assign(new Error(`The app \`${name}\` already has a git source. Change it on the app's Source tab, or choose another name.`), { field: 'name' });
+      throw Object.assign(new Error(`The app \`${name}\` already has a git source. Change that source, or choose another name.`), { field: 'name' });
     }
     const source = { ...values, ...secret && { credentials: `${name}-git-credentials` } };
     if (secret) await putSecret(request, source.credentials, secret);
@@ -164,7 +165,7 @@ const projectSettings = {
     project.values = values;
     return domainView(values, project.namespace);
   },
-  preview: found => found && planOf(found.plan),
+  preview: found => found && planOf(found.plan, found.inputs.domains),
 };
 const secretCommands = ({ inputs, namespace }) => inputs.missing_secrets.map(name => ['secret', 'set', name, inNamespace({ namespace }), then]);
 const example = { subject: { name: 'shop', namespace: 'team', source: { git: 'https://git.example.com/shop.git', branch: 'main', profile: 'debug' },
@@ -205,6 +206,7 @@ function projectForm(project) {
     h('div', h('h2', { tabindex: '-1', made: node => node.focus() }, `Settings of ${name}`),
       h('p.dim', kind === 'git' ? [h('code', source.git), ` · ${branch} · `, h('code', commit.slice(0, 8)), ` ${subject}`] : source.upload?.label ?? 'From the pasted file',
         inputs.services.length > 0 && ` · services: ${inputs.services.map(service => service.name).join(', ')}`)), change),
+  Object.keys(project.generated ?? {}).length > 0 && h('p.dim', 'Passwords were generated. Copy those that you will need to log in.'),
   problem && note('warn', h('p', prose(problem.detail))), (kind === 'git' ? deployRepository : deployCompose).inline(project, project.values)];
 }
 
@@ -223,9 +225,9 @@ const deployImage = action({
   label: 'Deploy', submit: 'Deploy', test: 'deploy', formTest: 'image-form', endpoint: 'PUT /v1/apps/{name}', also: [APP_PLAN], creates: true, schema: appSchema('service'),
   fields() {
     const { image, environment, ports, mounts, ...rest } = serviceFields(), folded = Object.entries(rest).map(([key, one]) => [key, one && { ...one, advanced: true }]);
-    return { image: { ...image, required: true, short: false }, ...nameFields(imageName), ...domainFields([]), environment,
+    return { image: { ...image, required: true, short: false }, ...nameFields(imageName), environment,
       new_secrets: can(SECRET_ENDPOINT) && { label: 'Secret variables', widget: 'map', add: 'Add secret variable', item: { widget: 'secret', generate: true, required: true } },
-      mounts, ports, ...Object.fromEntries(folded) };
+      mounts, ports, ...domainFields([]), ...Object.fromEntries(folded) };
   },
   values: () => valuesOf(),
   view(values, { id }) {
@@ -239,7 +241,7 @@ const deployImage = action({
     if (one('app', `${namespace}/${name}`)) throw Object.assign(new Error('An app with this name exists.'), { field: 'name' });
     return request({ ...options, endpoint: APP_PLAN });
   },
-  preview: planOf,
+  preview: (plan, { domain }) => planOf(plan, domain ? [domain] : []),
   command(values) {
     const app = imageApp(values), { set, command } = serviceFlags(app.spec);
     return [app.files.map(file => ['secret', 'set', file.name, inNamespace(app), then]), 'deploy', app.name, inNamespace(app), set, flags({ domain: !values.port && values.domain }), command,
@@ -259,7 +261,7 @@ function templateVariables({ variables }) {
 
 const deployTemplate = action({
   label: 'Deploy', submit: 'Deploy', test: 'deploy', formTest: 'template-form', endpoint: 'POST /v1/apps/{name}/template',
-  fields: ({ template }) => ({ ...nameFields(templateName(template)), ...domainFields(null, template.needs_domain ? 'Without a domain, the app is not reachable from outside.' : undefined), ...templateVariables(template) }),
+  fields: ({ template }) => ({ ...nameFields(templateName(template)), ...templateVariables(template), ...domainFields(null, template.needs_domain ? 'Without a domain, the app is not reachable from outside.' : undefined) }),
   view(values, { name, kept }) {
     kept[name] = values;
     return domainView(values, namespaceOf(values));
@@ -269,7 +271,7 @@ const deployTemplate = action({
       body: { template: template.name, source: template.source, domain: values.domain, variables: values.variables } };
     return request.isDryRun ? request(options) : deployWith(request.plan, () => request(options), { isFromGit: false });
   },
-  preview: planOf,
+  preview: (plan, { domain }) => planOf(plan, domain ? [domain] : []),
   command: (values, { template }) => ['template', 'deploy', `${template.source}/${template.name}`, flags({ name: nameOf(values, templateName(template)), domain: values.domain }), inNamespace(values),
     Object.entries(values.variables ?? {}).map(([name, value]) => ['-e', template.variables.some(one => one.name === name && (one.secret || one.generated)) ? name : `${name}=${value}`])],
   example: { subject: { template: { name: 'wiki', source: 'team', variables: [{ name: 'TITLE' }, { name: 'PASSWORD', secret: true }] } } },
@@ -290,8 +292,13 @@ function templateForm(source, name) {
 const composeForm = () => [draft.compose.upload ? note('idle', h('p', 'Project: ', h('b', draft.compose.upload.label)), button('Paste a file instead', { 'data-test': 'compose-forget', onclick: forgetUpload })) : pickers(),
   draft.isReading && h('p.dim', { role: 'status' }, 'Reading the project…'), refused(draft.error), readCompose.inline({ id: draft.id }, draft.compose)];
 
+/** A source whose first deploy is running or has failed has no app, so the list of apps does not lead to it. */
+const gitForm = () => [live('/v1/sources').value?.items.filter(source => source.state !== 'deleting' && !one('app', `${source.namespace}/${source.app}`)).map(source => note(source.error ? 'bad' : 'idle',
+  h('p', { 'data-test': 'source-without-app' }, 'The git source of ', h('a', { href: sourceLink(source.namespace, source.app) }, source.app), source.error ? ' has failed to deploy.' : ' has no app yet.'))),
+readRepository.inline({ id: draft.id }, draft.git)];
+
 const kinds = [
-  ['git', 'Git repository', deployRepository, () => readRepository.inline({ id: draft.id }, draft.git)], ['compose', 'Compose file', deployCompose, composeForm],
+  ['git', 'Git', deployRepository, gitForm], ['compose', 'Compose', deployCompose, composeForm],
   ['image', 'Image', deployImage, () => deployImage.inline({ id: draft.id }, draft.image)], ['template', 'Template', deployTemplate, templateForm],
 ];
 

@@ -19,7 +19,7 @@ export function findingsView(findings = []) {
   const place = ({ file, line }) => line && `${file ?? 'line'}:${line}`;
   return h('details', { key: 'findings', open: shown[0].verdict !== 'ignored', 'data-test': 'plan-findings' }, h('summary', `${plural(shown.length, 'key')} to review`),
     h('ul.remarks', shown.slice(0, ROWS_MAX).map(finding => h('li', state(verdicts[finding.verdict]),
-      h('p', finding.service && h('b', finding.service, ' '), finding.key && [h('code', finding.key), ' '], prose(finding.message), ' ', h('small', place(finding)))))));
+      h('p', finding.service && h('b', finding.service, ' '), finding.key && [h('code', finding.key), ' '], prose(finding.message), h('small', place(finding)))))));
 }
 
 function serviceCells({ name, action, image, nodes }, builds) {

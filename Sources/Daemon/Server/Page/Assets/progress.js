@@ -43,6 +43,8 @@ export const logView = (text, label, test) => h('pre.output', { tabindex: '0', r
 
 export const buildStates = { running: { tone: 'busy', word: 'Building' }, succeeded: { tone: 'good', word: 'Built' }, failed: { tone: 'bad', word: 'Failed' } };
 
+export const sourceLink = (namespace, name) => `#/new/source/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`;
+
 /** The deploys that this page has started, by app. A reloaded page shows the app's latest one. */
 const started = new Map();
 
@@ -82,13 +84,13 @@ function domainStage(route, expectsPublicCA) {
   const name = nameOf(route), { value, error } = poll(`route-check/${name}`, () => get(`/v1/route-checks/${encodeURIComponent(name)}`, { namespace: route.namespace }), 3000);
   // The nodes matter only if one of them fails.
   const steps = value?.steps.filter(step => !step.passed || !step.what.startsWith('node ') && step.what !== 'app') ?? [];
-  const isIssuing = expectsPublicCA && value?.route.certificate_source === 'local' && !value.route.certificate_reason;
-  const toneOf = step => (!step.passed ? 'bad' : step.what === 'certificate' && isIssuing ? 'busy' : step.hint ? 'warn' : 'good');
-  const status = !value ? { tone: 'busy', word: 'Testing' } : steps.some(step => !step.passed) ? { tone: 'bad', word: 'Not reachable yet' } : isIssuing ? { tone: 'busy', word: 'Getting a certificate' } : { tone: 'good', word: 'Live' };
+  const { certificate_source: issuer, certificate_reason: obstacle, https } = value?.route ?? {}, isIssuing = https !== 'off' && (!issuer || expectsPublicCA && issuer === 'local' && !obstacle);
+  const toneOf = step => (step.what === 'certificate' && isIssuing && (step.passed || !issuer) ? 'busy' : !step.passed ? 'bad' : step.hint ? 'warn' : 'good');
+  const status = !value ? { tone: 'busy', word: 'Testing' } : steps.some(step => toneOf(step) === 'bad') ? { tone: 'bad', word: 'Not reachable yet' } : isIssuing ? { tone: 'busy', word: 'Getting a certificate' } : { tone: 'good', word: 'Live' };
   return stage(link(route.url, name), status, `domain-${name}`, refused(error), h('ul.remarks', steps.map(step => h('li', { key: step.what, 'data-test': `check-${step.what}` },
     state({ tone: toneOf(step), word: stepNames[step.what] ?? step.what }),
-    toneOf(step) === 'busy' ? h('p', 'A public certificate has been requested.')
-      : h('p', prose(step.what === 'certificate' ? step.detail.replace(/^\w+/, word => issuers[word] ?? word) : step.detail), step.hint && h('small', ' ', prose(step.hint)))))));
+    toneOf(step) === 'busy' ? h('p', 'It is being issued.')
+      : h('p', prose(step.what === 'certificate' ? step.detail.replace(/^\w+/, word => issuers[word] ?? word) : step.detail), step.hint && h('small', prose(step.hint)))))));
 }
 
 function domainStages(app) {
@@ -111,7 +113,7 @@ export function progressView(namespace, name) {
     hasRollout ? rolloutStage(app) : !failure && stage('Rollout', { tone: 'idle', word: 'Not started' }, 'rollout-stage'),
     hasRollout && rolloutState(app).tone === 'good' && domainStages(app),
     h('div.tools', { key: 'tools' }, app && button(`Open ${name}`, { kind: 'primary', 'data-test': 'open-app', onclick: () => { location.hash = appLink(app); } }),
-      source?.error && button('Open the source', { 'data-test': 'open-source', onclick: () => { location.hash = `#/new/source/${encodeURIComponent(namespace)}/${encodeURIComponent(name)}`; } }),
+      source?.error && button('Open the source', { 'data-test': 'open-source', onclick: () => { location.hash = sourceLink(namespace, name); } }),
       !source && run.back && (failure || hasRollout && rolloutState(app).tone === 'bad') && button('Back to the settings', { 'data-test': 'back-to-form', onclick: run.back })),
   ];
 }
