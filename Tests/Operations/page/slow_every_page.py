@@ -23,7 +23,8 @@ spec:
   group: example.com
   scope: Namespaced
   names: {{kind: Widget, plural: widgets}}
-  versions: [{{name: v1, served: true, storage: true, schema: {{openAPIV3Schema: {{type: object}}}}}}]
+  versions: [{{name: v1, served: true, storage: true, schema: {{openAPIV3Schema: {{type: object,
+    x-kubernetes-preserve-unknown-fields: true}}}}}}]
 ---
 {{apiVersion: example.com/v1, kind: Widget, metadata: {{name: blue}}, spec: {{note: "{MARKUP}"}}}}
 """
@@ -105,7 +106,7 @@ class EveryPage(PageTest):
                 if page.has("css dialog[open]"):
                     self.inspect(key, faults)
                     page.press("css dialog header button")
-        self.assertFalse(faults, "\n".join(faults))
+        self.assertFalse(bool(faults), "\n".join(faults))
         self.assertLessEqual({"configs", "jobs", "resources", "security", "templates"}, marked)
 
     def offered(self):

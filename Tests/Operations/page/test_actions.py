@@ -88,7 +88,7 @@ class Actions(PageTest):
         with ThreadPoolExecutor(4) as pool:
             faults += filter(None, pool.map(parse, calls))
         self.assertIn(("quota", "delete", "shop"), calls)
-        self.assertFalse(faults, "\n".join(faults))
+        self.assertFalse(bool(faults), "\n".join(faults))
 
     def test_a_command_is_quoted_for_a_shell_and_hides_secrets(self):
         words = ["plain", "it's $(id) `id`", "two\nlines", "*", f"postgres://a:{SECRET}@db"]

@@ -92,7 +92,7 @@ const rebalance = action({
   preview: ({ moves, under_way: moving }) => (moves.length
     ? small(['App', 'From', 'To', 'Reason'], moves.slice(0, 200).map(step => ({ key: step.task, cells: [step.service === step.app ? step.app : `${step.app}/${step.service}`, step.from, step.to, prose(step.why)] })), { label: 'Replicas to move' })
     : h('p', moving ? `${plural(moving, 'replica is', 'replicas are')} already moving.` : 'The replicas are already balanced.')),
-  done: ({ moves }) => moves.length > 0 && 'Moving the replicas, one at a time.', command: () => ['rebalance'],
+  done: ({ moves }) => moves.length > 0 && 'Moving the replicas, one at a time.', command: () => ['app', 'rebalance'],
 });
 
 const part = node => (node.leader ? 'leader' : { voter: 'voter', standby: 'standby', observer: 'observer' }[node.role] ?? node.role);

@@ -25,7 +25,7 @@ const addTarget = action({
   },
   body: values => ({ kind: values.kind, events: values.events.split(','), ...isMail(values) ? { mail: { ...values.mail, to: values.mail.to.split(/[\s,]+/) } } : { url: values.url } }),
   done: target => target.warning,
-  command: ({ name, kind, events, url, mail: given }) => ['notify', 'add', kind, url, flags({ name, events, ...kind === 'mail' && { to: given.to?.split(/[\s,]+/), from: given.from, smtp: `${given.host}:${given.port}`,
+  command: ({ name, kind, events, url, mail: given }) => ['notify', 'add', kind, kind === 'mail' ? name : url, flags({ name: kind !== 'mail' && name, events, ...kind === 'mail' && { to: given.to?.split(/[\s,]+/), from: given.from, smtp: `${given.host}:${given.port}`,
     tls: given.encryption, user: given.user, 'password-file': given.password && 'password.txt' } })],
 });
 
