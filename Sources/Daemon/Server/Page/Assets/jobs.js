@@ -9,7 +9,7 @@ import { namespaceField } from './secrets.js';
 import { join, ownHints, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 import { all, forget, isRead, keep, need, one } from './state.js';
 import { table } from './table.js';
-import { serviceOptions } from './update.js';
+import { namespaceOf, serviceOptions } from './update.js';
 import { buttons } from './views.js';
 import { ago, jobState, plural, prose, shortImage, span, state, when } from './words.js';
 
@@ -44,8 +44,8 @@ const windowField = { window_milliseconds: { label: 'Skip a missed run after', w
 /** Choosing an app opens the form again, with that app's settings. */
 const fromField = reopen => ({ label: 'Copy the settings of', hint: 'The job gets the app\'s image, variables, secrets, volumes and networks as they are now.',
   widget: (value, _, props, values, subject) => h('select', { ...props, placeholder: undefined, value: value ?? '', onchange: ({ target }) => {
-    const { name, namespace = subject?.namespace, schedule, zone, overlap } = values;
-    reopen({ from: target.value || undefined, namespace }, { name, schedule, zone, overlap });
+    const { name, schedule, zone, overlap } = values;
+    reopen({ from: target.value || undefined, namespace: namespaceOf(values, subject) }, { name, schedule, zone, overlap });
   } }, [['', 'No app'], ...serviceOptions(values, subject)].map(([option, label]) => h('option', { value: option }, label))) });
 
 const newFields = (subject, example, reopen) => ({ name: { label: 'Name', required: true, short: true, placeholder: example, hint: undefined }, namespace: namespaceField(subject), from: fromField(reopen) });

@@ -10,6 +10,7 @@ import { link, namespaceField, read as readFiles } from './secrets.js';
 import { ownHints } from './spec.js';
 import { all, can, need } from './state.js';
 import { table } from './table.js';
+import { namespaceOf } from './update.js';
 import { buttons } from './views.js';
 import { bytes, dot, plural, prose, span, state, when } from './words.js';
 
@@ -67,7 +68,7 @@ const PUT_SECRET = 'PUT /v1/secrets/{name}', DELETE_SECRET = 'DELETE /v1/secrets
 const FLAGS = ['strip_path', 'maintenance', 'sticky', 'http2', 'proxy_protocol', 'log_queries'];
 const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'balance', 'tracing', 'trace_sample_rate'];
 
-const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === (values.namespace ?? subject?.namespace ?? 'default'))?.services.map(service => service.name) ?? [];
+const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === namespaceOf(values, subject))?.services.map(service => service.name) ?? [];
 const withNew = (options, label) => () => [...options, ...can(PUT_SECRET) ? [['new', label]] : []];
 const pem = (label, more) => ({ label, widget: 'area', rows: 3, upload: true, required: true, errorOf: 'certificate', when: values => values.tls === 'new', ...more });
 const advanced = fields => Object.fromEntries(Object.entries(fields).map(([key, field]) => [key, { ...field, advanced: true }]));

@@ -96,6 +96,7 @@ export function toSpec(values, name = values.base.name) {
   const { base } = values, spec = { ...base, name, health: healthOf(values) };
   for (const key of ['image', 'replicas', 'environment', 'ports', 'mounts', 'resources', 'user', 'working_directory', 'update', 'placement']) spec[key] = values[key];
   if (values.command !== join(base.command)) spec.command = values.command && split(values.command);
+  if (base.update?.mode === 'blue-green' && spec.update?.mode !== 'blue-green') spec.update = { ...spec.update, keep_old_milliseconds: undefined };
   // The digest pins the image that it was resolved for, and a version pins one secret or config.
   if (values.image !== base.image || values.again) Object.assign(spec, { image_digest: undefined, image_owner: undefined });
   for (const kind of ['secrets', 'configs']) {

@@ -5,7 +5,7 @@ import { at, get } from './api.js';
 import { h } from './dom.js';
 import { gitNotice, planView } from './plan.js';
 import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, sharing, toSpec, valuesOf } from './spec.js';
-import { all, keep, one } from './state.js';
+import { all, keep, known, one } from './state.js';
 
 const PLAN = 'POST /v1/apps/{name}/plan';
 const readApp = app => get(at('apps', app), { namespace: app.namespace });
@@ -71,8 +71,10 @@ export const editService = action({
 const servicesIn = namespace => all('app').filter(app => app.namespace === namespace)
   .flatMap(app => app.services.map(service => [`${app.name}/${service.name}`, app.services.length > 1 ? `${app.name}/${service.name}` : app.name])).sort();
 
-/** A field that selects `APP/SERVICE` in the form's namespace. */
-export const serviceOptions = (values, subject) => servicesIn(values.namespace ?? subject?.namespace ?? 'default');
+export const namespaceOf = (values, subject) => values.namespace ?? subject?.namespace ?? known.me.namespace ?? 'default';
+
+/** The options of a field that selects `APP/SERVICE` in the form's namespace. */
+export const serviceOptions = (values, subject) => servicesIn(namespaceOf(values, subject));
 
 function giveFile(kind, fields) {
   const targetOf = ({ to = '' }, { namespace }) => ({ namespace, name: to.split('/')[0], service: to.split('/')[1] });
