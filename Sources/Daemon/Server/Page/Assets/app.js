@@ -94,12 +94,13 @@ const CAUSES = 6;
 
 const commitLink = (app, commit) => h('a', { href: appLink(app, 'source'), title: commit, 'data-test': 'commit' }, h('code', commit.slice(0, 7)));
 
+const isDatabase = service => service.spec.labels?.['hivemind.operator'];
 const databaseTones = { healthy: 'good', starting: 'busy', degraded: 'warn', unavailable: 'bad' };
 
 /** The databases in this app, and those whose password it has. */
 function databases(app) {
   const secrets = app.services.flatMap(service => service.spec.secrets ?? []).map(secret => secret.name);
-  if (!secrets.length || !can('GET /v1/databases')) return null;
+  if (!(secrets.length || app.services.some(isDatabase)) || !can('GET /v1/databases')) return null;
   const found = need(`databases/${app.namespace}`, () => get('/v1/databases', { namespace: app.namespace }), { stamp: `${app.name}/${app.version}/${app.status}`, every: 10_000 });
   const items = (found.value?.items ?? []).filter(item => item.app === app.name || secrets.includes(item.secret) || secrets.includes(item.app_secret));
   return items.length > 0 && h('section', { key: 'databases', 'data-test': 'app-databases' }, h('h3', 'Databases'), small(['Database', 'State', 'Host', 'Backups'], items.map(item => ({ key: item.name, cells: [
@@ -111,7 +112,7 @@ function databases(app) {
 /** The schedules that have the settings of one of the app's services. */
 function schedules(app) {
   const mine = all('cron').filter(cron => cron.namespace === app.namespace && cron.spec.service.labels?.['hivemind.run-of']?.startsWith(`${app.name}/`));
-  const service = app.services.find(other => other.name === app.name) ?? app.services.find(other => !other.spec.labels?.['hivemind.operator']);
+  const usable = app.services.filter(other => !isDatabase(other)), service = usable.find(other => other.name === app.name) ?? usable[0];
   const tools = service ? buttons([runJob, newSchedule], { namespace: app.namespace, from: `${app.name}/${service.name}` }, { kind: 'quiet' }).filter(Boolean) : [];
   return mine.length + tools.length > 0 && h('section', { key: 'jobs', 'data-test': 'app-jobs' }, h('header.split', h('h3', 'Jobs'), h('div.tools', tools)),
     mine.length ? small(['Schedule', 'Runs at', 'Next run'], mine.map(cron => ({ key: cron.name, cells: [h('a', { href: cronLink(cron) }, cron.name), h('code', cron.schedule), cron.paused ? 'Paused' : when(cron.next_at)] })), { label: 'Schedules' })

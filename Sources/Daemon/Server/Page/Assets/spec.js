@@ -49,7 +49,7 @@ export const serviceFields = ({ isJob, isGlobal } = {}) => ownHints({
   image: { label: 'Image', placeholder: 'nginx:1.27', mono: true, short: true },
   replicas: !isGlobal && { label: isJob ? 'Copies' : 'Replicas', placeholder: '1' },
   again: !isJob && { label: 'Pull this tag again', widget: 'check', when: values => values.base?.image_digest && values.image === values.base.image },
-  command: { ...commandLine, label: 'Command', placeholder: 'the image\'s command', advanced: !isJob },
+  command: { ...commandLine, label: 'Command', test: 'command-line', placeholder: 'the image\'s command', advanced: !isJob },
   environment: { label: 'Environment variables', widget: 'map', add: 'Add variable', item: { mono: true } },
   secrets: { label: 'Secrets', add: 'Add secret', item: rowsOf({ name: { label: 'Secret', pick: 'secret' }, ...secretFields }) },
   configs: { label: 'Configs', add: 'Add config', item: rowsOf({ name: { label: 'Config', pick: 'config' }, ...configFields }) },

@@ -13,8 +13,9 @@ const specOf = (app, service) => app.services.find(other => other.name === servi
 
 /** Plans or deploys the app with one service replaced. */
 function deploy(request, app, spec, { canary, isResize } = {}) {
-  const options = { path: { name: app.name }, headers: { 'If-Match': `"${app.version}"` }, query: { exact_size: isResize || undefined, plan: request.plan?.id },
-    body: { services: app.services.map(service => (service.name === spec.name ? spec : service.spec)), canary } };
+  // The daemon does not accept a plan's ID with a canary.
+  const options = { path: { name: app.name }, headers: { 'If-Match': `"${app.version}"` }, query: { exact_size: isResize || undefined, plan: canary ? undefined : request.plan?.id },
+    body: { services: app.services.map(service => (service.name === spec.name ? spec : service.spec)), canary: request.isDryRun ? undefined : canary } };
   return request(request.isDryRun ? { ...options, endpoint: PLAN } : options);
 }
 
