@@ -43,6 +43,7 @@ class Deploy(IsolatedPageTest):
         self.assertEqual(self.environment(), {"TITLE": title, "DB_PASSWORD": password})
         route = self.one.api("GET", "/v1/routes/shop.test")
         self.assertEqual((route["service"], route["port"]), ("web", 3000))
+        page.shows("check-certificate", "own CA")
 
         self.one.cli("app", "scale", "shop", "2", "--service", "web")
         page.log_in(self.one)

@@ -45,7 +45,12 @@ package struct CertificateKeeper: Controller {
     }
 
     package func keys(for touched: Touched, in state: StateView) -> [Issuer] {
-        touched.changes.contains { if case .putWebRoute = $0 { true } else { false } } ? Issuer.allCases : []
+        if touched.changes.contains(where: { if case .putWebRoute = $0 { true } else { false } }) {
+            return Issuer.allCases
+        }
+        // The first route of a cluster may come with a release. From the first certificate on, the keys poll.
+        guard !touched.apps.isEmpty, (try? state.webCertificates().isEmpty) != false else { return [] }
+        return touched.apps.contains { (try? state.webRoutes(to: $0).isEmpty) != true } ? Issuer.allCases : []
     }
 
     package func subject(of issuer: Issuer) -> ControllerSubject { .cluster }
