@@ -107,7 +107,7 @@ const views = {
     const view = await get(["views", name], { version });
     return [
       heading(view),
-      facts({ Labels: view.label.join(", "), Created: time(view.created) }),
+      facts({ Labels: view.label.join(", "), "Request values": view.requestValues?.map((item) => item.name).join(", "), Created: time(view.created) }),
       section("Features", table(view.features, {
         Name: (item) => item.name,
         Type: (item) => item.type,
@@ -173,6 +173,7 @@ const models = {
     return [
       heading(model),
       facts({
+        Aliases: model.aliases?.join(", "),
         Framework: model.framework,
         "Feature view": model.featureView && versioned("views", model.featureView),
         "Training dataset": model.trainingDatasetVersion,
