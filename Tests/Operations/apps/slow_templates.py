@@ -91,12 +91,15 @@ class Sources(TemplateTest):
             (tenant, "PUT", source, {"location": "x", "files": {"wiki.yaml": WIKI}}, 403),
             (no_secrets, "PUT", source, {"location": "http://127.0.0.1:1/templates.json"}, 403),
             (no_secrets, "PUT", source, {"location": str(self.one.directory)}, 403),
+            (tenant, "DELETE", "/v1/template-sources/team", None, 403),
+            (tenant, "POST", "/v1/template-sources/team/update", None, 403),
             (tenant, "GET", "/v1/templates", None, 200),
             (tenant, "POST", deploy, {"template": "wiki"}, 202),
         ]
         for token, method, path, body, status in cases:
             with self.subTest(method=method, path=path, body=body):
                 self.assertEqual(self.one.http(method, path, body, token)[0], status)
+        self.assertEqual(self.one.api("GET", "/v1/template-sources/team", None, tenant)["location"], "")
 
     def test_another_app_is_replaced_only_on_request_and_secrets_outlast_an_app(self):
         self.add("team", self.folder("again", {"wiki.yaml": WIKI}))

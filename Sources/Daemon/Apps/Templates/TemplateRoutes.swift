@@ -26,13 +26,13 @@ package enum TemplateRoutes {
             }
         }
         return [
-            Route(TemplateAPI.sources, reads: .linearizable) { _ in
+            Route(TemplateAPI.sources, reads: .linearizable) { request in
                 let list: ItemList<TemplateSourceView> = try await backend.list {
-                    try $0.templateSources(nil).map(\.view)
+                    try $0.templateSources(nil).map { $0.view(for: request.caller) }
                 }
                 return try .json(list, index: list.index)
             },
-            Route(TemplateAPI.source, reads: .linearizable) { request in try await reply(request.name, .ok, backend) },
+            Route(TemplateAPI.source, reads: .linearizable) { request in try await reply(request, .ok, backend) },
             Route(TemplateAPI.putSource, isImageWork: true, takesCondition: true) { request in
                 request.audit(name: request.name, namespace: "")
                 let body: TemplateSourceRequest = try request.json(for: TemplateAPI.putSource)
@@ -46,7 +46,7 @@ package enum TemplateRoutes {
                         try await download(&source, request)
                     }
                 let isNew: Bool = try await store(source, catalog, if: try request.condition(), backend)
-                return try await reply(request.name, isNew ? .created : .ok, backend)
+                return try await reply(request, isNew ? .created : .ok, backend)
             },
             Route(TemplateAPI.updateSource, isImageWork: true) { request in
                 request.audit(name: request.name, namespace: "")
@@ -61,7 +61,7 @@ package enum TemplateRoutes {
                 let catalog: TemplateCatalog = try await download(&source, request)
                 // A slow download must not bring back a source that was deleted or changed meanwhile.
                 _ = try await store(source, catalog, if: .version(stored.version), backend)
-                return try await reply(request.name, .ok, backend)
+                return try await reply(request, .ok, backend)
             },
             Route(TemplateAPI.deleteSource, takesCondition: true, dryRun: .supported) { request in
                 request.audit(name: request.name, namespace: "")
@@ -106,10 +106,10 @@ package enum TemplateRoutes {
         return old.isEmpty
     }
 
-    private static func reply(_ name: String, _ status: HTTPResponse.Status, _ backend: NodeBackend) async throws
+    private static func reply(_ request: APIRequest, _ status: HTTPResponse.Status, _ backend: NodeBackend) async throws
         -> JSONReply<TemplateSourceView>
     {
-        let view: TemplateSourceView = try await backend.state.read { try $0.templateSources(name)[0].view }
+        let view: TemplateSourceView = try await backend.state.read { try $0.templateSources(request.name)[0].view(for: request.caller) }
         return try .json(view, status, version: view.version)
     }
 }

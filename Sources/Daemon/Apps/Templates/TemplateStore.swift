@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import FeatureAPI
+internal import HTTPAPI
 internal import Model
 internal import Store
 
@@ -55,8 +56,13 @@ struct TemplateSource: Codable, Sendable {
 }
 
 extension StoredRecord<String, TemplateSource> {
-    var view: TemplateSourceView {
+    /// A caller who is limited to a namespace does not learn where a source is, or how to log in there.
+    func view(for caller: Caller) -> TemplateSourceView {
         var view: TemplateSourceView = value.view
+        if caller.namespace != nil {
+            view = TemplateSourceView(name: view.name, kind: view.kind, location: "")
+            view.templates = value.view.templates
+        }
         (view.version, view.updatedAt) = (version, updatedAt)
         return view
     }
