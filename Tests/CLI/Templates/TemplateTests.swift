@@ -46,7 +46,7 @@ import Testing
 
     private func release(_ instance: TemplateInstance) throws -> PutAppRequest {
         var random = SystemRandomNumberGenerator()
-        let project: TemplateProject = try TemplateConversion.project(of: instance, now: 0, using: &random)
+        let project: TemplateProject = try TemplateConversion.project(of: instance, using: &random)
         for secret in project.secrets.values { #expect(!project.compose.contains(secret.text)) }
         return try release(project.compose, variables: project.secrets.mapValues(\.text))
     }
@@ -138,6 +138,14 @@ import Testing
         #expect(problem?.detail.contains(cause) == true)
     }
 
+    @Test func `an address that no service of the template has is a variable`() throws {
+        var chosen: TemplateInstance = try instance(
+            "services: {agent: {image: a, environment: [HUB=$SERVICE_URL_HUB]}}")
+        chosen.variables = ["SERVICE_URL_HUB": Secret("https://hub.test")]
+        let spec: ServiceSpec = try service("agent", of: try release(chosen))
+        #expect(spec.environment["HUB"] == "https://hub.test" && (spec.routes ?? []).isEmpty)
+    }
+
     @Test func `a misspelled variable is rejected at its field`() throws {
         var chosen: TemplateInstance = try instance(Self.wiki)
         chosen.variables = ["DB_NAMF": Secret("x")]
@@ -171,6 +179,6 @@ import Testing
     ])
     func `generated values have Coolify's lengths`(variable: String, length: Int) {
         var random = SystemRandomNumberGenerator()
-        #expect(GeneratedValue(variable: variable)?.make(signingKey: "", now: 0, using: &random).count == length)
+        #expect(GeneratedValue(variable: variable)?.make(signingKey: "", using: &random).count == length)
     }
 }

@@ -26,8 +26,9 @@ class Sources(TemplateTest):
         return [item["name"] for item in self.one.json("template", "ls", "--source", source)["items"]]
 
     def as_token(self, *flags):
-        token = self.one.json("auth", "token", "create", *flags)["token"]
-        return {"Authorization": f"Bearer {token}"}
+        made = self.one.json("auth", "token", "create", *flags)
+        env = {"HIVEMIND_SOCKET": "", "HIVEMIND_SERVER": f"127.0.0.1:{self.one.api_port}"}
+        return env | {"HIVEMIND_TOKEN": made["token"], "HIVEMIND_CA_DIGEST": made["authority_digest"]}
 
     def test_a_repository_is_read_and_updated_with_its_credentials(self):
         repo = self.keep(Repository())
@@ -82,24 +83,22 @@ class Sources(TemplateTest):
         tenant = self.as_token("--role", "operator", "--namespace", "shop")
         no_secrets = self.as_token("--role", "operator", "--without", "secret")
         viewer = self.as_token("--role", "viewer")
-        deploy, source = "/v1/apps/mine/template?namespace=shop", "/v1/template-sources/other"
+        deploy = ["deploy", "--name", "mine", "--namespace", "shop"]
         cases = [
-            (tenant, "POST", deploy, {"template": "host"}, 403),
-            (tenant, "POST", f"{deploy}&dry_run=true", {"template": "host"}, 403),
-            (no_secrets, "POST", deploy, {"template": "wiki"}, 403),
-            (viewer, "POST", deploy, {"template": "wiki"}, 403),
-            (tenant, "PUT", source, {"location": "x", "files": {"wiki.yaml": WIKI}}, 403),
-            (no_secrets, "PUT", source, {"location": "http://127.0.0.1:1/templates.json"}, 403),
-            (no_secrets, "PUT", source, {"location": str(self.one.directory)}, 403),
-            (tenant, "DELETE", "/v1/template-sources/team", None, 403),
-            (tenant, "POST", "/v1/template-sources/team/update", None, 403),
-            (tenant, "GET", "/v1/templates", None, 200),
-            (tenant, "POST", deploy, {"template": "wiki"}, 202),
+            (tenant, [*deploy, "host"], "may not mount the host path"),
+            (tenant, [*deploy, "host", "--dry-run"], "may not mount the host path"),
+            (no_secrets, [*deploy, "wiki"], "lacks the permission `secret`"),
+            (viewer, [*deploy, "wiki"], "is a viewer"),
+            (tenant, ["source", "add", "team", "rights"], "cluster-wide"),
+            (tenant, ["source", "rm", "team"], "cluster-wide"),
+            (no_secrets, ["source", "add", "other", "http://127.0.0.1:1/templates.json"], "plain http"),
+            (no_secrets, ["source", "add", "other", f"file://{self.one.directory}"], "node's file system"),
         ]
-        for token, method, path, body, status in cases:
-            with self.subTest(method=method, path=path, body=body):
-                self.assertEqual(self.one.http(method, path, body, token)[0], status)
-        self.assertEqual(self.one.api("GET", "/v1/template-sources/team", None, tenant)["location"], "")
+        for env, words, cause in cases:
+            with self.subTest(words=words):
+                self.assertIn(cause, self.one.cli("template", *words, env=env, code=5).stderr)
+        self.assertEqual(self.one.json("template", "source", "ls", env=tenant)["items"][0]["location"], "")
+        self.one.cli("template", *deploy, "wiki", env=tenant)
 
     def test_another_app_is_replaced_only_on_request_and_secrets_outlast_an_app(self):
         self.add("team", self.folder("again", {"wiki.yaml": WIKI}))

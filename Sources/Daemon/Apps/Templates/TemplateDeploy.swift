@@ -25,9 +25,23 @@ struct TemplateDeploy: Sendable {
     func run() async throws -> JSONReply<AppView> {
         let app: ObjectKey = try request.key("app")
         let index: UInt64 = try await backend.readBarrier(.linearizable)
-        let (instance, version): (TemplateInstance, UInt64?) = try await instance(of: app)
-        let project: TemplateProject = try await convert(instance, for: app)
-        return try await scratch.withDirectory { directory in
+        var (instance, version): (TemplateInstance, UInt64?) = try await instance(of: app)
+        do {
+            return try await deploy(
+                try await convert(instance, for: app), instance, app, version: version, index: index)
+        } catch let problem as Problem where instance.template.port == nil && problem.fields?.first?.path == "port" {
+            instance.template.port = 80
+            var project: TemplateProject = try await convert(instance, for: app)
+            project.notes.append("neither the template nor its image names a port for the route, so it uses port 80")
+            return try await deploy(project, instance, app, version: version, index: index)
+        }
+    }
+
+    /// - Parameter version: of the app; nil if it does not exist.
+    private func deploy(
+        _ project: TemplateProject, _ instance: TemplateInstance, _ app: ObjectKey, version: UInt64?, index: UInt64
+    ) async throws -> JSONReply<AppView> {
+        try await scratch.withDirectory { directory in
             var job: ProjectJob = ProjectJob(app: app, origin: .composeFile, directory: directory)
             job.variables = project.secrets.mapValues(\.text)
             job.label = "template \(instance.template.source)/\(instance.template.name)"

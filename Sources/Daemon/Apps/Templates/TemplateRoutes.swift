@@ -109,7 +109,9 @@ package enum TemplateRoutes {
     private static func reply(_ request: APIRequest, _ status: HTTPResponse.Status, _ backend: NodeBackend) async throws
         -> JSONReply<TemplateSourceView>
     {
-        let view: TemplateSourceView = try await backend.state.read { try $0.templateSources(request.name)[0].view(for: request.caller) }
+        let view: TemplateSourceView = try await backend.state.read {
+            try $0.templateSources(request.name)[0].view(for: request.caller)
+        }
         return try .json(view, status, version: view.version)
     }
 }

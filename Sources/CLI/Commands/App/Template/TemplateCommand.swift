@@ -31,10 +31,13 @@ struct TemplateList: AsyncParsableCommand {
     var words: [String] = []
     @Option(help: ArgumentHelp("List only the templates of this source.", valueName: "name"))
     var source: String?
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
         let output: Output = try global.result()
         let search: String? = words.isEmpty ? nil : words.joined(separator: " ")
         let answer: Answer<ItemList<TemplateSummary>> = try await global.client().call(

@@ -95,10 +95,13 @@ struct TemplateSourceList: AsyncParsableCommand {
         commandName: "ls", abstract: "List the sources of templates.",
         discussion: "Example:\n  hivemind template source ls", aliases: ["list"])
 
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
         let output: Output = try global.result()
         let answer: Answer<ItemList<TemplateSourceView>> = try await global.client().call(
             TemplateAPI.sources, query: read.query)

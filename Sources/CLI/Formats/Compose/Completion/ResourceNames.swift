@@ -12,6 +12,9 @@ extension Completion {
             for use in (service["secrets"]?.list ?? []) + (service["build"]?["secrets"]?.list ?? []) {
                 if let source = use["source"]?.text { used["secrets", default: []].insert(source) }
             }
+            for (_, source) in service["x-hivemind"]?["secret_env"]?.map?.entries ?? [] {
+                if let source = source.text { used["secrets", default: []].insert(source) }
+            }
             for use in service["configs"]?.list ?? [] {
                 if let source = use["source"]?.text { used["configs", default: []].insert(source) }
             }

@@ -130,8 +130,8 @@ struct Reading {
                 if let value = read(value, as: field.shape) { result[name] = value }
             } else if name.hasPrefix("x-") {
                 // Below, nobody looks at them, and they may hold anything.
-                let isOfVolume: Bool = keys === Schema.volume && name == "x-hivemind"
-                if trail.steps.count == 1 || trail.steps.count == 3 && trail.service != nil || isOfVolume {
+                let isOwn: Bool = (keys === Schema.volume || keys === Schema.secret) && name == "x-hivemind"
+                if trail.steps.count == 1 || trail.steps.count == 3 && trail.service != nil || isOwn {
                     result[name] = resolved(value)
                 }
             } else {

@@ -41,8 +41,7 @@ enum GeneratedValue: Equatable, Sendable {
 
     var isToken: Bool { if case .token = self { true } else { false } }
 
-    /// - Parameter now: seconds since 1970.
-    func make(signingKey: String, now: Int64, using random: inout some RandomNumberGenerator) -> String {
+    func make(signingKey: String, using random: inout some RandomNumberGenerator) -> String {
         func pick(_ count: Int, of set: [Character]) -> String {
             String((0..<count).map { _ in set[Int.random(in: set.indices, using: &random)] })
         }
@@ -61,7 +60,8 @@ enum GeneratedValue: Equatable, Sendable {
             return Data((0..<bytes).map { _ in UInt8.random(in: 0...255, using: &random) }).base64EncodedString()
         case .hexadecimal(let count): return pick(count, of: Self.digits + Self.lower.prefix(6))
         case .token(let role):
-            let claims: String = #"{"iss":"supabase","iat":\#(now),"exp":\#(now + 3_155_760_000),"role":"\#(role)"}"#
+            // With fixed times (2025 to 2125), a key always gives the same token, and a deploy restarts nothing.
+            let claims: String = #"{"iss":"supabase","iat":1735689600,"exp":4891363200,"role":"\#(role)"}"#
             let signed: String = [#"{"typ":"JWT","alg":"HS256"}"#, claims].map { Self.forURL(Data($0.utf8)) }
                 .joined(separator: ".")
             let code = HMAC<SHA256>.authenticationCode(

@@ -33,11 +33,6 @@ struct TemplateAddresses: Sendable {
     private(set) var routes: [Route] = []
     private let services: [TemplateDocument.Service]
 
-    /// Whether the deploy sets the variable.
-    static func sets(_ variable: String, among services: [TemplateDocument.Service]) -> Bool {
-        Variable(variable) != nil || service(named: variable, among: services) != nil
-    }
-
     /// Whether an entry of `environment` asks for a route to its service.
     static func declares(_ entry: (name: String, value: String?)) -> Bool {
         Variable(entry.name) != nil && (entry.value?.utf8.first).map { "/$".utf8.contains($0) } ?? true
@@ -49,20 +44,15 @@ struct TemplateAddresses: Sendable {
         throws(Problem)
     {
         self.services = services
-        if template.format == .coolify { findRoutes() }
+        if template.format == .coolify { findRoutes(hasPort: template.port != nil) }
         if routes.isEmpty, domain != nil {
-            let listening: TemplateDocument.Service? = services.first { Self.port(of: $0) != nil }
+            // Without a port, the daemon looks for one in the image.
+            let mayListen: Bool = template.port != nil || services.count == 1
             let service: TemplateDocument.Service? =
                 services.first { template.port != nil && Self.port(of: $0) == template.port }
-                ?? services.first { Self.port(of: $0).map(Self.webPorts.contains) == true } ?? listening
-                ?? (template.port != nil || services.count == 1 ? services.first : nil)
-            guard let service else {
-                throw Problem(
-                    .invalidSpec, "template `\(template.name)` names no port for a domain",
-                    hint: "deploy it without a domain, then run `hivemind route add`"
-                ).at("domain")
-            }
-            routes = [Route(name: ObjectName.make(service.name), service: service.name)]
+                ?? services.first { Self.port(of: $0).map(Self.webPorts.contains) == true }
+                ?? services.first { Self.port(of: $0) != nil } ?? (mayListen ? services.first : nil)
+            routes = service.map { [Route(name: ObjectName.make($0.name), service: $0.name)] } ?? []
         }
         guard !routes.isEmpty else { return }
         let main: Int = routes.firstIndex { $0.port != nil && $0.port == template.port } ?? 0
@@ -102,7 +92,7 @@ struct TemplateAddresses: Sendable {
         return variable.isURL ? "https://\(host)\(route.path)" : host
     }
 
-    private mutating func findRoutes() {
+    private mutating func findRoutes(hasPort: Bool) {
         for service in services {
             for entry in service.environment where Self.declares(entry) {
                 guard let variable: Variable = Variable(entry.name) else { continue }
@@ -128,6 +118,8 @@ struct TemplateAddresses: Sendable {
                     continue
                 }
                 let owner: String? = services.first { ObjectName.make($0.name) == variable.name }?.name
+                // Then it is the address of another app, which the user must give.
+                guard owner != nil || variable.port != nil || hasPort else { continue }
                 routes.append(Route(name: variable.name, service: owner ?? service.name, port: variable.port))
             }
         }

@@ -16,8 +16,7 @@ struct TemplateConversion {
     private var mounts: TemplateMounts
     private var notes: [String] = []
 
-    /// - Parameter now: seconds since 1970.
-    static func project(of instance: TemplateInstance, now: Int64, using random: inout some RandomNumberGenerator)
+    static func project(of instance: TemplateInstance, using random: inout some RandomNumberGenerator)
         throws -> TemplateProject
     {
         let template: TemplateView = instance.template
@@ -35,7 +34,7 @@ struct TemplateConversion {
         }
         var conversion: TemplateConversion = TemplateConversion(
             template: template, document: document,
-            values: try TemplateValues(instance, document, now: now, using: &random), repository: repository,
+            values: try TemplateValues(instance, document, using: &random), repository: repository,
             mounts: TemplateMounts(document.services, repository: repository))
         return try conversion.run()
     }
@@ -86,6 +85,9 @@ struct TemplateConversion {
         if template.withdrawn == true { notes.append("the author has withdrawn this template, so it may not work") }
         if values.addresses.routes.contains(where: { $0.host == nil }) {
             notes.append("without a domain the app gets no route, and its links work only inside the cluster")
+        }
+        if values.addresses.routes.isEmpty, let domain: String = values.domain {
+            notes.append("the template names no port, so \(domain) gets no route; add one with `hivemind route add`")
         }
         let file: JSONValue = JSONValue.object(top).mapTexts { $0.replacingBytes("$", with: "$$") }
         return TemplateProject(compose: try JSONText.yaml(file), secrets: variables, notes: notes)

@@ -23,8 +23,7 @@ package enum TemplateReader {
                 return try JSON.encodeExact(try catalog(of: try files(in: folder, at: path)))
             case .convert(let instance):
                 var random: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
-                let now: Int64 = Int64(Date().timeIntervalSince1970)
-                return try JSON.encodeExact(try TemplateConversion.project(of: instance, now: now, using: &random))
+                return try JSON.encodeExact(try TemplateConversion.project(of: instance, using: &random))
             }
         } catch let error as CLIError {
             throw Problem(.invalidSpec, error.message, hint: error.hint)
@@ -67,7 +66,9 @@ package enum TemplateReader {
         var taken: Set<String> = []
         func add(_ label: String, _ read: () throws -> TemplateView?) {
             do {
-                guard let template: TemplateView = try read().map(completed) else { return }
+                guard let raw: TemplateView = try read() else { return }
+                // The author knows that a withdrawn template is broken.
+                guard let template = raw.withdrawn == true ? try? completed(raw) : try completed(raw) else { return }
                 guard taken.insert(template.name).inserted else { throw Problem(.invalidSpec, "its name is taken") }
                 catalog.templates.append(template)
             } catch {
@@ -147,7 +148,9 @@ package enum TemplateReader {
         (template.description, template.documentation) = (header["slogan"]?.text ?? "", header["documentation"]?.text)
         template.categories = header["category"]?.text?.split(separator: ",").map(String.init) ?? []
         template.tags = (header["tags"]?.entries ?? []).compactMap(\.text)
-        template.port = header["port"]?.scalar.flatMap { UInt16($0) }.flatMap { $0 == 0 ? nil : $0 }
+        template.port = header["port"]?.scalar.flatMap { UInt16($0.prefix(while: \.isNumber)) }.flatMap {
+            $0 == 0 ? nil : $0
+        }
         template.withdrawn = header["ignore"]?.scalar?.lowercased() == "true" ? true : nil
         template.compose = compose
         return template

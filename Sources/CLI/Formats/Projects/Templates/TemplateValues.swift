@@ -23,10 +23,10 @@ final class TemplateValues {
     private static let labelBytesMax: Int = 4_096
 
     let addresses: TemplateAddresses
+    let domain: String?
     /// By variable.
     private(set) var secrets: [String: StoredSecret] = [:]
     private let isCoolify: Bool
-    private let domain: String?
     /// The user's values that are not secret, from this deploy and earlier ones.
     private var chosen: [String: String] = [:]
     private var defaults: [String: String] = [:]
@@ -35,9 +35,8 @@ final class TemplateValues {
     private var resolved: [String: String?] = [:]
     private var depth: Int = 0
 
-    /// - Parameter now: seconds since 1970.
     init(
-        _ instance: TemplateInstance, _ document: TemplateDocument, now: Int64,
+        _ instance: TemplateInstance, _ document: TemplateDocument,
         using random: inout some RandomNumberGenerator
     ) throws(Problem) {
         let template: TemplateView = instance.template
@@ -86,9 +85,9 @@ final class TemplateValues {
             ).at(missing.map { Problem.Field(path: "variables.\($0)", detail: "a value is required") })
         }
         for (name, kind) in kinds where !kind.isToken {
-            secrets[name]?.value = Secret(kind.make(signingKey: "", now: now, using: &random))
+            secrets[name]?.value = Secret(kind.make(signingKey: "", using: &random))
         }
-        try signTokens(new: kinds.map(\.variable), of: instance, now: now, using: &random)
+        try signTokens(new: kinds.map(\.variable), of: instance, using: &random)
     }
 
     static func marker(_ variable: String) -> String { "\(markerStart)\(variable)\u{E001}" }
@@ -137,9 +136,10 @@ final class TemplateValues {
             let variable: TemplateView.Variable? = variables.first { $0.name == name }
             let address: String? = isCoolify ? TemplateAddresses.Variable(name)?.name : nil
             guard variable != nil || addresses.routes.contains(where: { $0.name == address }) else {
+                let near: String? = Suggestion.nearest(to: name, among: variables.map { $0.name.lowercased() })
                 throw invalid(
                     "template `\(instance.template.name)` has no variable \(Validation.shown(name))",
-                    hint: Suggestion.nearest(to: name, among: variables.map(\.name)).map { "did you mean `\($0)`?" }
+                    hint: variables.first { $0.name.lowercased() == near }.map { "did you mean `\($0.name)`?" }
                         ?? "`hivemind template info \(instance.template.name)` lists its variables")
             }
             guard !value.text.utf8.contains(0), !value.text.containsBytes(Self.markerStart) else {
@@ -153,7 +153,7 @@ final class TemplateValues {
 
     /// A token is valid only with the key that has signed it, so a new key replaces the tokens too.
     private func signTokens(
-        new: [String], of instance: TemplateInstance, now: Int64, using random: inout some RandomNumberGenerator
+        new: [String], of instance: TemplateInstance, using random: inout some RandomNumberGenerator
     ) throws(Problem) {
         let key: StoredSecret? = secrets[GeneratedValue.signingVariable]
         for name in secrets.keys.sorted() where isCoolify && instance.variables[name] == nil {
@@ -165,7 +165,7 @@ final class TemplateValues {
                     hint: "set one of the two with -e"
                 ).at("variables.\(name)")
             }
-            secrets[name]?.value = Secret(kind.make(signingKey: text, now: now, using: &random))
+            secrets[name]?.value = Secret(kind.make(signingKey: text, using: &random))
             secrets[name]?.isGenerated = key.isGenerated
         }
     }

@@ -26,6 +26,7 @@ struct TemplateVariables: Sendable {
         var places: [String: Int] = Dictionary(all.enumerated().map { ($1.name, $0) }) { first, _ in first }
         let declared: Int = all.count
         let services: [TemplateDocument.Service] = document?.services ?? []
+        let addresses: TemplateAddresses? = try? TemplateAddresses(services, of: template, domain: nil, chosen: [:])
         var texts: [(key: String, text: String)] = services.flatMap(\.texts)
         for (key, section) in (document?.sections ?? [:]).sorted(by: { $0.key < $1.key }) {
             texts += section.texts.map { (key, $0) }
@@ -37,7 +38,7 @@ struct TemplateVariables: Sendable {
         for (key, text) in texts {
             for reference in TemplateSyntax.references(in: text) {
                 let name: String = reference.name
-                if isCoolify, TemplateAddresses.sets(name, among: services) { continue }
+                if isCoolify, addresses?.value(of: name) != nil { continue }
                 if !Self.secretKeys.contains(key) { exposed.insert(name) }
                 if places[name] == nil {
                     places[name] = all.count

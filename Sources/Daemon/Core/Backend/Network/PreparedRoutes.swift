@@ -152,7 +152,8 @@ extension NodeBackend {
             throw Problem(
                 problem.code, "nothing was deployed: \(problem.detail)",
                 hint: "set the port in the Compose file: {domain: \(address), port: 8080}; or deploy without "
-                    + "--domain, then run: hivemind route add \(address) --app \(key.name) --port 8080")
+                    + "--domain, then run: hivemind route add \(address) --app \(key.name) --port 8080"
+            ).at(problem.fields ?? [])
         }
     }
 

@@ -48,6 +48,10 @@ extension Deployer {
         for file in deploy.request.files ?? [] where file.shared != true && given["\(file.key)"] == nil {
             given["\(file.key)"] = file.data.map { PutAppRequest.mark(of: $0.bytes) }
         }
+        // A generated password differs between a plan and its deploy, and so does the version that it would get.
+        for file in deploy.request.files ?? [] where file.shared == true && file.kind == .secret {
+            given["\(file.key)"] = "once"
+        }
         if let domains = deploy.request.domains { given["domains"] = domains.sorted().joined(separator: ",") }
         if let names = deploy.command.recreate { given["recreate"] = names.joined(separator: ",") }
         return try outlook.facts(
