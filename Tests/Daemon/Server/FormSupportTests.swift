@@ -85,6 +85,7 @@ import Testing
         ("PUT", "/v1/quotas/team", #"{"tasks":-1,"apps":-1}"#, "apps tasks"),
         ("PUT", "/v1/quotas/Team", #"{"tasks":1}"#, "name"),
         ("PUT", "/v1/routes/a.example", "{}", "app"),
+        ("PUT", "/v1/routes/a.example", #"{"app":"web","body_bytes_max":70000,"port":70000}"#, "port"),
         ("PUT", "/v1/network-policies/p", #"{"to":"web","from":["10.0.0.0/99"]}"#, "from"),
         ("PUT", "/v1/apps/web", #"{"services":[{"name":"web","image":"a:1","replicas":-1}]}"#, "services.web.replicas"),
         (

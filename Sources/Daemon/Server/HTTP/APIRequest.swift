@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import BaseText
 internal import FoundationEssentials
 package import HTTPTypes
 package import Model
@@ -212,7 +213,9 @@ extension APIRequest {
         } catch let error as DecodingError {
             let problem: Problem = Problem(.badRequest, Self.text(error))
             let path: String = Self.path(Self.keys(of: error))
-            throw path.isEmpty ? problem : problem.at(path)
+            guard path.isEmpty else { throw problem.at(path) }
+            guard let (field, number) = unfitNumber(for: type) else { throw problem }
+            throw Problem(.badRequest, "`\(field)`: \(number) is out of range, or not a whole number").at(field)
         } catch {
             throw Problem(.badRequest, "the body is not valid JSON: \(error)")
         }
@@ -230,6 +233,38 @@ extension APIRequest {
             "\(field(context.codingPath)): \(context.debugDescription)"
         @unknown default: "the body has an unexpected format"
         }
+    }
+
+    /// Foundation reports a number that does not fit its type without a path. This finds it by decoding the body with
+    /// all other numbers replaced by 1.
+    private func unfitNumber(for type: (some Decodable).Type) -> (path: String, text: String)? {
+        guard body.readableBytes <= 64 << 10, let root = JSONValue(parsing: String(buffer: body)) else { return nil }
+        var numbers: [(path: String, text: String)] = []
+        func replacingNumbers(in value: JSONValue, at path: String, except kept: String?) -> JSONValue {
+            switch value {
+            case .integer(0...127), .null, .bool, .text: return value
+            case .integer, .unsigned, .real:
+                if kept == nil { numbers.append((path, value.jsonText)) }
+                return path == kept ? value : .integer(1)
+            case .array(let values):
+                return .array(values.enumerated().map { replacingNumbers(in: $1, at: "\(path)[\($0)]", except: kept) })
+            case .object(var members):
+                for (key, member) in members.sorted(by: { $0.key < $1.key }) {
+                    members[key] = replacingNumbers(in: member, at: path.isEmpty ? key : "\(path).\(key)", except: kept)
+                }
+                return .object(members)
+            }
+        }
+        func hasPathlessError(keeping kept: String?) -> Bool {
+            let text: String = replacingNumbers(in: root, at: "", except: kept).jsonText
+            do { _ = try JSON.decode(type, from: Data(text.utf8)) } catch {
+                return (error as? DecodingError).map { Self.keys(of: $0).isEmpty } ?? false
+            }
+            return false
+        }
+        guard !hasPathlessError(keeping: nil) else { return nil }
+        let candidates: [(path: String, text: String)] = Array(numbers.prefix(64))
+        return candidates.first { hasPathlessError(keeping: $0.path) }
     }
 
     private static func keys(of error: DecodingError) -> [any CodingKey] {

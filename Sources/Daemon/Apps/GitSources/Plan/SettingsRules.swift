@@ -90,7 +90,11 @@ extension SourceSettings {
         if let buildMemoryBytes, buildMemoryBytes < 16 << 20 {
             throw Self.invalid("a build needs at least 16 MiB of memory").at("build_memory_bytes")
         }
-        for name in secretNames + previewCopies.map(\.name) { try Validation.secretName(name) }
+        if let credentials { try Problem.at("credentials", Validation.secretName(credentials)) }
+        if let webhookSecret { try Problem.at("webhook_secret", Validation.secretName(webhookSecret)) }
+        for name in previewCopies.map(\.source) + previewCopies.map(\.name) {
+            try Problem.at("preview_secrets", Validation.secretName(name))
+        }
     }
 
     private func validatePreviews() throws(Problem) {

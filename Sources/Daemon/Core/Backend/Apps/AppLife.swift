@@ -191,7 +191,8 @@ enum RollbackChoice {
             guard let release = releases.first(where: { $0.number == number }) else {
                 let kept = releases.map { String($0.number) }.reversed().joined(separator: ", ")
                 throw Problem(
-                    .notFound, "app `\(key)` has no release \(number); available releases: \(kept)", hint: hint)
+                    .notFound, "app `\(key)` has no release \(number); available releases: \(kept)", hint: hint
+                ).at("to")
             }
             return release
         }

@@ -90,6 +90,7 @@ extension NodeBackend {
         if let name {
             guard let service = services.first(where: { $0.name == name }) else {
                 throw Problem(.notFound, "app `\(key)` has no service \(Validation.shown(name))")
+                    .about(Problem.Subject(kind: "service", name: name, namespace: key.namespace))
             }
             return service
         }

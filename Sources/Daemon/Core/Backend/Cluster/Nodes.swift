@@ -114,7 +114,10 @@ extension NodeBackend {
             let node = try await state.read({ try $0.nodes() }).first(where: {
                 $0.name == nameOrID || $0.id.raw == nameOrID
             })
-        else { throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes") }
+        else {
+            throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
+                .about(Problem.Subject(kind: "node", name: nameOrID))
+        }
         return node
     }
 

@@ -26,7 +26,8 @@ extension NodeBackend {
         guard existing == nil else {
             throw Problem(
                 .conflict, "volume `\(new)` already exists",
-                hint: "choose another name, or delete the existing volume: hivemind volume delete \(new.name)")
+                hint: "choose another name, or delete the existing volume: hivemind volume delete \(new.name)"
+            ).at("name")
         }
         guard let home = nodes.first(where: { $0.id == volume.node }) else {
             throw Problem(

@@ -123,7 +123,7 @@ package struct ClusterBackupService: Sendable {
             (try view.get(ClusterBackupRule.records)?.value, try view.list(StoredTarget.records).map(\.value.target))
         }
         let rule: ClusterBackupRule = try request.rule(replacing: old, known: known)
-        _ = try ZoneFile.rule(named: rule.zone)
+        _ = try Problem.at("zone", ZoneFile.rule(named: rule.zone))
         let claim: TargetClaim.Result = try await claim(
             TargetClaim(
                 target: rule.target, secret: request.credentials, createsParents: request.creates == true,

@@ -72,7 +72,8 @@ package enum DatabaseRoutes {
         guard try await backend.state.read({ try $0.app(key) }) == nil else {
             throw Problem(
                 .conflict, "a database or app named `\(key)` already exists",
-                hint: "choose another name, or change it with `hivemind app update`")
+                hint: "choose another name, or change it with `hivemind app update`"
+            ).at("name")
         }
         try await Deployer(backend).create(database: key, spec)
         return await view(of: try await database(request, backend), backend)

@@ -214,7 +214,8 @@ package struct StandbyGroup: Sendable {
         }
         guard let node = try view.nodes().first(where: { $0.name == name }) else {
             throw Problem(
-                .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes")
+                .notFound, "no node \(Validation.shown(name))", hint: "run `hivemind node ls` to list the nodes"
+            ).at("node")
         }
         // A Compose file cannot know where the scheduler puts the volume.
         guard new.declared != true else { return }

@@ -70,7 +70,7 @@ private struct ConditionalRoutes: Sendable {
             let key: ObjectKey = try key(of: request, view: view)
             edit.object = editName(key)
             guard object.meets(condition, view: view, lastEdit: try await lastEdits(of: [key])[0]) else {
-                throw Self.conflict(condition, request, isDeleted: view == nil)
+                throw conflict(condition, request, isDeleted: view == nil)
             }
         }
         request.changeContext?.beginEdit(edit)
@@ -80,7 +80,7 @@ private struct ConditionalRoutes: Sendable {
             return reply
         } catch {
             guard request.changeContext?.endEdit() == true else { throw error }
-            throw Self.conflict(condition, request, isDeleted: false)
+            throw conflict(condition, request, isDeleted: false)
         }
     }
 
@@ -103,13 +103,13 @@ private struct ConditionalRoutes: Sendable {
         return view?["items"]?.array?.first { key(ofItem: $0) == wanted }
     }
 
-    private static func conflict(_ condition: Precondition, _ request: APIRequest, isDeleted: Bool) -> Problem {
-        let name: String = (request.names["name"] ?? request.names["id"]).map { Validation.shown($0) } ?? "the setting"
+    private func conflict(_ condition: Precondition, _ request: APIRequest, isDeleted: Bool) -> Problem {
+        let given: String? = (request.names["name"] ?? request.names["id"]).map { Validation.shown($0) }
+        let name: String = given.map { object.listPath == nil ? "this setting of \($0)" : $0 } ?? "the setting"
         if condition == .absent {
-            return Problem(
-                .preconditionFailed, "\(name) already exists: nothing was changed",
-                hint: "edit the existing one, or choose another name"
-            ).at("name")
+            let problem: Problem = Problem(
+                .preconditionFailed, "\(name) already exists: nothing was changed", hint: "edit the existing one")
+            return object.listPath == nil ? problem : problem.at("name")
         }
         return Problem(
             .preconditionFailed, "\(name) was \(isDeleted ? "deleted" : "changed") after you read it",

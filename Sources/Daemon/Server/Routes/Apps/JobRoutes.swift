@@ -122,7 +122,8 @@ package enum JobRoutes {
                 try Problem.at("name", Validation.jobName(key.name, kind: "schedule"))
                 body.spec = try Problem.at("spec", Validation.job(body.spec, named: key.name))
                 if let window = body.windowMilliseconds, !(1000...31_536_000_000).contains(window) {
-                    throw Problem(.badRequest, "window_milliseconds: \(window) is not between 1 second and 1 year")
+                    throw Problem(.badRequest, "window_milliseconds: \(window) is not between 1 second and 1 year").at(
+                        "window_milliseconds")
                 }
                 try Authorization.judge(request.caller, body.spec, in: key.namespace)
                 let written = try await backend.putCron(key, body)

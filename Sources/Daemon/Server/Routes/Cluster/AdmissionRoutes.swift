@@ -39,7 +39,8 @@ package enum AdmissionRoutes {
         try Problem.at("name", Validation.name(request.name, kind: "policy"))
         var policy: AdmissionPolicy = try request.json(for: AdmissionAPI.put)
         guard policy.name == nil || policy.name == request.name else {
-            throw Problem(.badRequest, "the policy's `name` differs from the name in the path", hint: "omit `name`")
+            throw Problem(.badRequest, "the policy's `name` differs from the name in the path", hint: "omit `name`").at(
+                "name")
         }
         policy.name = request.name
         guard let fault = policy.faults.first else { return policy }

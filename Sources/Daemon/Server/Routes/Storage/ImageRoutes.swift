@@ -65,7 +65,7 @@ package enum ImageRoutes {
             Route(ImageAPI.tag) { request in
                 let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
-                let target = try scope.changed(wanted.target)
+                let target = try Problem.at("target", scope.changed(wanted.target))
                 try await backend.imageNameCheck(for: request.caller)(target)
                 return try .json(
                     try await backend.tagImage(try scope.stored(wanted.image), as: target),
@@ -74,7 +74,7 @@ package enum ImageRoutes {
             Route(ImageAPI.push, isImageWork: true) { request in
                 let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
-                let target = try scope.changed(wanted.target ?? wanted.image)
+                let target = try Problem.at("target", scope.changed(wanted.target ?? wanted.image))
                 try await backend.imageNameCheck(for: request.caller)(target)
                 try await requireOwnLogin(toPush: ScopedName(target), backend)
                 var pushed = try await backend.push(

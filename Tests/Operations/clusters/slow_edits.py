@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two users who edit the same object get a conflict, also at the same moment through different nodes."""
+"""What forms rely on: a conflict for concurrent edits, also through different nodes, and the field of an error."""
 
 import http.server
 import json
@@ -7,12 +7,38 @@ import re
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
+from issuers import Key
 from nodes import Cluster, NodeTest, eventually
 
 JOB = {"service": {"name": "", "image": "work:1"}}
 
+IMMUTABLE = ("network-policies/{name}", "egress-policies/{name}")
+POSTS = {
+    "POST /v1/apps/{name}/rename": ("web", {"name": "other"}),
+    "POST /v1/apps/{name}/rollback": ("web", {}),
+    "POST /v1/apps/{name}/scale": ("web", {"replicas": 1}),
+    "POST /v1/cluster/tokens": ("", {}),
+    "POST /v1/images/tag": ("", {"image": "web:1", "target": "web:2"}),
+    "POST /v1/jobs": ("", {"name": "once", "spec": JOB}),
+    "POST /v1/tokens": ("", {}),
+    "POST /v1/volumes/{name}/clone": ("data", {"name": "copy"}),
+    "POST /v1/volumes/{name}/move": ("data", {"to": "node2"}),
+    "POST /v1/volumes/{name}/restore": ("data", {"from": "latest"}),
+    "PUT /v1/databases/{name}": ("db", {}),
+}
+
 
 class Receiver(http.server.BaseHTTPRequestHandler):
+    """Takes notifications and logs, and describes itself as an identity provider."""
+
+    def do_GET(self):
+        url = f"http://{self.headers['Host']}"
+        document = dict.fromkeys(["issuer", "jwks_uri", "authorization_endpoint", "token_endpoint"], url)
+        document["keys"] = [self.server.key.jwk]
+        self.send_response(404 if ".git" in self.path else 200)
+        self.end_headers()
+        self.wfile.write(json.dumps(document).encode())
+
     def do_POST(self):
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
         self.send_response(204)
@@ -42,21 +68,33 @@ def samples(receiver, folder):
         "PATCH /v1/nodes/{id}": ("node2", lambda n: {"labels": {"rack": f"r{n}"}}),
         "PUT /v1/notify/{name}": ("team", lambda n: {"kind": "webhook", "url": f"{receiver}/{n}"}),
         "PUT /v1/oidc/trust-rules/{name}": ("ci", lambda n: issuer | {"subject": f"repo:acme/r{n}"}),
+        "PUT /v1/oidc/provider": (
+            "",
+            lambda n: (
+                issuer | {"client_id": "a", "client_secret": f"s{n}", "mappings": [{"group": "g", "role": "viewer"}]}
+            ),
+        ),
         "PUT /v1/quotas/{name}": ("team", lambda n: {"tasks": n}),
         "PUT /v1/route-fronts": ("", lambda n: {"trusted_ips": [f"10.0.0.{n}/32"]}),
         "PUT /v1/routes/{name}": ("a.example", lambda n: {"app": "web", "port": n, "https": "off"}),
         "PUT /v1/secrets/{name}": ("key", lambda n: {"data": f"value {n}"}),
         "PUT /v1/volumes/{name}/backups": ("data", lambda n: {"schedule": "@yearly", "directory": folder, "keep": n}),
         "PUT /v1/volumes/{name}/standby": ("data", lambda n: {"every_seconds": 600 + n}),
+        # Last, because it gives each volume a backup rule.
+        "PUT /v1/cluster/backup": (
+            "",
+            lambda n: {"target": {"url": folder + "-cluster"}, "schedule": "@yearly", "keep": n},
+        ),
     }
 
 
-class Conflicts(NodeTest):
+class Edits(NodeTest):
     @classmethod
     def setUpClass(cls):
         cls.nodes = cls.enterClassContext(Cluster(3, "--min-healthy", "0s", real=True, runtime="simulated"))
         host = cls.nodes.network.gateway
         server = cls.enterClassContext(http.server.ThreadingHTTPServer((host, 0), Receiver))
+        server.key = Key(cls.nodes[0].directory)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         cls.addClassCleanup(server.shutdown)
         cls.one = cls.nodes[0]
@@ -65,7 +103,8 @@ class Conflicts(NodeTest):
         cls.one.cli("deploy", "store", "--image", "web:1", "--volume", "data:/data")
         (cls.one.directory / "backups").mkdir()
         cls.samples = samples(f"http://{host}:{server.server_port}", str(cls.one.directory / "backups"))
-        cls.paths = cls.one.api("GET", "/v1/openapi.json")["paths"]
+        document = cls.one.api("GET", "/v1/openapi.json")
+        cls.paths, cls.schemas = document["paths"], document["components"]["schemas"]
 
     def tag(self, pattern, path, node=None):
         """The tag from the object's GET. Its item in the list, if there is one, must have the same."""
@@ -94,11 +133,16 @@ class Conflicts(NodeTest):
                     statuses = sorted(status for status, _ in replies)
                     self.assertTrue(statuses[0] < 300 and statuses[1:] == [412, 412], json.dumps(replies))
 
-                # These exist from the start.
-                if method == "PUT" and pattern != "/v1/route-fronts":
+                if path == "/v1/cluster/backup":
+                    # The first request initializes the repository, which only one process may do.
+                    self.one.api(method, path, body(2), {"If-None-Match": "*"})
+                # The other objects exist from the start.
+                elif method == "PUT" and pattern != "/v1/route-fronts":
                     race(2, {"If-None-Match": "*"})
                 tag = self.tag(pattern, path)
                 self.assertEqual(self.tag(pattern, path, self.nodes[2]), tag)
+                if pattern.endswith(IMMUTABLE):
+                    continue
                 race(5, {"If-Match": tag})
                 self.assertEqual(self.one.http(method, path, body(8), {"If-Match": tag})[0], 412)
 
@@ -115,6 +159,21 @@ class Conflicts(NodeTest):
                 path = re.sub(r"\{\w+\}", "absent", pattern)
                 status, problem = self.one.http(method.upper(), path, {}, {"If-Match": '"1"'})
                 self.assertIn(status, (400, 404, 412, 422), f"{method} {pattern}: {problem}")
+
+    def test_the_error_for_a_wrong_value_names_a_field(self):
+        wrong, unnamed = {"string": "?\n?", "integer": -7, "array": ["?\n?"]}, []
+        bodies = {endpoint: (name, body(2)) for endpoint, (name, body) in self.samples.items()} | POSTS
+        for endpoint, (name, body) in bodies.items():
+            method, pattern = endpoint.split()
+            content = self.paths[pattern][method.lower()]["requestBody"]["content"]["application/json"]
+            for field, schema in self.schemas[content["schema"]["$ref"].split("/")[-1]]["properties"].items():
+                kinds = schema.get("anyOf", [schema])[0].get("type", "")
+                if value := wrong.get(kinds if isinstance(kinds, str) else kinds[0]):
+                    path = re.sub(r"\{\w+\}", f"db-{field}" if name == "db" else name, pattern)
+                    status, problem = self.one.http(method, path, body | {field: value})
+                    if 400 <= status < 500 and "fields" not in problem:
+                        unnamed.append(f"{endpoint} {field}: {status} {problem['detail']}")
+        self.assertFalse(unnamed, "\n".join(unnamed))
 
     def test_a_change_of_status_is_no_conflict(self):
         pattern, path = "/v1/crons/{name}", "/v1/crons/status"
