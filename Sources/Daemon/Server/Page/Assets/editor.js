@@ -32,7 +32,6 @@ class Editor {
       value: { get: () => this.text, set: text => this.show(text) },
       focus: { value: () => (this.mirror ?? this.area).focus() },
       select: { value: () => (this.mirror ? this.mirror.execCommand('selectAll') : this.area.select()) },
-      mark: { value: marks => this.mark(marks) },
     });
     // On a touch screen, the browser's own selection and keyboard work better.
     if (matchMedia('(pointer: coarse)').matches) return;
@@ -125,12 +124,4 @@ export function editorView({ value, onInput, language, readOnly, rows, marks, ke
       return made;
     },
   });
-}
-
-/** The editor as an element with `value`, `focus()` and `mark(marks)`. */
-export function editor({ value, label, test, onInput, ...options }) {
-  const node = Object.assign(document.createElement('div'), { className: 'editor', oninput: () => onInput?.(node.value) });
-  if (test) node.dataset.test = test;
-  new Editor(node, options).update({ value, attributes: { 'aria-label': label } });
-  return node;
 }
