@@ -32,6 +32,7 @@ struct DryRunTests {
         SecurityCertsRotateCA SecurityNetworkPolicyMatrix ShellCommand StatsCommand StatusCommand
         SystemDiskUse SystemPrune TimelineCommand TopCommand UICommand UninstallCommand UnpauseCommand
         VersionCommand VolumeBackup VolumeClone VolumeImport VolumeListFiles VolumePrune VolumeRestore
+        VolumePutFile VolumeDeleteFile
         WaitCommand WhyCommand ModelExport PluginInstall PluginRemove AuthTokenRotate ContextSet FleetConnect
         ResourceKinds ResourceExplain ResourceGet ResourceWatchCommand
         FleetDisconnect NodeSetAddress SecretLink SecretRefresh SecretUnlink TemplateSourceAdd TemplateSourceUpdate

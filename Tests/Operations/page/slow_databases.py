@@ -25,7 +25,7 @@ class Databases(PageTest):
 
     def job(self, kind, after):
         """Waits for the end of a job that is newer than the number `after`."""
-        self.until(lambda view: view["job"]["id"] > after and not view["job"]["running"], f"the {kind}")
+        self.until(lambda view: "job" in view and view["job"]["id"] > after and not view["job"]["running"], f"the {kind}")
         job = self.nodes.info()["job"]
         self.assertEqual((job["kind"], job.get("error")), (kind, None))
         return job["id"]
@@ -56,7 +56,7 @@ class Databases(PageTest):
     def switch_over(self, page):
         standby = next(member["name"] for member in self.nodes.info()["members"] if member["role"] == "sync")
         page.act(in_row(standby, "switchover"))
-        self.until(lambda view: view["primary"] == standby and view["status"] == "healthy", "the switchover")
+        self.until(lambda view: view.get("primary") == standby and view["status"] == "healthy", "the switchover")
         page.act("scale-database", {"replicas": "1"})
         self.until(lambda view: len(view["members"]) == 1 and view["status"] == "healthy", "one member")
 

@@ -6,6 +6,7 @@ import json
 import threading
 
 from hubs import Hub
+from issuers import MockIssuer
 from nodes import Cluster, eventually
 
 from page.support import MARKUP, PageTest, in_row
@@ -107,6 +108,14 @@ class Settings(PageTest):
         self.review_and_apply("edit-admission", {"mode": "warn"})
         (policy,) = self.items("admission-policies")
         self.assertEqual((policy["mode"], policy["images"]), ("warn", {"deny": ["web*"]}))
+        page.press("edit-admission")
+        page.press("images.deny.0-remove")
+        page.press("advanced")
+        page.fill("max_gpus", "1")
+        page.press("confirm")
+        page.shows("preview", "No existing object")
+        page.press("confirm")
+        eventually(lambda: "images" not in self.items("admission-policies")[0], "the end of the rule")
         page.act("delete-admission")
         self.assertEqual(self.items("admission-policies"), [])
 
@@ -130,9 +139,9 @@ class Settings(PageTest):
         self.assertEqual(self.items("notify") + self.items("log-targets"), [])
 
     def test_trust_rules_the_fleet_hub_and_discovery(self):
-        page, hub = self.page, self.enterContext(Hub())
+        page, hub, issuer = self.page, self.enterContext(Hub()), self.enterContext(MockIssuer())
         page.go("settings/sso")
-        page.act("add-trust", {"name": "ci", "issuer": self.receiver, "audience": "a", "subject": MARKUP})
+        page.act("add-trust", {"name": "ci", "issuer": issuer.url, "audience": "a", "subject": MARKUP})
         page.act("edit-trust", {"role": "operator"})
         (rule,) = self.items("oidc/trust-rules")
         self.assertEqual((rule["role"], rule["subject"]), ("operator", MARKUP))

@@ -23,8 +23,8 @@ class Volumes(PageTest):
     def deploy(self, name):
         """An app with a volume of the same name on `home`, which is free to move afterwards."""
         app = ["deploy", name, "--image", IMAGE, "--volume", f"{name}:/data", "--stop-timeout", "1s"]
-        self.one.cli(*app, "--constraint", f"node.name == {self.home.name}", "--", "sleep", "3600")
-        self.one.cli(*app, "--constraint", "node.name != none", "--", "sleep", "3600")
+        self.one.cli(*app, "--constraint", f"node.hostname == {self.home.name}", "--", "sleep", "3600")
+        self.one.cli(*app, "--constraint", "node.hostname != none", "--", "sleep", "3600")
         self.addCleanup(self.one.discard, "app", "delete", name, "--yes", "--no-wait")
         self.page.go(f"volumes/default/{name}")
         return files(self.home, name)

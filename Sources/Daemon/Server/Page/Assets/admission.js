@@ -9,22 +9,31 @@ import { bytes, plural, prose } from './words.js';
 const PLAN = 'POST /v1/admission-policies/{name}/plan';
 const patterns = { images: 'Images', registries: 'Registries', privileges: 'Privileges', models: 'Models', hubs: 'Model hubs', licenses: 'Licenses of models', runtimes: 'Model runtimes' };
 const hints = { images: 'Patterns such as `vllm/*` or `*:latest`. With allowed patterns, everything else is rejected.', privileges: 'Such as `privileged`, `capabilities`, `devices`, `host_network` or `host_path`.' };
-const list = label => ({ label, hint: '', item: { mono: true } });
+const lists = Object.entries(patterns).flatMap(([key, label], index) => [['allow', 'allowed'], ['deny', 'denied']].map(([verb, word]) => [`${key}.${verb}`,
+  { label: `${label}: ${word}`, hint: (verb === 'allow' && hints[key]) || '', advanced: index > 1, item: { mono: true } }]));
+
+/** An empty list allows nothing, so removing the last row removes the rule. A list that was already empty stays. */
+function withoutEmptied(value, before) {
+  if (Array.isArray(value)) return value.length || before?.length === 0 ? value : undefined;
+  if (value?.constructor !== Object) return value;
+  const entries = Object.entries(value).map(([key, inner]) => [key, withoutEmptied(inner, before?.[key])]).filter(([, inner]) => inner !== undefined);
+  return entries.length ? Object.fromEntries(entries) : undefined;
+}
 
 const policyFields = {
   mode: { label: 'A request that breaks the policy', value: 'enforce', hint: '', options: [['enforce', 'is rejected'], ['warn', 'succeeds with a warning']] },
   namespaces: { label: 'Limit to namespaces', hint: '', item: { pick: 'namespace' } },
-  ...Object.fromEntries(Object.entries(patterns).map(([key, label], index) => [key, { label, hint: hints[key] ?? '', advanced: index > 1, fields: { allow: list('Allow'), deny: list('Deny') } }])),
+  ...Object.fromEntries(lists),
   require_digest: { label: 'Images must be named with their digest', hint: '' }, vulnerabilities: { label: 'Vulnerabilities', advanced: true },
   max_size_bytes: { label: 'Largest model', hint: '', advanced: true }, max_gpus: { label: 'Most GPUs for a replica', hint: '', advanced: true },
 };
 
 const applying = {
   wide: true, formTest: 'admission-form', endpoint: 'PUT /v1/admission-policies/{name}', also: [PLAN], renew: '/v1/admission-policies',
-  run: (values, _, request) => (request.isDryRun ? request({ endpoint: PLAN, body: values, query: { dry_run: undefined } }) : request()),
+  run: (values, _, request, current) => request({ body: withoutEmptied(values, current), ...request.isDryRun && { endpoint: PLAN, query: { dry_run: undefined } } }),
   preview: ({ violations }) => (violations.length ? [note('warn', h('p', `${plural(violations.length, 'object breaks', 'objects break')} this policy. They keep running, but their next deploy is checked.`)),
     small(['Object', 'Reason'], violations.map((item, key) => ({ key, cells: [`${item.kind} ${item.namespace}/${item.name}`, h('span.wrap', prose(item.message))] })), { label: 'Violations' })] : note('good', h('p', 'No existing object breaks this policy.'))),
-  command: ({ max_size_bytes, ...policy }) => ['policy', 'apply', '-f', '-', raw('<<<'), JSON.stringify({ ...policy, max_size: sizeText(max_size_bytes) })],
+  command: ({ max_size_bytes, ...policy }, _, current) => ['policy', 'apply', '-f', '-', raw('<<<'), JSON.stringify({ ...withoutEmptied(policy, current), max_size: sizeText(max_size_bytes) })],
 };
 const create = action({ ...applying, label: 'New policy', icon: 'plus', kind: 'primary', test: 'new-admission', creates: true, fields: { name: { label: 'Name', hint: '' }, ...policyFields } });
 const edit = action({ ...applying, label: 'Edit', title: policy => `Policy ${policy.name}`, test: 'edit-admission', edits: true, fields: policyFields, values: (_, current) => current });

@@ -39,8 +39,8 @@ const configure = action({
 });
 
 const isIdle = view => isOn(view) && !(view.run && !view.run.finished_at);
-const backUp = action({ ...backingUp, label: 'Back up now', icon: 'save', test: 'back-up', when: isIdle, body: () => ({ now: true }), command: () => ['cluster', 'backup', '--now'] });
-const testBackup = action({ ...backingUp, label: 'Test', icon: 'check', test: 'test-backup', endpoint: 'POST /v1/cluster/backup/test', when: isIdle, command: () => ['cluster', 'backup', '--test'] });
+const backUp = action({ ...backingUp, label: 'Back up now', icon: 'save', test: 'back-up', when: isIdle, body: () => ({ now: true }), done: 'The backup has started.', command: () => ['cluster', 'backup', '--now'] });
+const testBackup = action({ ...backingUp, label: 'Test', icon: 'check', test: 'test-backup', endpoint: 'POST /v1/cluster/backup/test', when: isIdle, done: 'The test has started.', command: () => ['cluster', 'backup', '--test'] });
 const turnOff = action({
   ...backingUp, label: 'Turn off', title: 'Turn off the cluster\'s backups?', test: 'end-backups', endpoint: 'DELETE /v1/cluster/backup', when: isOn,
   loses: 'Later changes cannot be restored. The existing backups stay.', command: () => ['cluster', 'backup', '--schedule', 'off'],
@@ -62,7 +62,7 @@ function runNote({ run }) {
   if (!run) return null;
   const failed = run.pieces.filter(piece => piece.status === 'failed'), kind = run.is_test ? 'test' : 'backup';
   if (!run.finished_at) return busy(`The ${kind} is running: ${run.pieces.filter(piece => piece.status !== 'pending').length} of ${plural(run.pieces.length, 'piece')} done.`);
-  return failed.length ? failed.map(piece => why({ ...piece.reason, message: `The ${kind} of ${piece.kind} \`${piece.name}\` failed: ${piece.reason?.message}` }, 'bad')) : note('good', h('p', `The ${kind} succeeded `, when(run.finished_at), '.'));
+  return failed.length ? failed.map(piece => why({ ...piece.reason, message: `The ${kind} of ${piece.kind} \`${piece.name}\` failed: ${piece.reason?.message}` }, 'bad')) : note('good', h('p', `The ${kind} succeeded (`, when(run.finished_at), ').'));
 }
 
 const backupView = view => [

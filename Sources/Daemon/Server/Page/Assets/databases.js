@@ -8,7 +8,7 @@ import { h } from './dom.js';
 import { copyable, facts, note, refused, why } from './parts.js';
 import { gitNotice } from './plan.js';
 import { download, follow, inBackground, isWorking, mayCopy, progress } from './session.js';
-import { all, keyOf, known, need, one } from './state.js';
+import { all, can, keyOf, known, need, one } from './state.js';
 import { nodeLink } from './usage.js';
 import { buttons, detailPage, listPage, section } from './views.js';
 import { bytes, moment, prose, shortImage, span, state, when } from './words.js';
@@ -95,7 +95,7 @@ const bucketFields = to => ({ ...targetFields({ hint: 'An S3 bucket, as `s3://BU
 const repositoryFlags = values => ({ ...bucketFlags(values), 'ca-file': values.authority && 'ca.pem' });
 
 async function repositoryOf(values, request) {
-  if (!values.credentials && !keysOf(values)) throw Object.assign(new Error('Choose a secret, or enter the keys.'), { field: 'credentials' });
+  if (!values.credentials && !keysOf(values)) throw Object.assign(new Error('Choose a secret, or enter the keys.'), { field: can(PUT_SECRET) ? 'access_key' : 'credentials' });
   return { url: values.to, bucket: await bucketOf(values, request), authority: values.authority };
 }
 
@@ -115,7 +115,7 @@ const backupSettings = action({
 });
 
 const backUp = action({ ...shared, label: 'Back up now', icon: 'save', test: 'back-up', endpoint: 'POST /v1/databases/{name}/backup',
-  when: database => database.backup && !database.job?.running && mayCopy(), command: (_, database) => verb('backup', database) });
+  when: database => database.backup && !database.job?.running && mayCopy(), done: 'The backup has started.', command: (_, database) => verb('backup', database) });
 
 const endBackups = action({
   ...shared, label: 'Turn off', title: database => `Turn off the backups of ${database.name}?`, test: 'end-backups', endpoint: 'DELETE /v1/databases/{name}/backup', when: database => database.backup && mayCopy(),
@@ -123,7 +123,7 @@ const endBackups = action({
 });
 
 const verify = action({ ...shared, label: 'Verify', icon: 'check', test: 'verify', endpoint: 'POST /v1/databases/{name}/verify',
-  when: database => hasTarget(database) && !database.verification?.running, command: (_, database) => verb('verify', database) });
+  when: database => hasTarget(database) && !database.verification?.running, done: 'The verification has started.', command: (_, database) => verb('verify', database) });
 
 const run = (task, words, input) => ({ task, purpose: { run: { command: [...PROGRAM, ...words], has_input: Boolean(input) } } });
 
@@ -286,7 +286,8 @@ function connection(database) {
   const apps = all('app').filter(app => app.namespace === database.namespace && uses(app));
   const secret = name => name && h('a', { href: `#/secrets/${encodeURIComponent(database.namespace)}/${encodeURIComponent(name)}` }, name);
   return h('section', { 'data-test': 'connection' }, h('header.split', h('h3', 'Connection'), connect.button(database)),
-    facts([['Primary', copyable(`${database.host}:${database.port}`)], ['Readers', copyable(`${database.reader_host}:${database.port}`)], ['SQL database', database.database],
+    h('div.fields', [['Primary', database.host], ['Readers', database.reader_host]].map(([name, host]) => h('div.field', h('span.dim', name), copyable(host)))),
+    facts([['Port', database.port], ['SQL database', database.database],
       ['URL for apps', secret(database.app_secret)], ['URL of the superuser', secret(database.secret)],
       ['Connected apps', apps.length ? apps.map((app, index) => [index > 0 && ', ', h('a', { href: appLink(app) }, app.name)]) : 'none']]));
 }

@@ -45,10 +45,10 @@ export function network() {
     doctor && findings(doctor),
     exposure(),
     h('section', h('h2', 'Services'), refused(networks.error), small(['Service', 'App', 'Address', 'Endpoints'], all('app').flatMap(app => app.services.filter(service => service.vip || service.endpoints.length).map(service => ({
-      key: `${keyOf(app)}/${service.name}`, cells: [service.name, h('a', { href: appLink(app) }, app.name), h('code', service.vip ?? 'replica addresses'), plural(service.endpoints.length, 'replica')] }))).slice(0, SHOWN), { label: 'Services' }),
+      key: `${keyOf(app)}/${service.name}`, cells: [service.name, h('a', { href: appLink(app) }, app.name), h('code', service.vip ?? 'replica addresses'), plural(service.endpoints.length, 'replica')] }))).slice(0, SHOWN), { label: 'Services' })),
     externalServices(), policies(),
-    (networks.value?.items ?? []).map(item => h('div', { key: item.name }, h('h3', { containers: 'Container addresses', services: 'Service addresses' }[item.name] ?? item.name),
-      facts([['Range', h('code', item.subnet)], ['In use', item.used], ['Traffic between nodes', item.encryption === 'none' ? 'not encrypted' : item.encryption], ...item.nodes.map(node => [node.name, h('code', node.subnet), ` ${node.used} in use`])])))))];
+    (networks.value?.items ?? []).map(item => h('section', { key: item.name }, h('h2', { containers: 'Container addresses', services: 'Service addresses' }[item.name] ?? item.name),
+      facts([['Range', h('code', item.subnet)], ['In use', item.used], ['Traffic between nodes', item.encryption === 'none' ? 'not encrypted' : item.encryption], ...item.nodes.map(node => [node.name, h('code', node.subnet), ` ${node.used} in use`])]))))];
 }
 
 function findings({ paths, addresses, at: time }) {

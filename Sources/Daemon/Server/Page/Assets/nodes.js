@@ -66,7 +66,7 @@ const removeTaint = action({ ...removing, test: 'remove-taint', body: (_, { key 
 
 const setRole = action({
   ...patching, label: 'Change', kind: 'quiet', title: node => `Role of ${node.name}`, test: 'set-role', when: () => known.me.role === 'admin' && hasOthers(),
-  fields: { role: { label: 'Role', required: true, hint: '', options: [['auto', 'Let the cluster choose'], ['voter', 'Voter'], ['observer', 'Observer (only runs apps)']] } }, command: (values, node) => ['node', 'role', node.name, values.role],
+  fields: { role: { label: 'Role', required: true, hint: '', options: [['auto', 'Let the cluster choose'], ['voter', 'Voter'], ['observer', 'Observer (never votes)']] } }, command: (values, node) => ['node', 'role', node.name, values.role],
 });
 
 const lead = action({

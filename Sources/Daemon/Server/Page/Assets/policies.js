@@ -52,7 +52,7 @@ const allowed = (policy, peers) => [peers.join(', ') || 'none', policy.absent?.l
 
 function rules(path, label, columns) {
   const { value, error } = live(path);
-  return [refused(error), value?.items.length > 0 && section({ label, items: value.items, columns: [['Policy', name], ...columns], rowActions: [remove] })];
+  return [refused(error), value?.items.length > 0 && section({ title: label, heading: 'h3', items: value.items, columns: [['Policy', name], ...columns], rowActions: [remove] })];
 }
 
 /** A part of the network's page. */
@@ -62,9 +62,9 @@ export function policies() {
   return h('section', { 'data-test': 'policies' }, h('header.split', h('h2', 'Network policies'), h('div.tools', buttons([addIngress, addEgress]))), refused(found.error), !found.value && !found.error && waiting(),
     rules('/v1/network-policies', 'Ingress policies', [['Target', policy => h('code', policy.to)], ['Allowed sources', policy => allowed(policy, policy.from)]]),
     rules('/v1/egress-policies', 'Egress policies', [['Source', policy => h('code', policy.from)], ['Allowed destinations', policy => allowed(policy, policy.to)]]),
-    items.length > 0 && small(['Service', 'Allowed services', 'External clients', 'Restricted by'], items.slice(0, SHOWN).map(item => ({ key: `${item.namespace}/${item.app}/${item.service}`, cells: [
+    items.length > 0 && h('h3', 'Effect'), items.length > 0 && small(['Service', 'Allowed services', 'External clients', 'Restricted by'], items.slice(0, SHOWN).map(item => ({ key: `${item.namespace}/${item.app}/${item.service}`, cells: [
       h('a', { href: appLink({ name: item.app, namespace: item.namespace }) }, caller(item)), list(item.callers, caller), list(item.clients), [prose(item.refused_by.join('; ')), item.limited_by && h('small', `Can connect to ${[...item.calls.map(caller), ...item.reaches].join(', ') || 'nothing'}; restricted by `, prose(item.limited_by.join('; ')))]] })), { label: 'Network policies' }),
     items.length > SHOWN && h('p.dim', `Showing the first ${SHOWN} of ${count(items.length)} services.`),
-    spaces.length > 0 && section({ label: 'Namespaces', items: spaces, key: space => space.namespace, rowActions: [setDefault],
+    spaces.length > 0 && section({ title: 'Defaults', heading: 'h3', items: spaces, key: space => space.namespace, rowActions: [setDefault],
       columns: [['Namespace', space => h('b', space.namespace)], ['Incoming by default', space => (space.isClosed ? 'deny' : 'allow')], ['Outgoing by default', space => (confined.includes(space.namespace) ? 'deny' : 'allow')]] }));
 }

@@ -48,7 +48,11 @@ const asInput = value => ['-', raw('<<<'), JSON.stringify(value)];
 /** The form follows the schema of the kind. The cluster and the operator own the fields that are left out. */
 const applying = {
   ...shared, wide: true, endpoint: 'PUT /v1/resources/{kind}/{name}', rest: true,
-  schema: ({ kind }) => (kind === sampleKind ? {} : get(at('resource-definitions', kind, 'schema'))),
+  async schema({ kind }) {
+    const root = kind === sampleKind ? {} : await get(at('resource-definitions', kind, 'schema'));
+    // A schema without the property `spec` describes only the spec.
+    return root.properties?.spec ? { ...root, root } : { root, properties: { spec: { type: 'object', ...root } } };
+  },
   command: (values, subject, current) => ['resource', 'apply', inNamespace({ ...subject, ...values }), '-f', asInput(resourceOf(values, subject, current))],
 };
 const resourceFields = { labels: { label: 'Labels', widget: 'map', advanced: true }, spec: { label: 'Specification', required: true }, apiVersion: false, kind: false, metadata: false, status: false };

@@ -46,7 +46,7 @@ const rowButtons = (actions, item) => h('span.tools', buttons(actions, item, { k
 export function section(description) {
   const { title, label = title, text, columns, actions, subject, rowActions = [], none, test, heading = 'h2' } = description, key = keyFor(description);
   return h('section', { key: label, 'data-test': test },
-    h('header.split', h('div', title && h(heading, title), text && h('p.dim', prose(text))), h('div.tools', buttons(actions, subject))),
+    (title || text || actions) && h('header.split', h('div', title && h(heading, title), text && h('p.dim', prose(text))), h('div.tools', buttons(actions, subject))),
     loaded(sourceOf(description), ({ items }) => {
       const hasActions = items.some(item => rowActions.some(one => one.allowed(item)));
       return items.length ? small([...columns.map(([name]) => name), ...hasActions ? [''] : []], items.map(item => ({ key: key(item), 'data-row': key(item),
