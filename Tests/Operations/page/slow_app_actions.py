@@ -68,6 +68,7 @@ class AppActions(PageTest):
         self.one.cli(*shlex.split(page.command().replace("byform", "bycli --no-wait"))[1:])
         page.press("review")
         page.shows("plan-losses", "volume byform")
+        page.shows("plan", "memory limit", "64.0 MiB")
         page.inspect("app-plan")
         page.press("apply")
         page.shows("sentence")
@@ -122,6 +123,39 @@ class AppActions(PageTest):
             page.press(step) if step == "promote" else page.act(step)
             self.rolled_out("canary")
             self.assertEqual((self.app("canary")["rollout"]["state"], self.app("canary")["image"]), (result, "web:2"))
+
+    def test_a_rollout_is_paused_and_resumed(self):
+        self.one.cli("deploy", "slow", "--image", "web:1", "--replicas", "2")
+        self.one.cli("app", "update", "slow", "--image", "web:2", "--update-delay", "1h", "--no-wait")
+        self.page.go("apps/default/slow")
+        for button, rest in [("pause", "paused"), ("resume", None)]:
+            self.page.press(button)
+            eventually(lambda rest=rest: self.app("slow")["rollout"].get("rest") == rest, button)
+
+    def test_a_team_changes_its_app_by_keyboard(self):
+        page, team = self.page, ["--namespace", "team"]
+        self.one.cli("deploy", "own", "--image", "web:1", "-e", "A=1", *team)
+        self.log_in_as("operator", *team)
+        page.keyboard_only = True
+        page.go("apps/team/own/settings")
+        page.fill("environment.0", "2")
+        page.press("review")
+        page.press("apply")
+        page.shows("sentence")
+        eventually(lambda: self.app("own?namespace=team")["rollout"]["state"] == "succeeded", "the rollout")
+        page.press("tab-releases")
+        page.press("rollback")
+        page.shows("plan", "env A")
+        page.inspect("rollback")
+        page.press("confirm")
+        eventually(lambda: self.spec("own?namespace=team")["environment"] == {"A": "1"}, "the rollback")
+        page.go("routes")
+        page.act("add-route", {"domain": "own.test", "route-app": "own", "route-port": "80", "https": "off"})
+        self.assertEqual(self.one.api("GET", "/v1/routes/own.test?namespace=team")["app"], "own")
+        for place in ("images", "scans", "registries", "secrets", "https"):
+            page.go(place)
+            page.lacks("css #main .wait")
+            self.assertEqual(page.text("css .note.bad"), "", place)
 
     def test_a_replica_is_paused_and_killed(self):
         page = self.page

@@ -281,7 +281,7 @@ function formView(form) {
   return h('div.form', { id: `form-${form.id}`, 'data-endpoint': description.endpoint },
     text && h('p', { key: 'text' }, prose(text)),
     h('div.form', { key: 'fields', hidden: Boolean(plan) || !(form.fields.length || description.view) }, fieldsView(form.fields, form.draft, form), description.view?.(form.values, subject, form.current)),
-    plan && h('div.form', { key: 'plan', 'data-test': 'preview' }, description.preview(plan.reply, form.values, subject)),
+    plan && h('div.form', { key: 'plan', 'data-test': 'preview', made: node => node.scrollIntoView({ block: 'start' }) }, description.preview(plan.reply, form.values, subject)),
     loses && h('div', { key: 'loses', 'data-test': 'loses' }, note('warn', h('p', prose(loses)))),
     name && h('label.field', { key: 'confirm' }, h('span', 'Type ', h('code', name), ' to confirm'),
       h('input', { type: 'text', autocomplete: 'off', spellcheck: 'false', autocapitalize: 'off', 'data-test': 'type-name', value: form.typed, oninput: event => { form.typed = event.target.value; draw(); } })),
@@ -324,5 +324,5 @@ function inlineView(form, reset) {
     finish(form, done.reply);
   };
   return h('form.form', { key: `form-${form.id}`, novalidate: true, onsubmit, 'data-test': description.formTest ?? `${description.test}-form`, made: node => { form.node = node; } }, formView(form),
-    h('footer.tools', backButton(form), h('button.primary', { type: 'submit', disabled: !isReady(form), 'aria-busy': form.isBusy && 'true', 'data-test': description.preview ? (form.plan ? 'apply' : 'review') : description.test ?? 'confirm' }, submitLabel(form))));
+    h('footer.tools', backButton(form), h('button.primary', { key: 'submit', type: 'submit', disabled: !isReady(form), 'aria-busy': form.isBusy && 'true', 'data-test': description.preview ? (form.plan ? 'apply' : 'review') : description.test ?? 'confirm' }, submitLabel(form))));
 }

@@ -126,7 +126,7 @@ function fieldView(field, draft, store, form, path, inRow) {
   const hint = typeof field.hint === 'function' ? field.hint(form.values, form.subject) : field.hint;
   const set = value => {
     store(value);
-    form.errors.delete(path);
+    for (const key of form.errors.keys()) if (`${path}.`.startsWith(`${key}.`)) form.errors.delete(key);
     draw();
   };
   const notes = [error && h('small.error', { key: 'error', id: `${id}-error`, role: 'alert', 'data-test': 'field-error' }, prose(error)), hint && h('small', { key: 'hint', id: `${id}-hint` }, prose(hint))];

@@ -162,7 +162,7 @@ export function imageList() {
 }
 
 const detailFacts = details => [
-  facts([['Platform', details.platform], details.entrypoint?.length > 0 && ['Entrypoint', h('code', join(details.entrypoint))], details.command?.length > 0 && ['Command', h('code', join(details.command))],
+  h('h3', 'Configuration'), facts([['Platform', details.platform], details.entrypoint?.length > 0 && ['Entrypoint', h('code', join(details.entrypoint))], details.command?.length > 0 && ['Command', h('code', join(details.command))],
     ['User', details.user || null], details.ports?.length > 0 && ['Ports', details.ports.join(', ')], details.volumes?.length > 0 && ['Volumes', details.volumes.join(', ')]]),
   details.history?.length > 0 && h('section', h('h3', 'History'), small(['Step', 'Size'], details.history.map((step, index) => ({ key: index, cells: [h('span.wrap.mono', step.created_by ?? step.comment), bytes(step.size_bytes)] })), { label: 'History' }))];
 

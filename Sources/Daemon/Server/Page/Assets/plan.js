@@ -2,8 +2,9 @@
 // Shows the daemon's plan of a deploy or a rollback.
 import { h } from './dom.js';
 import { note, small, why } from './parts.js';
+import { millisecondsText } from './schema.js';
 import { live } from './views.js';
-import { plural, prose, shortImage, state } from './words.js';
+import { bytes, cores, plural, prose, shortImage, state } from './words.js';
 
 const ROWS_MAX = 300;
 const verdicts = { refused: { tone: 'bad', word: 'Rejected' }, changed: { tone: 'warn', word: 'Changed' }, ignored: { tone: 'idle', word: 'Ignored' } };
@@ -32,12 +33,25 @@ const serviceWarnings = ({ name, image, unplaced, reason, interruption, interrup
   why(image?.reason, 'bad'), unplaced > 0 && why({ ...reason, message: `${plural(unplaced, 'replica')} of \`${name}\` would find no node${reason ? `: ${reason.message}` : '.'}` }),
   interruption === 'stopped_first' && why({ message: `\`${name}\` stops before its replacement starts${cause ? `: ${cause}` : '.'}` })];
 
+const settingNames = { 'resources.memory_bytes': 'memory limit', 'resources.cpu_millis': 'CPU limit', 'update.mode': 'rollout strategy' };
+const units = { bytes, millis: cores, milliseconds: millisecondsText };
+
+/** `health.http.path` becomes `health http path`, and `67108864` bytes become `64.0 MiB`. A name that a user chose, as in `env A_B`, stays. */
+function changeView({ service, field, from, to }, hasService) {
+  const [, words, unit] = /^([a-z_.]+?)(?:_(bytes|millis|milliseconds))?$/.exec(field) ?? [];
+  const text = value => (unit ? units[unit](Number(value)) : value || 'empty'), isGiven = value => value !== undefined && value !== null;
+  return h('li', h('b', hasService && service !== '-' && `${service}: `, settingNames[field] ?? words?.replace(/^(resources|options)\./, '').replace(/[._]/g, ' ') ?? field),
+    isGiven(from) && h('del', text(from)), isGiven(to) && h('ins', text(to)));
+}
+
+const changeList = (changes, hasService) => [h('ul.changes', { 'aria-label': 'Changes' }, changes.slice(0, ROWS_MAX).map(change => changeView(change, hasService))),
+  changes.length > ROWS_MAX && h('p.dim', `Showing ${ROWS_MAX} of ${changes.length}.`)];
+
 /** The losses come first. The settings of a new app are folded, because every one of them is a change. */
 export function planView({ name, version, services = [], losses, changes, warnings, builds, findings, privileges }) {
   const kept = services.filter(service => service.action !== 'removed').map(service => service.name), isNew = services.length > 0 && !version;
   const isIdle = !changes?.length && !losses?.length && services.every(service => service.action === 'unchanged');
-  const table = changes?.length > 0 && limited(['Service', 'Setting', 'Now', 'Afterwards'], changes,
-    change => [change.service, h('code', change.field), ...[change.from, change.to].map(value => h('span.value', value ?? '–'))], 'Changes');
+  const table = changes?.length > 0 && changeList(changes, services.length !== 1);
   return h('div.form', { 'data-test': 'plan' },
     losses?.length > 0 && note(losses.some(loss => loss.kind !== 'setting') ? 'bad' : 'warn',
       h('div', { 'data-test': 'plan-losses' }, h('p', h('b', 'This removes parts of the app:')), losses.map(loss => h('p', prose(loss.message))))),
