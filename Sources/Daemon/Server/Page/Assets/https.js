@@ -5,6 +5,7 @@ import { h } from './dom.js';
 import { button, facts, save } from './parts.js';
 import { certificate, issuers, networkTabs, read, routeLink } from './routes.js';
 import { ownHints } from './spec.js';
+import { can } from './state.js';
 import { buttons, live, loaded, section } from './views.js';
 import { state, when } from './words.js';
 
@@ -65,6 +66,7 @@ const clearFronts = action({
 });
 
 const part = (title, text, path, actions, view) => {
+  if (!can(`GET ${path}`)) return null;
   const found = live(path);
   return h('section', { 'data-test': path.split('/').at(-1) }, h('header.split', h('div', h('h2', title), h('p.dim', text)), h('div.tools', found.value && buttons(actions, found.value))), loaded(found, view));
 };
