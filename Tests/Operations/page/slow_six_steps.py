@@ -118,7 +118,7 @@ class SixSteps(PageTest):
             page.fill_in({"git": repo.url, "name": name})
             page.press("continue")
             password = page.value("variables.SESSION_SECRET")
-        self.assertEqual(self.one.cli("exec", name, "--", "printenv", "SESSION_SECRET").stdout.strip(), password)
+        self.assertEqual(self.one.cli("exec", name, "--", "sh", "-c", "echo $SESSION_SECRET").stdout.strip(), password)
         self.assertEqual(len(password), 32)
         self.restore_a_database(f"{name}-db")
 

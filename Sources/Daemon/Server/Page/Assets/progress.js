@@ -7,7 +7,7 @@ import { button, link, note, refused, why } from './parts.js';
 import { nameOf } from './routes.js';
 import { can, keep, keyOf, need, one } from './state.js';
 import { live } from './views.js';
-import { prose, readyText, state } from './words.js';
+import { moment, prose, readyText, state } from './words.js';
 
 const LOG_CHARACTERS_MAX = 256 << 10, DOMAINS_MAX = 5;
 
@@ -90,7 +90,7 @@ function domainStage(route, expectsPublicCA) {
   return stage(link(route.url, name), status, `domain-${name}`, refused(error), h('ul.remarks', steps.map(step => h('li', { key: step.what, 'data-test': `check-${step.what}` },
     state({ tone: toneOf(step), word: stepNames[step.what] ?? step.what }),
     toneOf(step) === 'busy' ? h('p', 'It is being issued.')
-      : h('p', prose(step.what === 'certificate' ? step.detail.replace(/^\w+/, word => issuers[word] ?? word) : step.detail), step.hint && h('small', prose(step.hint)))))));
+      : h('p', prose(step.what === 'certificate' ? step.detail.replace(/^\w+/, word => issuers[word] ?? word).replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/, moment) : step.detail), step.hint && h('small', prose(step.hint)))))));
 }
 
 function domainStages(app) {
