@@ -30,6 +30,7 @@ struct RootCommand: ParsableCommand {
             SetupCommand.self,
             ServeCommand<AllFeatures>.self,
             UICommand<AllFeatures>.self,
+            SessionCommand<AllFeatures>.self,
             BackupCommand.self,
             InitCommand<RootCommand>.self,
             UpdateCommand<AllFeatures>.self,

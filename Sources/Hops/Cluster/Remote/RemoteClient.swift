@@ -16,10 +16,13 @@ public struct RemoteClient: StoreClient {
     fileprivate var replyTimeout: Duration?
     private let watchdog: Watchdog
     private let host: String
-    private let base: String
-    private let apiKey: String?
+    public let base: String
+    public let apiKey: String?
     private let forward: PortForward?
     private let http = HTTPClient(userAgent: "hops/\(hopsVersion)", transfersMax: 64, proxies: .environment())
+
+    /// The socket that leads to a store on a cluster.
+    public var socketPath: String? { forward?.socketPath }
 
     /// - Parameter host: a URL, `HOST[:PORT]`, or the `hivemind://` address of a store on a cluster.
     public init(host: String, apiKey: String?, project: String?) throws {

@@ -21,10 +21,11 @@ extension ServedFeatures {
     /// Runs a server for the store or host of `global` until SIGTERM or SIGINT.
     /// - Parameters:
     ///   - keyFiles: Python functions must not be able to read them.
+    ///   - isLocal: only this user has the key, so operations have the same rights as on a local store.
     ///   - listen: opens the listeners.
     static func serve(
         _ global: GlobalOptions, settings: StoreServer.Settings, stopSeconds: Int64, keyFiles: [String] = [],
-        confinesPython: Bool = true,
+        confinesPython: Bool = true, isLocal: Bool = false,
         listen: (StoreServer) throws -> Void
     ) throws {
         // Threads inherit the mask, so only `sigwait` sees these signals.
@@ -41,7 +42,8 @@ extension ServedFeatures {
         defer { Files.remove(temporary) }
         var extensions: StoreExtensions = Self.extensions
         extensions.confinesPython = confinesPython && environmentValue("HOPS_PYTHON_SANDBOX") != "off"
-        if !extensions.confinesPython {
+        extensions.isLocal = isLocal
+        if !extensions.confinesPython, !isLocal {
             Output.warn("Python functions run without a sandbox, so a write key can run code as this user")
         }
         let variables: [String] = ["HOPS_ONLINE_PASSWORD_FILE", "HOPS_FILE_ROOT", "HIVEMIND_TOKEN_FILE"]
