@@ -86,7 +86,8 @@ class Membership(PageTest):
 
     def rotate_tokens(self, page):
         def ids():
-            return [token["id"] for token in self.one.api("GET", "/v1/cluster/tokens")["items"]]
+            tokens = self.one.api("GET", "/v1/cluster/tokens")["items"]
+            return [token["id"] for token in tokens if token.get("uses_left") != 0]
 
         first = self.one.api("POST", "/v1/cluster/tokens", {})["id"]
         page.go("cluster/membership")

@@ -25,7 +25,9 @@ class Databases(PageTest):
 
     def job(self, kind, after):
         """Waits for the end of a job that is newer than the number `after`."""
-        self.until(lambda view: "job" in view and view["job"]["id"] > after and not view["job"]["running"], f"the {kind}")
+        self.until(
+            lambda view: "job" in view and view["job"]["id"] > after and not view["job"]["running"], f"the {kind}"
+        )
         job = self.nodes.info()["job"]
         self.assertEqual((job["kind"], job.get("error")), (kind, None))
         return job["id"]

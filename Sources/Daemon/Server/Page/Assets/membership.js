@@ -58,7 +58,7 @@ export const addNode = action({
 });
 
 const rotateToken = action({
-  label: 'Rotate', title: token => `Rotate join token ${token.id}?`, test: 'rotate-join', endpoint: 'POST /v1/cluster/tokens/{id}/rotate', renew: '/v1/cluster/tokens',
+  label: 'Rotate', title: token => `Rotate join token ${token.id}?`, test: 'rotate-join', endpoint: 'POST /v1/cluster/tokens/{id}/rotate', renew: '/v1/cluster/tokens', when: token => token.uses_left !== 0,
   text: 'A new token replaces this one. Nodes that have already joined are not affected.', result: joinLine, command: (_, token) => ['cluster', 'token', 'rotate', token.id],
 });
 
