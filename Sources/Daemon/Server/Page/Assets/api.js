@@ -22,7 +22,8 @@ export const whenWarned = run => { onWarning = run; };
 const address = (path, query) => {
   const words = new URLSearchParams();
   for (const name in query) if (query[name] !== undefined && query[name] !== null && query[name] !== '') words.set(name, query[name]);
-  return words.size ? `${path}?${words}` : path;
+  // The API does not read `+` as a space.
+  return words.size ? `${path}?${String(words).replaceAll('+', '%20')}` : path;
 };
 
 /** The answer with its head; throws a Refusal. */
