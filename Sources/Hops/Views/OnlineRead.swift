@@ -22,6 +22,7 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
     let time = Timestamp.now
     var rows = [Value](repeating: .null, count: request.entries.count)
     var (missing, unknown, warnings) = ([Int](), [Int](), [String]())
+    var columns: [Field]?
     for (keys, entries) in batches {
         let versions = [request.version, request.tdVersion].map { $0.map { String($0) } ?? "" }
         let cacheKey = Value.list((["vectors", request.name] + versions + keys).map(Value.text)).json
@@ -37,8 +38,9 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
             if vector.match == .unknown || vector.match == .dropped { unknown.append(entry.index) }
         }
         warnings += lookup.warnings
+        if request.withColumns == true { columns = lookup.outputs }
     }
     return VectorsReply(
         rows: rows, missing: missing.sorted(), unknown: unknown.sorted(), time: time,
-        warnings: warnings.isEmpty ? nil : warnings.withoutDuplicates)
+        warnings: warnings.isEmpty ? nil : warnings.withoutDuplicates, columns: columns)
 }

@@ -73,6 +73,8 @@ public struct VectorsRequest: Codable, Sendable {
     /// For each entry, an object with columns of the result and the values that replace them. The columns that are
     /// computed from them follow.
     public var replacements: [Value]?
+    /// Adds `columns` to the reply.
+    public var withColumns: Bool?
 
     public init(_ view: Reference, tdVersion: Int?, entries: [Value]) {
         (name, version, self.tdVersion, self.entries) = (view.name, view.version, tdVersion, entries)
@@ -90,6 +92,8 @@ public struct VectorsReply: Codable, Sendable {
     /// The time that windows and TTLs count back from.
     public var time: Timestamp?
     public var warnings: [String]?
+    /// The types of the features, which JSON cannot express.
+    public var columns: [Field]?
 }
 
 public struct VerifyRequest: Codable, Sendable {
