@@ -76,7 +76,7 @@ class ModelTest(HopsTest):
         self.assertIn("alias `production`", self.fails("model", "delete", "m", "--version", 2, code=7))
         self.hops("model", "alias", "set", "m", "production", "--version", 1)
         self.assertEqual(self.json("model", "download", "m@production")["version"], 1)
-        self.assertRegex(self.hops("model", "list"), r"ALIASES\n.* production\n")
+        self.assertRegex(self.hops("model", "list"), r"ALIASES\n.*\nm +1 .* production\n")
         self.assertIn("did you mean `production`", self.fails("model", "info", "m@prodution", code=6))
         self.fails("model", "info", "m@production", "--version", 1, code=2)
         self.fails("model", "alias", "set", "m", "2", code=2)

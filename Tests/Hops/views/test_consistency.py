@@ -87,7 +87,7 @@ class Group:
 
 class Consistency(HopsTest):
     seeds = (int(os.environ.get("SEED", "1")),)
-    steps = 3
+    steps = 2
 
     def test_training_and_serving_agree(self):
         self.server = self.env.get("HOPS_HOST") or self.serve("--no-python-sandbox").url

@@ -3,6 +3,7 @@
 
 import datetime
 import json
+import re
 import sqlite3
 from contextlib import closing
 
@@ -18,7 +19,7 @@ def ago(**period):
 class SkewTest(HopsTest):
     def group(self, name, features, rows, *options):
         """The first feature is the primary key, and `at` is the event time."""
-        names = [feature.partition(":")[0] for feature in features.split(",")]
+        names = [feature.partition(":")[0] for feature in re.split(r",(?!\d)", features)]
         time = ["--event-time=at"] * ("at" in names)
         self.hops("fg", "create", name, "--features", features, "--primary-key", names[0], *time, *options)
         self.insert(name, [dict(zip(names, row, strict=True)) for row in rows])
