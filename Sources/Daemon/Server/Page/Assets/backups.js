@@ -105,7 +105,7 @@ const restoreOther = action({
 });
 
 const testBackup = action({
-  ...shared, label: 'Test', test: 'test-backup', endpoint: RESTORE, when: volume => isIdle(volume) && !volume.lost,
+  ...shared, label: 'Test', test: 'test-backup', endpoint: RESTORE, done: 'The test has started.', when: volume => isIdle(volume) && !volume.lost,
   async run(_, volume, request) {
     const session = await request({ body: { from: volume.file.path, test: true } });
     work(volume, 'Testing the backup', async count => {
@@ -132,11 +132,11 @@ export function backups(volume) {
   return h('section', { 'data-test': 'backups' },
     h('header.split', h('h3', 'Backups'), h('div.tools', buttons([addSchedule, restoreOther], volume), !volume.lost && backUp.button({ ...volume, rule: schedules.find(isOwnRule)?.rule }))),
     progress(workKey(volume)), refused(found.error), faults.map(fault => why(fault)), schedules.map(({ reason }) => why(reason, 'bad')),
-    proof && (why(proof.reason, 'bad') || note('good', h('p', 'A backup passed its test ', when(proof.at), '.'))),
+    proof && (why(proof.reason, 'bad') || note('good', h('p', 'A backup passed its test (', when(proof.at), ').'))),
     schedules.length > 0 && section({ label: 'Schedules', test: 'schedules', items: schedules.map(({ rule, next_at, last_at }) => ({ ...volume, rule, next_at, last_at })), key: ({ rule }) => rule.directory, rowActions: [editSchedule, endSchedule],
       columns: [['Schedule', ({ rule }) => [h('code', rule.schedule), rule.bucket?.cluster && h('small', 'of the cluster'), rule.declared && h('small', 'from its Compose file')]],
-        ['Destination', ({ rule }) => h('code.wrap', rule.directory)], ['Next', row => when(row.next_at)], ['Last', row => when(row.last_at)]] }),
+        ['Destination', ({ rule }) => h('span.wrap.mono', rule.directory)], ['Next', row => when(row.next_at)], ['Last', row => when(row.last_at)]] }),
     found.value && section({ label: 'Backups', items: files.map(file => ({ ...volume, id: file.path, file })), rowActions: [restoreBackup, testBackup, deleteOldData],
       none: 'No backups found. Store backups on another disk so that they survive a disk failure.',
-      columns: [['Created', ({ file }) => when(file.at)], ['File', ({ file }) => [h('code.wrap', file.path), file.node && h('small', file.node)]], ['Size', ({ file }) => bytes(file.bytes)]] }));
+      columns: [['Created', ({ file }) => when(file.at)], ['File', ({ file }) => [h('span.wrap.mono', file.path), file.node && h('small', file.node)]], ['Size', ({ file }) => bytes(file.bytes)]] }));
 }

@@ -178,7 +178,7 @@ const query = action({
 
 const statePage = () => section({
   title: 'Snapshots on this node', text: 'A snapshot has the cluster\'s state, without the data of volumes.', test: 'snapshots', path: '/v1/snapshots', key: item => item.path, actions: [query, downloadState, saveSnapshot],
-  columns: [['Created', item => when(item.created_at)], ['Kind', item => item.kind], ['Size', item => bytes(item.bytes)], ['File', item => h('code.wrap', item.path)]],
+  columns: [['Created', item => when(item.created_at)], ['Kind', item => item.kind], ['Size', item => bytes(item.bytes)], ['File', item => h('span.wrap.mono', item.path)]],
 });
 
 export function clusterPage(tab) {

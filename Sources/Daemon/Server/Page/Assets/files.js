@@ -17,7 +17,7 @@ const opened = new Map();
 export const volumeLink = volume => `#/volumes/${encodeURIComponent(volume.namespace)}/${encodeURIComponent(volume.name)}`;
 
 // The subject of these actions is the volume with the `path` of a file or directory in it.
-const shared = { renew: 'files/', when: mayCopy, example: { subject: { name: 'data', namespace: 'shop', path: 'conf/app.ini' }, current: { data: '' } } };
+const shared = { renew: ['files/', 'volume/'], when: mayCopy, example: { subject: { name: 'data', namespace: 'shop', path: 'conf/app.ini' }, current: { data: '' } } };
 const lastName = path => path.split('/').at(-1);
 const inside = (folder, name) => [folder, name].filter(Boolean).join('/');
 const putCommand = (volume, path, file = lastName(path)) => ['volume', 'put-file', volume.name, path, file, inNamespace(volume)];

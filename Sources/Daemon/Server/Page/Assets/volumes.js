@@ -39,7 +39,7 @@ const rename = action({
 });
 
 const clone = action({
-  label: 'Clone', icon: 'copy', title: volume => `Clone ${volume.name}`, submit: 'Clone', test: 'clone', endpoint: 'POST /v1/volumes/{name}/clone', when: volume => mayCopy() && !isWorking(workKey(volume)),
+  label: 'Clone', icon: 'copy', title: volume => `Clone ${volume.name}`, submit: 'Clone', test: 'clone', endpoint: 'POST /v1/volumes/{name}/clone', when: volume => mayCopy() && !volume.lost && !isWorking(workKey(volume)),
   text: 'All files are copied to a new volume.', fields: { next: newName, to: { label: 'Node', pick: 'node', placeholder: 'The same node', hint: '', when: hasOtherNodes } },
   async run({ next, to }, volume, request) {
     const session = await request({ body: { name: next, to } });
