@@ -2,6 +2,7 @@
 """Founding, changing, upgrading, backing up and restoring a cluster in the web UI, on simulated nodes."""
 
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 from nodes import Cluster, Node, eventually
 from upgrades import UpgradeTest, on_trial, sha256
@@ -235,6 +236,15 @@ class Backup(PageTest):
         page.press("confirm")
         page.shows("cluster-restore", "Restored the backup")
         self.assertEqual([secret["name"] for secret in new.api("GET", "/v1/secrets")["items"]], ["token"])
+
+    def test_two_admins_who_set_up_backups_at_once_get_one_readable_repository(self):
+        node = self.node(name="other")
+        body = {"target": {"url": str(node.directory / "target")}}
+        with ThreadPoolExecutor(2) as pool:
+            statuses = sorted(pool.map(lambda _: node.http("PUT", "/v1/cluster/backup", body)[0], range(2)))
+        self.assertIn(statuses, ([200, 200], [200, 409]))
+        eventually(lambda: node.api("GET", "/v1/cluster/backup")["run"].get("finished_at"), "the backup")
+        node.cli("cluster", "backup", "--test")
 
     def test_the_state_is_saved_downloaded_and_queried(self):
         page, saved = self.page, self.one.directory / "saved"

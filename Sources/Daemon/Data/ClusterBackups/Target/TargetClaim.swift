@@ -22,6 +22,10 @@ struct TargetClaim: Codable, Sendable {
     }
 
     private static let threads: DiskThreads = DiskThreads()
+    /// Two `restic init` at once would leave a repository with the key of one and the configuration of the other.
+    private static let turns: FairSlots = FairSlots(
+        of: "changes of the backup target",
+        limits: FairQueue.Limits(slots: 1, slotsPerShare: 1, waitingPerShare: 8, waiting: 8))
 
     var target: ClusterTarget
     /// Nil for the credentials that the cluster has for the target.
@@ -30,6 +34,10 @@ struct TargetClaim: Codable, Sendable {
     var takesOver: Bool
 
     func carryOut(_ backend: NodeBackend) async throws -> Result {
+        try await Self.turns.withSlot(for: "", within: .seconds(90)) { try await prepare(backend) }
+    }
+
+    private func prepare(_ backend: NodeBackend) async throws -> Result {
         try await backend.readBarrier(.linearizable)
         let key: ClusterKey = try await backend.backupKey()
         let (cluster, stored) = try await backend.state.read { [target] view in

@@ -6,7 +6,7 @@ import { bucketFlags, bucketOf, createsField, keysOf, PUT_SECRET, storeKeysComma
 import { h } from './dom.js';
 import { membership, nodeTabs, recoveryCode } from './membership.js';
 import { facts, note, refused, save, small, why } from './parts.js';
-import { need } from './state.js';
+import { all, need } from './state.js';
 import { buttons, loaded, section } from './views.js';
 import { bytes, moment, plural, prose, state, when } from './words.js';
 
@@ -82,9 +82,9 @@ const restoreItems = view => [why(view.reason, 'bad'), view.notes.map(message =>
 
 const restore = action({
   label: 'Restore', icon: 'undo', title: 'Restore from a cluster backup', submit: 'Restore', wide: true, test: 'restore-cluster', endpoint: 'POST /v1/cluster/restores', renew: ['cluster-restore', 'cluster-backup'],
-  values: view => ({ ...targetValues(view?.rule?.target.url, view?.rule?.target), scope: 'cluster' }),
+  values: view => ({ ...targetValues(view?.rule?.target.url, view?.rule?.target), scope: all('app').length ? 'app' : 'cluster' }),
   fields: {
-    scope: { label: 'What to restore', required: true, options: [['cluster', 'Everything, onto this empty cluster'], ['app', 'A copy of one app, into another namespace']] },
+    scope: { label: 'What to restore', required: true, options: [['cluster', 'Everything (this cluster must be empty)'], ['app', 'A copy of one app, into another namespace']] },
     app: { label: 'App', required: true, short: true, hint: '', when: values => values.scope === 'app' }, namespace: { label: 'Its namespace', placeholder: 'default', short: true, when: values => values.scope === 'app' },
     into_namespace: { label: 'Namespace of the copy', required: true, short: true, hint: '', when: values => values.scope === 'app' },
     ...targetFields({ label: 'Target of the backup' }), recovery_code: { label: 'Recovery code', widget: 'secret', required: true, hint: 'Of the cluster that made the backup.' },
@@ -105,7 +105,7 @@ function backupPage() {
   const found = need('cluster-backup', () => orNull('/v1/cluster/backup'), { every: 3000 });
   const { value: view, error } = need(`cluster-restore/${followed}`, () => orNull(`/v1/cluster/restores/${encodeURIComponent(followed)}`), { every: 2000 });
   return [loaded(found, backupView), h('section', { 'data-test': 'cluster-restore' }, h('header.split', h('h2', 'Restore'), restore.button(found.value)), refused(error),
-    !view ? h('p.dim', 'Restore a lost cluster onto this empty one, or a copy of one app for a drill.') : [
+    !view ? h('p.dim', 'Restore a lost cluster onto an empty one, or a copy of one app for a drill.') : [
       view.state === 'running' ? busy('The restore is running. You can close this page.')
         : note(tones[view.state], h('p', view.state === 'done' ? `Restored the backup of ${moment(view.backup.at)}.` : 'The restore failed. Start it again to resume it.')), restoreItems(view)])];
 }
