@@ -55,3 +55,19 @@ class Kills(kills.KillTest):
         self.assertEqual(state()[1], (1,))
         self.kill_at_each(CALLS, "fg", "update", "orders", "--version=1", "--add-features=note", state=state)
         self.assertEqual(state()[1], (2,))
+
+    def test_an_erasure_beside_readers_and_writers(self):
+        self.create()
+        others = [["fg", "compact", "g"], ["fv", "read", "view"], ["fg", "materialize", "g"], ["fg", "stats", "g"]]
+        for turn in range(6):
+            self.insert("g", {"id": kills.SECRET, "at": "2024-02-01"})
+            commands = [
+                ["fg", "insert", "g", "--file", self.write(f"{name}.csv", f"id,at,v\n{name},2024-01-01,1\n"), *options]
+                for name, options in [(f"a{turn}", []), (f"b{turn}", ["--online-only"])]
+            ] + others
+            commands.insert(turn, ["fg", "delete-rows", "g", f"--entry=id={kills.SECRET}", "--erase", "--yes"])
+            for process in [self.start(*command) for command in commands]:
+                self.assertEqual((process.communicate(timeout=120)[1], process.returncode), ("", 0), process.args)
+            self.assertEqual(kills.files_with(self.store, kills.SECRET), [])
+        self.hops("fg", "materialize", "g")
+        self.assertEqual(len(self.rows("g")), 14)
