@@ -6,7 +6,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from models.test_model_views import Page
+from page.support import Page
 from nodes import Node, eventually, run
 
 from clusters.test_discovery import EXAMPLES, GARBAGE, PYTHON, TwoClusters, WithMetadata, ip, join, token_of

@@ -4,99 +4,23 @@
 Set HIVEMIND_SCREENSHOTS=DIR to save a picture of each view.
 """
 
-import base64
-import json
-import os
 import threading
 from pathlib import Path
 from unittest import mock
 
 from hubs import ControlPlane, connect
 from model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
-from nodes import CHECKOUT, Cluster, NodeTest, eventually
-
-# isort: split
-from browser import Browser
-
-ACCESSIBILITY_RULES = (CHECKOUT / "Tests/Support/PageRules.swift").read_text().split('#"""')[1].split('"""#')[0]
-MARKUP = "<img src=x onerror=alert(1)>"
+from nodes import Cluster, NodeTest, eventually
+from page import support
+from page.support import MARKUP, selector
 
 
-def selector(name):
-    """A `data-test` name, or a CSS selector if it starts with `css `."""
-    return json.dumps(name.removeprefix("css ") if name.startswith("css ") else f"[data-test={name}]")
-
-
-class Page(Browser):
-    def text(self, name):
-        return self.run(f"[...document.querySelectorAll({selector(name)})].map(e => e.innerText).join('\\n')")
-
-    def has(self, name):
-        return self.run(f"document.querySelector({selector(name)}) !== null")
-
-    def shows(self, name, *parts):
-        def look():
-            assert self.has(name) and all(part in self.text(name) for part in parts), self.text("css body")
-            return True
-
-        eventually(look, f"{parts} in {name}")
-
-    def log_in(self, node):
-        # Chromium cancels its requests when a network interface appears, as happens in tests that run in parallel.
-        def load():
-            self.open("about:blank")
-            self.open(node.json("ui", "--no-open")["url"])
-            return eventually(lambda: self.text("link") == "Live", "the event stream", within=20)
-
-        eventually(load, "the page to load")
-
-    def on(self, name, action):
-        script = f"(e => Boolean(e) && !e.disabled && ({action}, true))(document.querySelector({selector(name)}))"
-        eventually(lambda: self.run(script), f"{name} to be enabled")
-
-    def press(self, name):
-        self.on(name, "e.click()")
-
-    def fill(self, name, text):
-        self.on(name, f"e.value = {json.dumps(text)}, e.dispatchEvent(new Event(e.options ? 'change' : 'input'))")
-        self.settle()
-
-    def value(self, name):
-        self.shows(name)
-        return self.run(f"document.querySelector({selector(name)}).value")
-
-    def key(self, key, code):
-        text = {"Enter": "\r", "Escape": ""}.get(key, key)
-        self.call("Input.dispatchKeyEvent", type="keyDown", key=key, windowsVirtualKeyCode=code, text=text)
-        self.call("Input.dispatchKeyEvent", type="keyUp", key=key, windowsVirtualKeyCode=code)
-
-    def settle(self):
-        frames = "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))"
-        self.call("Runtime.evaluate", expression=frames, awaitPromise=True)
-
-    def go(self, place):
-        self.run(f"location.hash = {json.dumps('#/' + place)}")
-        self.settle()
-
+class Page(support.Page):
     def cards(self):
         return self.text("css [data-test=library-card] b").split()
 
     def requests(self):
         return self.run("performance.getEntriesByType('resource').map(e => e.name).filter(n => n.includes('/v1/'))")
-
-    def inspect(self, name):
-        """Checks what is shown on a phone and on a desktop: it is accessible and not wider than the screen."""
-        for width, height in [(390, 800), (1280, 900)]:
-            size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
-            self.call("Emulation.setDeviceMetricsOverride", **size)
-            self.settle()
-            assert not (barriers := self.run(ACCESSIBILITY_RULES)), f"{name} at {width} px: {barriers}"
-            boxes = "[...document.querySelectorAll('body, #top, #main, .rows, .content, dialog')]"
-            wide = self.run(f"{boxes}.filter(e => e.scrollWidth > e.clientWidth + 1).map(e => e.id || e.className)")
-            assert not wide, f"{name} at {width} px is too wide: {wide}"
-            if folder := os.environ.get("HIVEMIND_SCREENSHOTS"):
-                picture = base64.b64decode(self.call("Page.captureScreenshot")["data"])
-                Path(folder, f"{name}-{width}.png").write_bytes(picture)
 
 
 class ModelViews(NodeTest):
@@ -111,8 +35,6 @@ class ModelViews(NodeTest):
         cls.page = cls.enterClassContext(Page(cls.first.directory))
 
     def setUp(self):
-        self.page.open("about:blank")
-        self.page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-reduced-motion", "value": "reduce"}])
         self.page.log_in(self.first)
 
     def tearDown(self):

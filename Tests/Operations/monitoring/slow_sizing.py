@@ -7,7 +7,7 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from models.test_model_views import Page
+from page.support import Page
 from nodes import Cluster, NodeTest, eventually
 from sizing import MIB, cgroup_limits, resources, running, task_of, timeline
 

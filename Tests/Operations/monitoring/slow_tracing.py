@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from models.test_model_views import Page
+from page.support import Page
 from nodes import CHECKOUT, PROGRAMS, Node, NodeTest, eventually, image_archive, released, run, temporary_directory
 
 from monitoring import test_profile, test_tracing

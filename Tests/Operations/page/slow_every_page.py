@@ -13,7 +13,9 @@ from projects import RARELY
 from page.support import MARKUP, PageTest
 
 # Pages that only buttons lead to.
-STARTS = ["", "new"]
+STARTS = ["", "apps/default/blog", "new", "new/template/team/wiki", "helm", "kinds"]
+# They look like other pages. Tests/Operations/models inspects a model of the library.
+SKIPPED = re.compile(r"library/|apps/default/orders/|images/(?!web%3A1)|secrets/default/orders|volumes/default/orders")
 LINKS = "[...document.querySelectorAll('a[href^=\"#/\"]')].filter(e => e.checkVisibility()).map(e => e.hash.slice(2))"
 BUTTONS = "[...document.querySelectorAll('button[data-endpoint]')].filter(e => e.checkVisibility())"
 WIDGET = f"""apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +44,9 @@ services:
 class EveryPage(PageTest):
     @classmethod
     def start(cls):
-        one = cls.enterClassContext(Cluster(1, "--min-healthy", "0s"))[0]
+        # Pages make the node contact a model hub and resolve domains, so it gets a network without a way out.
+        one = cls.enterClassContext(Cluster(1, "--min-healthy", "0s", real=True, runtime="simulated"))[0]
+        one.api("PUT", "/v1/hub/settings", {"endpoint": "http://127.0.0.1:1", "sync_interval": "off"})
         one.cli("secret", "set", "password", stdin="sesame")
         one.cli("config", "set", "greeting", MARKUP)
         marked = ["--env", f"NOTE={MARKUP}", "--label", f"note={MARKUP}"]
@@ -76,7 +80,9 @@ class EveryPage(PageTest):
         for place in places:
             self.page.go(place)
             self.loaded()
-            places += [link for link in dict.fromkeys(self.page.run(LINKS)) if link not in places]
+            places += [
+                link for link in dict.fromkeys(self.page.run(LINKS)) if link not in places and not SKIPPED.match(link)
+            ]
             yield place
         self.assertLessEqual({"apps/default/blog/releases", "databases/default/orders", "templates"}, set(places))
 
@@ -87,7 +93,9 @@ class EveryPage(PageTest):
             faults.append(str(error))
         if self.page.has("css img[src=x], a[href^='javascript:']"):
             faults.append(f"{name} interprets markup")
-        if found := re.search(r"undefined|NaN|\[object \w+]|could not be loaded", self.page.text("css body")):
+        if found := re.search(
+            r"undefined|NaN|was not found|\[object \w+]|could not be loaded", self.page.text("css body")
+        ):
             faults.append(f"{name} shows `{found[0]}`")
 
     def test_pages_and_dialogs_are_accessible_fit_a_phone_and_show_markup_as_text(self):
@@ -107,7 +115,7 @@ class EveryPage(PageTest):
                     self.inspect(key, faults)
                     page.press("css dialog header button")
         self.assertFalse(bool(faults), "\n".join(faults))
-        self.assertLessEqual({"configs", "jobs", "resources", "security", "templates"}, marked)
+        self.assertLessEqual({"configs", "jobs", "resources", "logs", "security", "templates"}, marked)
 
     def offered(self):
         """The endpoints of all buttons and forms. No page may send a request that the node forbids."""

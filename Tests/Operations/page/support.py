@@ -58,7 +58,8 @@ class Page(Browser):
             link = node.json("ui", "--no-open")["url"]
             self.open("about:blank")
             self.look(self.size, self.scheme)
-            self.call("Network.clearBrowserCookies")
+            if token:
+                self.call("Network.clearBrowserCookies")
             self.open(link.split("/page/")[0] if token else link)
             if token:
                 self.fill("token", token)
@@ -77,7 +78,12 @@ class Page(Browser):
         )
 
     def settle(self) -> None:
-        self.run("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
+        """Waits until the page is drawn, or until a click has loaded another one."""
+        try:
+            self.run("new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))")
+        except AssertionError as error:
+            if not any(text in str(error) for text in ("navigated or closed", "context was destroyed")):
+                raise
 
     def go(self, place: str) -> None:
         self.run(f"location.hash = {json.dumps('#/' + place)}")

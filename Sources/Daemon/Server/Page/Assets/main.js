@@ -129,9 +129,9 @@ function paint() {
   patch(main, [h('div.view', { key: here.name, class: panel ? 'behind' : '' }, view.list(...(view.detail ? [] : here.rest)))]);
   patch(side, [panel]);
   main.setAttribute('aria-label', view.title);
-  const tab = document.querySelector('aside [aria-selected=true]');
-  if (tab && shown !== location.hash) {
-    shown = location.hash;
+  const tab = (panel ? side : main).querySelector('[role=tab][aria-selected=true]');
+  if (tab && shown !== location.hash + innerWidth) {
+    shown = location.hash + innerWidth;
     tab.scrollIntoView({ block: 'nearest', inline: 'center' });
   }
   main.inert = Boolean(panel) && isNarrow.matches;

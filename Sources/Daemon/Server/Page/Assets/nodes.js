@@ -3,8 +3,8 @@
 import { action } from './action.js';
 import { at, get } from './api.js';
 import { findingCard } from './timeline.js';
-import { appLink } from './apps.js';
 import { nodeCharts } from './chart.js';
+import { ownerLink } from './overview.js';
 import { discovery } from './discovery.js';
 import { h } from './dom.js';
 import { volumeLink } from './files.js';
@@ -122,13 +122,14 @@ export function nodeView(name) {
   const node = one('node', name);
   if (!node) return { title: name, body: isRead('node') ? empty(`Node \`${name}\` was not found.`) : waiting() };
   const here = tasks().on.get(name) ?? [], member = known.cluster?.members.find(other => other.name === name), volumes = all('volume').filter(volume => volume.node === name);
-  const held = need(`why/node/${name}`, () => get(at('why/node', node)), { every: 10_000 }).value?.findings ?? [];
+  // A node's findings and metrics cover all namespaces.
+  const seesAll = !known.me.namespace, held = (seesAll && need(`why/node/${name}`, () => get(at('why/node', node)), { every: 10_000 }).value?.findings) || [];
   return {
     title: name, label: `Node ${name}`, head: state(nodeState(node)), tools: [buttons([activate, cordon, drain, profile], node), remove.button(node, { bare: true, kind: 'quiet' })],
     body: h('div.pad', held.slice(0, 6).map(finding => findingCard(finding)), member?.refusal && note('bad', h('p', member.refusal)),
-      h('section', h('h3', 'Resource usage'), nodeCharts(node)),
+      seesAll && h('section', h('h3', 'Resource usage'), nodeCharts(node)),
       h('section', h('h3', `Replicas (${here.length})`), here.length ? small(['App', 'Replica', 'State', 'Started'], here.slice(0, 300).map(task => ({ key: task.id, cells: [
-        h('a', { href: appLink({ name: task.app, namespace: task.namespace }) }, task.app), `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`, state(taskState(task)), when(task.started_at)] }))) : h('p.dim', 'No replicas.')),
+        h('a', { href: ownerLink(task) }, task.app), `${task.service === task.app ? '' : `${task.service} `}${task.replica ?? task.id.slice(0, 6)}`, state(taskState(task)), when(task.started_at)] }))) : h('p.dim', 'No replicas.')),
       volumes.length > 0 && section({ title: 'Volumes', heading: 'h3', items: volumes.slice(0, 300), rowActions: [move],
         columns: [['Name', volume => h('a', { href: volumeLink(volume) }, volume.name)], ['Used by', volume => volume.used_by.join(', ') || h('span.dim', 'none')]] }),
       h('section', { 'data-test': 'labels' }, h('header.split', h('h3', 'Labels and taints'), h('div.tools', buttons([addLabel, addTaint], node))), tags(node)),

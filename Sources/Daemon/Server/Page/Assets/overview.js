@@ -71,7 +71,8 @@ function alerts() {
 }
 
 const SHOWN = 160;
-const ownerLink = ({ app, namespace }) => (one('job', `${namespace}/${app}`) ? jobLink({ namespace, id: app }) : appLink({ namespace, name: app }));
+/** A task belongs to an app or to a job. */
+export const ownerLink = ({ app, namespace }) => (one('job', `${namespace}/${app}`) ? jobLink({ namespace, id: app }) : appLink({ namespace, name: app }));
 
 function map() {
   const nodes = [...all('node')].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
