@@ -6,8 +6,8 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from page.support import Page
 from nodes import Node, eventually, run
+from page.support import Page
 
 from clusters.test_discovery import EXAMPLES, GARBAGE, PYTHON, TwoClusters, WithMetadata, ip, join, token_of
 

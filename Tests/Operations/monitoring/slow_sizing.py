@@ -7,8 +7,8 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from page.support import Page
 from nodes import Cluster, NodeTest, eventually
+from page.support import Page
 from sizing import MIB, cgroup_limits, resources, running, task_of, timeline
 
 PATIENCE = 300

@@ -10,8 +10,8 @@ import sys
 import time
 from pathlib import Path
 
-from page.support import Page
 from nodes import CHECKOUT, PROGRAMS, Node, NodeTest, eventually, image_archive, released, run, temporary_directory
+from page.support import Page
 
 from monitoring import test_profile, test_tracing
 

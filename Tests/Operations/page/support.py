@@ -201,8 +201,10 @@ class Page(Browser):
     def faults(self) -> list[str]:
         """What is inaccessible or wider than the screen."""
         self.settle()
-        boxes = "[...document.querySelectorAll('body, #top, #main, .rows, .content, dialog, dialog .body')]"
-        wide = self.run(f"{boxes}.filter(e => e.scrollWidth > e.clientWidth + 1).map(e => e.id || e.className)")
+        boxes = "[...document.querySelectorAll('html, body, #top, #main, .rows, .content, dialog, dialog .body')]"
+        wide = self.run(
+            f"{boxes}.filter(e => e.scrollWidth > e.clientWidth + 1).map(e => e.id || e.className || e.localName)"
+        )
         return [fault for fault in [self.run(ACCESSIBILITY_RULES), wide and f"too wide: {wide}"] if fault]
 
     def picture(self, name: str) -> None:
