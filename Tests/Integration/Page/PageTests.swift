@@ -98,7 +98,7 @@ extension BlackBox {
             try await browser.fill(
                 "compose-text", "{name: shop, services: {api: {image: \"\(image)\", tty: true, env_file: a.env}}}")
             try await browser.click("continue")
-            try await shows("compose-form", "./a.env")
+            try await shows("form-error", "only the Compose file was uploaded")
             try await browser.fill(
                 "compose-text", "{name: shop, services: {api: {image: \"\(image)\", dns: 127.0.0.1}}}")
             try await browser.click("continue")
