@@ -108,11 +108,12 @@ install-hops: ## Install the feature store and its query engine under PREFIX=/us
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@DESTDIR="$(DESTDIR)" PREFIX="$(PREFIX)" packaging/hops/build "$(programs)" --install
 
-package: ## Build .deb packages and archives in out/: for nodes, for the client alone, for hops and for the fleet hub
+package: ## Build .deb packages and archives in out/: for nodes, for the client alone, for hops with its wheel, and for the fleet hub
 	@scripts/setup package hops
 	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
 	@packaging/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/hops/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
+	@packaging/hops/wheel
 	@packaging/fleet "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 
 vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the program `hops`."""
+
+import json
+import os
+import select
+import shutil
+import subprocess
+import sys
+import tempfile
+import weakref
+from typing import IO, Any
+
+from .errors import HopsError, warn
+
+ERROR_CODES = {
+    2: "invalid",
+    3: "unreachable",
+    4: "unauthenticated",
+    5: "denied",
+    6: "notFound",
+    7: "conflict",
+    10: "timedOut",
+}
+START_SECONDS = 300
+INSTALL_HINT = "install the package hivemind-hops of the same version as this client, or set HOPS_PROGRAM to its path"
+
+
+class Program:
+    """`hops` with the settings of one login. Later changes of the environment do not affect it."""
+
+    def __init__(self, store: str | None, host: str | None, project: str | None, api_key: str | None) -> None:
+        # Hopsworks also installs a program `hops`.
+        found = shutil.which("hivemind-hops") or shutil.which("hops")
+        self.path: str | None = os.environ.get("HOPS_PROGRAM") or found
+        # Functions and models need the packages of this Python.
+        self.environment: dict[str, str] = {"HOPS_PYTHON": sys.executable, **os.environ}
+        if host:
+            self.environment.pop("HOPS_STORE", None)
+        if store := store or self.environment.get("HOPS_STORE"):
+            store = os.path.abspath(os.path.expanduser(store))
+        given = {"HOPS_STORE": store, "HOPS_HOST": host, "HOPS_PROJECT": project, "HOPS_API_KEY": api_key}
+        self.environment |= {name: value for name, value in given.items() if value}
+
+    def run(self, *words: str, stdin: bytes = b"") -> Any:
+        """Returns the command's JSON. Each command of `hops` has its own deadlines."""
+        with self._start([*words, "--json"], subprocess.PIPE, is_detached=False) as process:
+            output, errors = process.communicate(stdin)
+        lines = errors.decode(errors="replace").splitlines()
+        warn(line.removeprefix("warning: ") for line in lines if line.startswith("warning: "))
+        if process.returncode:
+            raise failure(process.returncode, errors)
+        return json.loads(output)
+
+    def start_session(self, owner: object) -> tuple[dict[str, Any], "weakref.finalize[Any, Any]"]:
+        """Returns the store's address, and a function that ends the session. It also ends with `owner`."""
+        with tempfile.TemporaryFile() as log:
+            # Ctrl-C in a notebook or a shell must interrupt only the running call.
+            process = self._start(["client-session"], log, is_detached=True)
+            stop = weakref.finalize(owner, stop_session, process, os.getpid())
+            assert process.stdout
+            output = select.poll()
+            output.register(process.stdout, select.POLLIN)
+            line = process.stdout.readline() if output.poll(START_SECONDS * 1000) else b""
+            if line.startswith(b"{"):
+                return json.loads(line), stop
+            stop()
+            log.seek(0)
+            errors = log.read()
+        if b"client-session" in errors or b"error: " not in errors:
+            raise HopsError("failed", f"`{self.path}` cannot open a session for the Python client", INSTALL_HINT)
+        raise failure(process.returncode, errors)
+
+    def _start(self, words: list[str], errors: int | IO[bytes], is_detached: bool) -> "subprocess.Popen[bytes]":
+        if not self.path:
+            raise HopsError("failed", "the program `hops` is not in PATH", INSTALL_HINT)
+        try:
+            return subprocess.Popen(
+                [self.path, *words],
+                env=self.environment,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=errors,
+                start_new_session=is_detached,
+            )
+        except OSError as error:
+            raise HopsError("failed", f"cannot run `{self.path}`: {error.strerror}", INSTALL_HINT) from None
+
+
+def stop_session(process: "subprocess.Popen[bytes]", parent: int) -> None:
+    # A forked worker shares the session of its parent.
+    if os.getpid() == parent:
+        with process:
+            process.terminate()
+            try:
+                process.wait(10)
+            except subprocess.TimeoutExpired:
+                process.kill()
+
+
+def failure(exit_code: int, errors: bytes) -> HopsError:
+    text = "\n" + errors.decode(errors="replace").strip()
+    message, _, hint = text.split("\nerror: ", 1)[-1].partition("\nhint: ")
+    message = message.strip() or f"`hops` exited with code {exit_code}"
+    return HopsError(ERROR_CODES.get(exit_code, "failed"), message, hint or None)

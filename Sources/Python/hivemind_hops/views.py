@@ -1,0 +1,307 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Feature views: training data, batch reads and online reads."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal, overload
+
+import pyarrow as pa
+
+from . import tables
+from .connection import Connection, Record, route
+from .errors import HopsError
+from .tables import Frame, FrameType, InputOptions, Rows, Source, names
+from .values import Time, plain, typed
+
+# The server's limit for one request.
+ENTRIES_MAX = 10000
+
+
+class FeatureView:
+    """A version of a feature view. `info` is its record.
+
+    A `spine` is a table of labels: it has the keys, a time and the request values, and any other columns.
+    """
+
+    def __init__(self, connection: Connection, info: Record) -> None:
+        self._connection = connection
+        self.info: Record = info
+        self.name: str = info["name"]
+        self.version: int = info["version"]
+        self._serving_dataset: int | None = None
+        self._last_dataset: int | None = None
+
+    def __repr__(self) -> str:
+        return f"FeatureView({self.name!r}, {self.version})"
+
+    def init_serving(self, training_dataset_version: int | None = None) -> None:
+        """Chooses the dataset whose statistics transform online and batch reads. The default is the first one."""
+        self._serving_dataset = training_dataset_version
+
+    @overload
+    def get_feature_vector(
+        self,
+        entry: Mapping[str, Any],
+        *,
+        request_parameters: Mapping[str, Any] | None = None,
+        return_type: Literal["list"] = "list",
+    ) -> list[Any]: ...
+
+    @overload
+    def get_feature_vector(
+        self,
+        entry: Mapping[str, Any],
+        *,
+        request_parameters: Mapping[str, Any] | None = None,
+        return_type: Literal["dict"],
+    ) -> dict[str, Any]: ...
+
+    @overload
+    def get_feature_vector(
+        self, entry: Mapping[str, Any], *, request_parameters: Mapping[str, Any] | None = None, return_type: FrameType
+    ) -> Frame: ...
+
+    def get_feature_vector(
+        self,
+        entry: Mapping[str, Any],
+        *,
+        request_parameters: Mapping[str, Any] | None = None,
+        return_type: Literal["list", "dict"] | FrameType = "list",
+    ) -> Any:
+        """The online features for the keys and request values. Those of an unknown key are None."""
+        vectors = self.get_feature_vectors([{**entry, **(request_parameters or {})}], return_type=return_type)
+        return vectors[0] if return_type in ("list", "dict") else vectors
+
+    def get_feature_vectors(
+        self, entry: Rows, *, return_type: Literal["list", "dict"] | FrameType = "list", allow_missing: bool = True
+    ) -> Any:
+        """One vector for each row of keys and request values, as a list of vectors or as a table."""
+        entries = list(entry) if isinstance(entry, list | tuple) else tables.to_arrow(entry).to_pylist()
+        rows: list[list[Any]] = []
+        columns: list[Record] = []
+        for start in range(0, len(entries), ENTRIES_MAX):
+            reply = self._connection.call(
+                "POST",
+                route("views", self.name, "vectors"),
+                parse_float=str,
+                version=self.version,
+                tdVersion=self._serving_dataset,
+                entries=entries[start : start + ENTRIES_MAX],
+                withColumns=True,
+            )
+            if reply["missing"] and not allow_missing:
+                raise HopsError("notFound", f"no features found for {entries[start + reply['missing'][0]]}")
+            columns = reply["columns"]
+            rows += ([typed(row[column["name"]], column["type"]) for column in columns] for row in reply["rows"])
+        if return_type == "list":
+            return rows
+        if return_type == "dict":
+            return [{column["name"]: value for column, value in zip(columns, row, strict=True)} for row in rows]
+        arrays = {
+            column["name"]: pa.array([row[index] for row in rows], tables.arrow_type(column["type"]))
+            for index, column in enumerate(columns)
+        }
+        return tables.to_frame(pa.table(arrays), return_type)
+
+    def get_batch_data(
+        self,
+        start_time: Time | None = None,
+        end_time: Time | None = None,
+        *,
+        spine: Source | None = None,
+        time_column: str | None = None,
+        read_options: InputOptions | None = None,
+        extra_filter: str | None = None,
+        with_labels: bool = False,
+        limit: int | None = None,
+        engine: Literal["duckdb", "spark"] | None = None,
+        dataframe_type: FrameType = "pandas",
+    ) -> Frame:
+        """The rows of the first group or of `spine`, each with the features at its time. Nothing is stored."""
+        reply = self._call(
+            "POST",
+            "rows",
+            **self._spine(spine, time_column, read_options),
+            tdVersion=self._serving_dataset,
+            startTime=start_time,
+            endTime=end_time,
+            filter=extra_filter,
+            withLabels=with_labels,
+            limit=limit,
+            engine=engine,
+            format="parquet",
+        )
+        return tables.to_frame(tables.download(self._connection, reply["result"]), dataframe_type)
+
+    def create_training_data(
+        self,
+        start_time: Time | None = None,
+        end_time: Time | None = None,
+        *,
+        spine: Source | None = None,
+        time_column: str | None = None,
+        read_options: InputOptions | None = None,
+        splits: Mapping[str, float | tuple[Time | None, Time | None]] | None = None,
+        seed: int | None = None,
+        extra_filter: str | None = None,
+        description: str | None = None,
+        engine: Literal["duckdb", "spark"] | None = None,
+    ) -> TrainingDataset:
+        """Computes and stores a dataset. `splits` gives `train`, `validation` and `test` a share or a range of times."""
+        parts = [
+            f"{name}:{'..'.join(plain(time) or '' for time in size) if isinstance(size, tuple | list) else size}"
+            for name, size in (splits or {}).items()
+        ]
+        info = self._call(
+            "POST",
+            "compute",
+            **self._spine(spine, time_column, read_options),
+            startTime=start_time,
+            endTime=end_time,
+            splits=parts or None,
+            seed=seed,
+            filter=extra_filter,
+            description=description,
+            engine=engine,
+        )
+        self._last_dataset = info["version"]
+        return TrainingDataset(self, info)
+
+    def training_data(
+        self, *, spine: Source | None = None, labels: Sequence[str] | None = None, dataframe_type: FrameType = "pandas"
+    ) -> tuple[Frame, Frame]:
+        """Computes a dataset, and returns X and y."""
+        return self.create_training_data(spine=spine).get_split(labels=labels, dataframe_type=dataframe_type)
+
+    def train_test_split(
+        self,
+        test_size: float | None = None,
+        *,
+        test_start: Time | None = None,
+        spine: Source | None = None,
+        labels: Sequence[str] | None = None,
+        seed: int | None = None,
+        dataframe_type: FrameType = "pandas",
+    ) -> tuple[Frame, Frame, Frame, Frame]:
+        """Computes a dataset that is split at random or at a time, and returns X_train, X_test, y_train and y_test."""
+        if (test_size is None) == (test_start is None):
+            raise HopsError("invalid", "give either `test_size` or `test_start`")
+        by_time = {"train": (None, test_start), "test": (test_start, None)}
+        splits = by_time if test_size is None else {"train": round(1 - test_size, 12), "test": test_size}
+        dataset = self.create_training_data(spine=spine, splits=splits, seed=seed)
+        return self.get_train_test_split(dataset.version, labels=labels, dataframe_type=dataframe_type)
+
+    def get_training_data(
+        self,
+        training_dataset_version: int,
+        *,
+        labels: Sequence[str] | None = None,
+        dataframe_type: FrameType = "pandas",
+    ) -> tuple[Frame, Frame]:
+        dataset = self.get_training_dataset(training_dataset_version)
+        return dataset.get_split(labels=labels, dataframe_type=dataframe_type)
+
+    def get_train_test_split(
+        self,
+        training_dataset_version: int,
+        *,
+        labels: Sequence[str] | None = None,
+        dataframe_type: FrameType = "pandas",
+    ) -> tuple[Frame, Frame, Frame, Frame]:
+        dataset = self.get_training_dataset(training_dataset_version)
+        train, test = (
+            dataset.get_split(name, labels=labels, dataframe_type=dataframe_type) for name in ("train", "test")
+        )
+        return train[0], test[0], train[1], test[1]
+
+    def get_training_dataset(self, version: int) -> TrainingDataset:
+        dataset = TrainingDataset(self, self._call("GET", "datasets", str(version)))
+        self._last_dataset = version
+        return dataset
+
+    def get_training_datasets(self) -> list[TrainingDataset]:
+        return [TrainingDataset(self, info) for info in self._call("GET", "datasets")]
+
+    def get_last_accessed_training_dataset(self) -> int | None:
+        """The version that this object computed or fetched last. A model that is registered with it records that one."""
+        return self._last_dataset
+
+    def verify(self, *, spine: Source | None = None, limit: int | None = None) -> Record:
+        """Compares online and offline values. `ok` is false if the report has `differences` or `leaks`."""
+        entities = tables.upload(self._connection, spine)
+        report = self._call("POST", "verify", tdVersion=self._serving_dataset, entities=entities, limit=limit)
+        return {"ok": not report["numDifferent"] and not report["leaks"], **report}
+
+    def drift(
+        self,
+        training_dataset_version: int | None = None,
+        *,
+        start_time: Time | None = None,
+        end_time: Time | None = None,
+        spine: Source | None = None,
+        time_column: str | None = None,
+        read_options: InputOptions | None = None,
+        features: Sequence[str] | None = None,
+        threshold: float | None = None,
+    ) -> Record:
+        """Compares current rows with a dataset, by default the newest. `drifted` is true if any of `features` has."""
+        return dict(
+            self._call(
+                "POST",
+                "drift",
+                **self._spine(spine, time_column, read_options),
+                tdVersion=training_dataset_version,
+                startTime=start_time,
+                endTime=end_time,
+                features=names(features),
+                threshold=threshold,
+            )
+        )
+
+    def delete(self) -> None:
+        """Deletes this version and its training datasets."""
+        self._call("DELETE")
+
+    def _spine(self, spine: Source | None, time_column: str | None, options: InputOptions | None) -> Record:
+        settings = {"timeColumn": time_column, "inputOptions": tables.input_options(options)}
+        return {**settings, "entities": tables.upload(self._connection, spine)}
+
+    def _call(self, method: str, *path: str, **request: Any) -> Any:
+        return self._connection.call(method, route("views", self.name, *path), version=self.version, **request)
+
+
+class TrainingDataset:
+    """Stored rows of a view. `info` is its record."""
+
+    def __init__(self, view: FeatureView, info: Record) -> None:
+        self._view = view
+        self.info: Record = info
+        self.version: int = info["version"]
+
+    def __repr__(self) -> str:
+        return f"TrainingDataset({self._view!r}, {self.version})"
+
+    def read(self, split: str | None = None, *, dataframe_type: FrameType = "pandas") -> Frame:
+        """All columns of one split, or of all splits."""
+        result = self._view._call("GET", "dataset-rows", tdVersion=self.version, split=split, format="parquet")
+        return tables.to_frame(tables.download(self._view._connection, result), dataframe_type)
+
+    def get_split(
+        self, split: str | None = None, *, labels: Sequence[str] | None = None, dataframe_type: FrameType = "pandas"
+    ) -> tuple[Frame, Frame]:
+        """X and y. X has the columns of an online vector, in their order. y has the view's labels or else `labels`."""
+        table, view = self.read(split, dataframe_type="arrow"), self._view.info
+        targets = names(labels) or [name for name in self.info["label"] if name in table.column_names]
+        if unknown := set(targets) - set(table.column_names):
+            raise HopsError("invalid", f"the dataset has no column `{min(unknown)}`")
+        stored = [column["name"] for column in view["features"] + view.get("requestValues", [])]
+        passed = {column["name"] for column in self.info.get("entities", {}).get("columns", [])}
+        inputs = [name for name in dict.fromkeys(stored) if name in table.column_names]
+        inputs += [name for name in table.column_names if name not in stored and name not in passed]
+        inputs = [name for name in inputs if name not in targets and name not in self.info["label"]]
+        y = tables.to_frame(table.select(targets), dataframe_type) if targets else None
+        return tables.to_frame(table.select(inputs), dataframe_type), y
+
+    def delete(self) -> None:
+        self._view._call("DELETE", "datasets", str(self.version))

@@ -1,0 +1,268 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The Python client, on a local store and through a server."""
+
+import datetime as dt
+import decimal
+import math
+import multiprocessing
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
+
+import numpy as np
+import pandas as pd
+import polars as pl
+import pyarrow as pa
+from support import CHECKOUT, HOPS, HopsTest, free_port, wait_until
+
+sys.path.append(str(CHECKOUT / "Sources/Python"))
+import hivemind_hops
+from hivemind_hops import HopsError, HopsWarning
+
+DAY = dt.timedelta(days=1)
+START = dt.datetime(2024, 1, 1)
+KEYS = {"HOPS_WRITE_KEY": "write-0123456789abcdef", "HOPS_READ_KEY": "read-0123456789abcdef"}
+EVERY_TYPE = pa.table(
+    {
+        "id": [2**62 + 1, 2, 3],
+        "small": pa.array([-128, None, 1], pa.int8()),
+        "single": pa.array([0.1, None, 3e38], pa.float32()),
+        "real": [0.1 + 0.2, None, -math.inf],
+        "flag": [True, None, False],
+        "text": ['å "\n\\', None, ""],
+        "data": [b"\x00\\x41\xff'", None, b""],
+        "day": [dt.date(1969, 12, 31), None, dt.date(2024, 2, 29)],
+        "moment": [dt.datetime(2024, 1, 1, 1, 2, 3, 450), None, dt.datetime(1960, 1, 1, 0, 0, 0, 500000)],
+        "price": pa.array([decimal.Decimal("12345678901234567890.12"), None, 0], pa.decimal128(30, 2)),
+        "list": pa.array([[0.1, None], None, []], pa.list_(pa.float32())),
+        "pair": [{"a": 1, "b": [dt.date(2024, 1, 1)]}, None, {"a": None, "b": []}],
+    }
+).sort_by("id")
+
+
+class ClientTest(HopsTest):
+    through_server = False
+
+    def setUp(self):
+        super().setUp()
+        self.enterContext(mock.patch.dict(os.environ, self.env | {"HOPS_PROGRAM": str(HOPS)}, clear=True))
+        self.project = self.enterContext(self.login())
+        self.fs, self.registry = self.project.get_feature_store(), self.project.get_model_registry()
+
+    def login(self):
+        return hivemind_hops.login()
+
+    def raises(self, code, text, call, *arguments, **options):
+        with self.assertRaisesRegex(HopsError, text) as caught:
+            call(*arguments, **options)
+        self.assertEqual(caught.exception.code, code)
+
+    def group(self, name, rows, **options):
+        group = self.fs.create_feature_group(name, **{"primary_key": "id", "online_enabled": True} | options)
+        group.insert(rows)
+        return group
+
+    def users(self, **options):
+        rows = [{"id": n % 50, "seen": START + n * DAY, "age": n, "city": "ab"[n % 2]} for n in range(200)]
+        return self.group("users", rows, event_time="seen", **options)
+
+
+class Cases:
+    def test_every_type_keeps_its_value_offline_and_online(self):
+        for name, rows in [("arrow", EVERY_TYPE), ("polars", pl.from_arrow(EVERY_TYPE).lazy())]:
+            group = self.group(name, rows)
+            self.assertEqual(group.read(dataframe_type="arrow").to_pylist(), EVERY_TYPE.to_pylist())
+        view = self.fs.create_feature_view("v", group.select_all())
+        keys = EVERY_TYPE.select(["id"])
+        self.assertEqual(view.get_feature_vectors(keys, return_type="dict"), EVERY_TYPE.to_pylist())
+        online = view.get_feature_vectors(keys.to_pandas(), return_type="pandas")
+        # pandas cannot compare nested values.
+        pd.testing.assert_frame_equal(online.iloc[:, :-2], view.get_batch_data().iloc[:, :-2], check_exact=True)
+        self.assertTrue(
+            view.get_feature_vectors(keys, return_type="polars").equals(group.read(dataframe_type="polars"))
+        )
+
+    def test_keys_and_request_values_can_have_any_scalar_type(self):
+        keys = ["small", "flag", "text", "data", "day", "moment", "price"]
+        rows = EVERY_TYPE.slice(1)
+        view = self.fs.create_feature_view("v", self.group("g", rows, primary_key=keys).select(["id"]))
+        self.assertEqual(view.get_feature_vectors(rows.select(keys)), [[3], [2**62 + 1]])
+        entry = rows.select(keys).to_pylist()[1]
+        for moment in [np.datetime64(entry["moment"], "ns"), pd.Timestamp(entry["moment"], tz="UTC").tz_convert("CET")]:
+            self.assertEqual(view.get_feature_vector(entry | {"small": np.int8(-128), "moment": moment}), [2**62 + 1])
+
+    def test_pandas_tables_keep_their_index_categories_nulls_and_time_zones(self):
+        times = pd.to_datetime(["2024-01-01 12:00", "2024-07-01 12:00"]).as_unit("ns").tz_localize("CET")
+        columns = {
+            "Kind": pd.Categorical(["a", None]),
+            "n": pd.array([2**60 + 1, None]),
+            "x": [math.nan, 1],
+            "at": times,
+        }
+        group = self.group("g", pd.DataFrame(columns, index=pd.RangeIndex(2, name="id")))
+        self.assertEqual(
+            group.read(dataframe_type="arrow").to_pylist(),
+            [
+                {"id": 0, "kind": "a", "n": 2**60 + 1, "x": None, "at": dt.datetime(2024, 1, 1, 11)},
+                {"id": 1, "kind": None, "n": None, "x": 1, "at": dt.datetime(2024, 7, 1, 10)},
+            ],
+        )
+        fine = pd.DataFrame({"id": [5], "kind": "b", "n": 1, "x": 1, "at": pd.Timestamp(1)}, index=[7])
+        self.raises("invalid", "truncate-times", group.insert, fine)
+        self.assertEqual(group.insert(fine, {"truncate_times": True})["rows"], 1)
+        self.assertEqual(group.insert(self.write("more.csv", "id,kind,n,x,at\n9,c,1,1,2024-01-01\n"))["rows"], 1)
+        self.assertEqual(len(group.read()), 4)
+
+    def test_bad_input_changes_nothing(self):
+        group = self.fs.get_or_create_feature_group("g", primary_key=["id"])
+        self.raises("invalid", "column `x` has the type null", group.insert, [{"id": 1, "x": None}])
+        self.raises("invalid", "as a table", group.insert, pd.DataFrame({"id": [1, "a"]}))
+        self.raises("invalid", "as a table", group.insert, 7)
+        self.raises("invalid", "unknown option `unit`", group.insert, [{"id": 1}], {"unit": "s"})
+        self.raises("notFound", "not created yet", group.read)
+        self.raises("notFound", "nothing", self.fs.get_feature_view, "nothing")
+        self.assertEqual(self.fs.get_feature_groups(), [])
+
+    def test_checks_new_features_and_deletions(self):
+        users = self.users(checks=["age >= 0"], warn="city not null")
+        row = {"id": 99, "seen": START, "age": 1, "city": None}
+        self.raises("invalid", "age >= 0", users.insert, [row | {"age": -1}])
+        with self.assertWarnsRegex(HopsWarning, "city not null") as caught:
+            users.insert([row])
+        self.assertEqual(caught.filename, __file__)
+        users.remove_checks("age >= 0")
+        users.add_checks(["age < 500"])
+        users.append_features({"score": "double"})
+        self.raises("invalid", "age < 500", users.insert, [row | {"age": 500, "score": 1}])
+        view = self.fs.create_feature_view("v", users.select_all())
+        dataset = view.create_training_data()
+        self.assertEqual(users.delete_rows(pd.DataFrame({"id": [1, 2]}))["rows"], 8)
+        self.assertEqual([item["version"] for item in users.delete_rows([{"id": 3}], erase=True)["datasets"]], [1])
+        self.raises("notFound", "'id': 1", view.get_feature_vectors, [{"id": 4}, {"id": 1}], allow_missing=False)
+        self.assertEqual((len(users.read()), len(dataset.read())), (189, 201))
+        self.assertEqual(len(users.read(commit=users.commit_details()[0]["id"]).query("id == 3")), 0)
+        self.assertEqual(users.get_statistics()["rowCount"], 189)
+
+    def test_training_inputs_are_the_columns_of_an_online_vector(self):
+        users = self.users()
+        rows = [
+            {"order": n, "user": n % 50, "at": START + (n + 50) * DAY, "sum": n * 1.5, "y": n % 2} for n in range(100)
+        ]
+        orders = self.group("orders", rows, primary_key="order", event_time="at")
+        query = orders.select(["sum", "y"]).join(users.select(["city", "age"]), left_on="user", prefix="u_")
+        self.fs.create_transformation_functions("from hopsworks import udf\n@udf(float)\ndef twice(x): return x * 2.0")
+        steps = ["one_hot_encoder:u_city", "twice:u_age", "standard_scaler:sum"]
+        view = self.fs.create_feature_view("v", query, labels="y", request_values="sum", transformation_functions=steps)
+        spine = pl.DataFrame(rows).select("y", "sum", "at", "order", note=pl.lit("x"))
+        for options in [{"test_size": 0.3}, {"test_start": START + 120 * DAY, "spine": spine}]:
+            x_train, x_test, y_train, y_test = view.train_test_split(**options)
+            self.assertEqual([len(x_train), len(x_test), *y_train, len(y_test)], [70, 30, "y", 30])
+            view.init_serving(view.get_last_accessed_training_dataset())
+            vector = view.get_feature_vector({"order": 1}, request_parameters={"sum": 3}, return_type="pandas")
+            self.assertEqual(list(vector.dtypes.items()), list(x_train.dtypes.items()))
+        self.assertEqual(x_train.u_age.tolist(), list(range(50, 120)))
+        self.assertTrue(view.verify()["ok"])
+        self.assertTrue(view.drift(features=["u_age"], start_time=START + 120 * DAY)["drifted"])
+
+        model = self.registry.python.create_model("m", feature_view=view).save({})
+        self.assertEqual(model.get_feature_view().get_feature_vectors([{"order": 1, "sum": 3}]), vector.values.tolist())
+
+    def test_models_keep_their_files_and_aliases(self):
+        (self.directory / "m/a b").mkdir(parents=True)
+        self.write("m/a b/ü&.bin", b"\0" * 3_000_000)
+        self.write("m/empty", "")
+        first = self.registry.python.create_model("m", metrics={"auc": np.float32(0.5)}).save(self.directory / "m")
+        self.registry.sklearn.create_model("m").save({"weights": [1]}).set_alias("production")
+        self.assertEqual(self.registry.get_model("m@production").load(), {"weights": [1]})
+        first.set_alias("production")
+        model = self.registry.get_model("m@production")
+        copy = Path(model.download(self.directory / "copy"))
+        self.assertEqual((model.training_metrics, (copy / "a b/ü&.bin").stat().st_size), ({"auc": 0.5}, 3_000_000))
+        self.raises("conflict", "not an empty directory", model.download, copy)
+        self.raises("conflict", "production", model.delete)
+        next(self.store.rglob("empty")).write_text("changed")
+        self.raises("failed", "digest", model.download, self.directory / "bad")
+        self.assertFalse((self.directory / "bad").exists())
+        model.delete_alias("production")
+        model.delete()
+        (self.directory / "m/link").symlink_to(self.write("outside", "x"))
+        self.raises("invalid", "link", self.registry.python.create_model("m").save, self.directory / "m")
+        self.assertEqual([model.version for model in self.registry.get_models("m")], [2])
+
+    def test_definitions_and_other_writers_are_visible(self):
+        text = "groups: [{name: g, primary_key: id, online: true, features: {id: int, x: int}}]\n"
+        file = self.write("f.yaml", text + "views: [{name: v, feature_group: g}]")
+        self.assertEqual([change["action"] for change in self.fs.plan(file)["changes"]], ["create"] * 2)
+        self.fs.apply(file)
+        view = self.fs.get_feature_view("v")
+        for x in (1, 2):
+            self.insert("g", [{"id": 1, "x": x}])
+            self.assertEqual(view.get_feature_vector({"id": 1}), [1, x])
+        self.raises("invalid", "colour", self.fs.apply, self.write("bad.yaml", "colour: red"))
+
+    def test_threads_forks_and_large_batches_get_their_own_vectors(self):
+        view = self.fs.create_feature_view("v", self.group("g", {"id": range(12000), "x": range(12000)}).select("x"))
+        self.assertEqual(view.get_feature_vectors({"id": range(12000)}), [[n] for n in range(12000)])
+
+        def read(start):
+            for n in range(start, start + 100):
+                self.assertEqual(view.get_feature_vector({"id": n}), [n])
+
+        child = multiprocessing.get_context("fork").Process(target=lambda: (read(5000), self.project.close()))
+        child.start()
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(read, range(0, 400, 100)))
+        child.join(120)
+        self.assertEqual(child.exitcode, 0)
+        read(0)
+
+
+class LocalTest(Cases, ClientTest):
+    def test_the_session_needs_its_key_and_ends_with_a_killed_client(self):
+        script = "import hivemind_hops as h; p = h.login(); print(p._connection._url.geturl(), flush=True); input()"
+        options = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "cwd": CHECKOUT / "Sources/Python"}
+        with subprocess.Popen([sys.executable, "-c", script], text=True, **options) as client:
+            url = client.stdout.readline().strip()
+            self.fails("fg", "list", "--host", url, code=4)
+            client.kill()
+        wait_until(lambda: self.run_hops("fg", "list", "--host", url).returncode == 3, "the session has ended")
+
+    def test_login_reports_what_is_wrong(self):
+        self.raises("invalid", "project", hivemind_hops.login, project="../x")
+        self.raises("unreachable", "cannot reach", hivemind_hops.login, f"http://127.0.0.1:{free_port()}")
+        with mock.patch.dict(os.environ, HOPS_PROGRAM="/bin/false"):
+            self.raises("failed", "install the package", hivemind_hops.login)
+        self.project.close()
+        self.raises("invalid", "closed", self.fs.get_feature_groups)
+
+
+class ServerTest(Cases, ClientTest):
+    def login(self):
+        self.server = self.serve("--upload-limit", 4, env=KEYS)
+        return hivemind_hops.login(self.server.url, api_key_value=KEYS["HOPS_WRITE_KEY"])
+
+    def test_keys_projects_and_limits_apply(self):
+        url, users = self.server.url, self.users()
+        self.raises("invalid", "large|limit|at most", users.insert, self.write("large.csv", b"x" * 50_000_000))
+        with mock.patch.dict(os.environ, HOPS_PROGRAM="/missing"):
+            self.raises("unauthenticated", "needs an API key", hivemind_hops.login, url)
+            with hivemind_hops.login(url, api_key_value=KEYS["HOPS_READ_KEY"]) as reader:
+                group = reader.get_feature_store().get_feature_group("users")
+                self.assertEqual(len(group.read()), 200)
+                self.raises("denied", "only read", group.delete_rows, [{"id": 1}])
+        (self.directory / ".hops").mkdir(exist_ok=True)
+        self.write(".hops/config", f"host: {url}\napi_key: {KEYS['HOPS_READ_KEY']}\nproject: other\n")
+        del os.environ["HOPS_STORE"]
+        for project, count in [(None, 0), ("default", 1)]:
+            with hivemind_hops.login(project=project) as saved:
+                self.assertEqual(len(saved.get_feature_store().get_feature_groups()), count)
+
+    def test_the_client_outlives_a_restart_of_the_server(self):
+        users = self.users()
+        self.server.kill()
+        self.server.wait()
+        self.serve("--listen", self.server.url.removeprefix("http://"), env=KEYS)
+        self.assertEqual(len(users.show(3)), 3)
