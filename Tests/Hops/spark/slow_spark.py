@@ -267,3 +267,29 @@ def completed_report(test, application):
 
     wait_until(is_listed, "the history server has the application", 300)
     return test.json("spark", "history", "--app", application, *PATIENT)
+
+
+class ChangedGroups(HopsTest):
+    through_server = False
+
+    def test_spark_knows_deleted_rows_added_features_and_time_units(self):
+        self.env |= {"HOPS_PYTHON": PYTHON, "JAVA_TOOL_OPTIONS": QUICK_JVM}
+        for name, unit in [("sales", "days"), ("prices", "yyyymmdd")]:
+            self.hops(
+                "fg",
+                "create",
+                name,
+                "--primary-key=id",
+                "--features=id:int,day:int",
+                "--event-time=day",
+                "--time-unit",
+                unit,
+            )
+        self.insert("sales", [{"id": key, "day": 19783} for key in (1, 2)])
+        self.insert("prices", [{"id": key, "day": day} for key in (1, 2) for day in (20240101, 20241231)])
+        self.hops("fg", "update", "prices", "--add-features=price:int")
+        self.insert("prices", [{"id": key, "day": 20240201, "price": 5} for key in (1, 2)])
+        self.hops("fg", "delete-rows", "prices", "--entry=id=2,day=20240201", "--yes")
+        self.hops("fv", "create", "view", "--feature-group=sales", "--join=prices LEFT id p_")
+        rows = self.json("fv", "read", "view", "--engine=spark")
+        self.assertEqual([(row["p_day"], row["p_price"]) for row in rows], [(20240201, 5), (20240101, None)])
