@@ -25,7 +25,7 @@ class Templates(TemplateTest):
         specs, secrets = self.specs("notes"), self.secrets("notes")
         self.assertEqual(sorted(secrets), ["notes_PASSWORD_DB", "notes_USER_DB"])
         self.assertEqual(specs["web"]["environment"]["ORIGIN"], "https://notes.test")
-        self.assertEqual(one.api("GET", "/v1/routes/notes.test")["spec"]["port"], 8080)
+        self.assertEqual(one.api("GET", "/v1/routes/notes.test")["port"], 8080)
 
         (one.directory / "compose.yaml").write_text(one.cli("app", "export", "notes").stdout)
         one.cli("up")
