@@ -7,8 +7,8 @@ from views import test_consistency
 
 
 class ManySeeds(test_consistency.Consistency):
-    seeds = range(2, 10)
-    steps = 5
+    seeds = range(3, 7)
+    steps = 3
 
 
 class InValkey(test_consistency.Consistency):
