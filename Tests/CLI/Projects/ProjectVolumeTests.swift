@@ -12,7 +12,7 @@ import Testing
 @Suite struct ProjectVolumeTests {
     private static func plan(
         _ text: String, files: [String: String] = [:], isThisMachine: Bool = false, present: [ServiceSpec] = [],
-        existing: Set<String> = []
+        existing: Set<String> = [], formerly: [String] = []
     ) throws -> ProjectPlan {
         let directory = try TemporaryDirectory("volumes")
         defer { directory.remove() }
@@ -26,12 +26,24 @@ import Testing
         let project = try ComposeRequest(environment: [:], currentDirectory: directory.path)
             .load(LocalFiles.real.access)
         var ground = ProjectPlan.Ground(isThisMachine: isThisMachine, files: .real, present: present)
-        ground.volumes = existing
+        (ground.volumes, ground.formerNames) = (existing, formerly)
         return ProjectPlan(project, on: ground)
     }
 
     private static func sources(_ plan: ProjectPlan) -> [MountSpec.Source] {
         plan.services.flatMap { $0.mounts.map(\.source) }
+    }
+
+    @Test func `a renamed app keeps the volumes that it mounts`() throws {
+        let text = """
+            name: shop
+            services: {db: {image: db, volumes: ["data:/data", "log:/log"]}}
+            volumes: {data: {}, log: {}}
+            """
+        let db = ServiceSpec(
+            name: "db", image: "db", mounts: [MountSpec(source: .volume("site-data"), target: "/data")])
+        let plan = try Self.plan(text, present: [db], existing: ["site-data", "site-log"], formerly: ["site"])
+        #expect(Self.sources(plan) == [.volume("site-data"), .volume("shop-log")])
     }
 
     @Test func `a volume can opt out of cluster backups, unless a managed database has it`() throws {

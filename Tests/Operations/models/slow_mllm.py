@@ -7,12 +7,12 @@ import sys
 import tarfile
 from pathlib import Path
 
-from model_hub import EMBEDDING, standard_models
+from models.model_hub import EMBEDDING, standard_models
 from nodes import PROGRAMS, NodeTest
 
 from models.test_mllm import ManagerTest
 
-SERVE = "import model_hub, signal; hub = model_hub.ModelHub(); print(hub.url, flush=True); signal.pause()"
+SERVE = "import signal; from models import model_hub; hub = model_hub.ModelHub(); print(hub.url, flush=True); signal.pause()"
 
 
 class Export(NodeTest):

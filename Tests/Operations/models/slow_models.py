@@ -4,7 +4,7 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from model_hub import CHAT, EMBEDDING, ModelHub
+from models.model_hub import CHAT, EMBEDDING, ModelHub
 from nodes import PROGRAMS, eventually, released
 
 from models.test_models import CUSTOM, ModelTest

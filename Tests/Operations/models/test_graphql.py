@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 from urllib.parse import urlencode
 
-from model_hub import CHAT, EMBEDDING, IMAGE, ModelHub
+from models.model_hub import CHAT, EMBEDDING, IMAGE, ModelHub
 from nodes import DEADLINE, Node, NodeTest, eventually
 
 # scripts/setup installs the package there. It is pure Python, so it serves any interpreter.

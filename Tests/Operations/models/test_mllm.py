@@ -11,7 +11,7 @@ import subprocess
 import threading
 import time
 
-from model_hub import CHAT, EMBEDDING, GGUF, IMAGE, ModelHub
+from models.model_hub import CHAT, EMBEDDING, GGUF, IMAGE, ModelHub
 from nodes import DEADLINE, PROGRAMS, Node, NodeTest, eventually
 
 DEFINITION = "name: {name}\nruntime: vllm\nimage: vllm:{version}\nweights: tiny-chat\nreplicas: 2\n"

@@ -9,7 +9,7 @@ from pathlib import Path
 from unittest import mock
 
 from hubs import ControlPlane, connect
-from model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
+from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 from nodes import Cluster, NodeTest, eventually
 from page import support
 from page.support import MARKUP, selector

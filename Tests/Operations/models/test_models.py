@@ -9,7 +9,7 @@ import socket
 import ssl
 import threading
 
-from model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
+from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 from nodes import Node, NodeTest, eventually
 
 CUSTOM = "name: {name}\nruntime: custom\nimage: server:{version}\nport: 80\nhealth: /\ncommand: [{command}]\n"

@@ -28,7 +28,7 @@ struct ProjectVolumes: Sendable {
 
     /// - Parameter services: their names here, by those in the file.
     init(_ project: Project, app: String, services: [String: String], on ground: ProjectPlan.Ground) {
-        for volume in project.volumes { add(volume, of: project) }
+        for volume in project.volumes { add(volume, of: project, on: ground) }
         separateSimilarNames(in: project, services: services, on: ground)
         var uses: [Use] = []
         for service in project.services {
@@ -59,7 +59,7 @@ struct ProjectVolumes: Sendable {
     /// The volume in place of a path.
     func name(ofPath path: String) -> String? { ofPaths[PathText.clean(path)] }
 
-    private mutating func add(_ volume: Project.Volume, of project: Project) {
+    private mutating func add(_ volume: Project.Volume, of project: Project, on ground: ProjectPlan.Ground) {
         let key = "volumes.\(volume.name)"
         if let driver = volume.driver, driver != "local" {
             findings.append(
@@ -90,8 +90,19 @@ struct ProjectVolumes: Sendable {
                 findings.append(KeyFinding(.refused, nil, "\(key).driver_opts", message, at: place))
             }
         }
-        names[volume.name] = volume.nameHere
-        if volume.isExternal { external.append(volume.nameHere) } else { own.append(volume.nameHere) }
+        let name: String = Self.nameBeforeRename(of: volume, in: project, on: ground) ?? volume.nameHere
+        names[volume.name] = name
+        if volume.isExternal { external.append(name) } else { own.append(name) }
+    }
+
+    /// A renamed app keeps its volumes, whose names start with its former name.
+    private static func nameBeforeRename(of volume: Project.Volume, in project: Project, on ground: ProjectPlan.Ground)
+        -> String?
+    {
+        guard !volume.isExternal, volume.realName == "\(project.name)_\(volume.name)" else { return nil }
+        return ground.formerNames.map { ObjectName.make("\($0)_\(volume.name)") }.first { name in
+            ground.present.contains { $0.mounts.contains { $0.source == .volume(name) } }
+        }
     }
 
     /// Docker keeps `a_b` and `a-b` apart, but both become `a-b` here. All but the first get a hash.

@@ -151,7 +151,10 @@ struct Checks {
                     findings.fail(
                         .missing, "no source is specified for the content", key: trail, at: source.place,
                         hint: "set one of: \(ways.joined(separator: ", "))")
-                } else if case .variable(let name, nil) = source.content {
+                } else if case .variable(let name, nil) = source.content,
+                    project.extensions["x-hivemind"]?[section]?[source.name] == nil
+                {
+                    // A source with a stored name needs no variable: it keeps the value that the cluster has.
                     findings.note(
                         .unsetVariable, "environment variable `\(name)` is not set", key: trail,
                         at: source.place(of: "environment"))

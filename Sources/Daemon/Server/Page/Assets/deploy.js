@@ -150,7 +150,7 @@ async function planProject(values, project, request) {
   const found = await review(project, values, request), { inputs, problem } = found;
   if (inputs.services.length && needsOf(inputs) !== needsOf(project.inputs)) {
     const isComplete = !problem && inputs.missing_secrets.every(name => project.inputs.missing_secrets.includes(name));
-    if (!isComplete) draft.project = { ...project, id: ids += 1, inputs, entered: values.variables, values, problem: problem ?? { detail: 'The project also needs the secrets below.' } };
+    if (!isComplete) draft.project = { ...project, id: ids += 1, inputs: { ...inputs, domains: inputs.domains.filter(domain => domain !== values.domain) }, entered: values.variables, values, problem: problem ?? { detail: 'The project also needs the secrets below.' } };
     if (!isComplete && !problem) return null;
   }
   if (problem) throw refusal(problem);

@@ -158,7 +158,7 @@ const pause = pausing('pause', 'Pause', 'pause'), resume = pausing('resume', 'Re
 
 const deleteSchedule = action({
   label: 'Delete', title: cron => `Delete schedule ${cron.name}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/crons/{name}', confirm: cron => cron.name,
-  loses: 'The schedule and its settings are deleted, and it starts no more jobs. Its past jobs are kept.',
+  loses: 'The schedule and its settings are deleted, and it no longer starts jobs. Its past jobs are kept.',
   done(_, __, cron) {
     forget('cron', `${cron.namespace}/${cron.name}`);
     location.hash = '#/schedules';

@@ -6,7 +6,7 @@ import { millisecondsText } from './schema.js';
 import { live } from './views.js';
 import { bytes, cores, plural, prose, shortImage, state } from './words.js';
 
-const ROWS_MAX = 300;
+const ROWS_MAX = 300, HIDDEN = '(hidden)';
 const verdicts = { refused: { tone: 'bad', word: 'Rejected' }, changed: { tone: 'warn', word: 'Changed' }, ignored: { tone: 'idle', word: 'Ignored' } };
 const outcomes = { added: 'New', changed: 'Updated', restarted: 'Restarted', unchanged: 'Unchanged', removed: 'Removed' };
 
@@ -41,7 +41,7 @@ function changeView({ service, field, from, to }, hasService) {
   const [, words, unit] = /^([a-z_.]+?)(?:_(bytes|millis|milliseconds))?$/.exec(field) ?? [];
   const text = value => (unit ? units[unit](Number(value)) : value || 'empty'), isGiven = value => value !== undefined && value !== null;
   return h('li', h('b', hasService && service !== '-' && `${service}: `, settingNames[field] ?? words?.replace(/^(resources|options)\./, '').replace(/[._]/g, ' ') ?? field),
-    isGiven(from) && h('del', text(from)), isGiven(to) && h('ins', text(to)));
+    from === HIDDEN && to === HIDDEN ? h('ins', 'changed') : [isGiven(from) && h('del', text(from)), isGiven(to) && h('ins', text(to))]);
 }
 
 const changeList = (changes, hasService) => [h('ul.changes', { 'aria-label': 'Changes' }, changes.slice(0, ROWS_MAX).map(change => changeView(change, hasService))),

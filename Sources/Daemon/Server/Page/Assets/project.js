@@ -33,6 +33,10 @@ function editOf(values, { project, version }) {
     variables: Object.keys({ ...before, ...after }).filter(name => before[name] !== after[name]).map(name => ({ name, value: after[name] })) };
 }
 
+/** The daemon hides the values in a plan, but this form shows them anyway. */
+const variableChanges = (before, after = {}) => Object.keys({ ...before, ...after }).filter(name => before[name] !== after[name])
+  .map(name => ({ service: '-', field: `variable ${name}`, from: before[name], to: after[name] }));
+
 const edit = action({
   label: 'Deploy', submit: 'Deploy', test: 'project', endpoint: 'POST /v1/apps/{name}/project/edit', edits: app => at('apps', app, 'project'), renew: 'project/',
   // The form's values differ from the request's.
@@ -49,7 +53,7 @@ const edit = action({
     faults.set(keyOf(app), inputs.faults);
     if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
     if (missing) throw Object.assign(new Error(`The secret \`${missing}\` does not exist.`), { hint: 'Create it under Secrets, then review again.' });
-    return plan;
+    return { ...plan, changes: [...variableChanges(variablesOf(current.project), values.variables), ...plan.changes ?? []] };
   },
   preview: plan => planView(plan),
   done(app) {

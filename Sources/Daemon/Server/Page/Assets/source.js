@@ -71,7 +71,7 @@ const webhookURL = source => location.origin + source.webhook_path;
 
 const addWebhook = action({
   label: source => (source.webhook_path ? 'New webhook secret' : 'Set up a webhook'), title: 'Webhook', test: 'webhook', endpoint: `PUT ${SOURCE}`, also: [SECRET_ENDPOINT], renew,
-  text: 'With a webhook, the git server reports each push at once. The cluster keeps polling too.', loses: source => source.webhook_path && 'The present secret stops working.',
+  text: 'With a webhook, the git server reports each push immediately. The cluster keeps polling too.', loses: source => source.webhook_path && 'The present secret stops working.',
   fields: { secret: { label: 'Secret that signs the webhooks', widget: 'secret', generate: true, required: true } }, values: () => ({ secret: generatePassword() }),
   async run({ secret }, source, request) {
     await putSecret(request, webhookSecret(source), secret);
