@@ -7,9 +7,9 @@ import sys
 import tarfile
 from pathlib import Path
 
-from models.model_hub import EMBEDDING, standard_models
 from nodes import PROGRAMS, NodeTest
 
+from models.model_hub import EMBEDDING, standard_models
 from models.test_mllm import ManagerTest
 
 SERVE = "import signal; from models import model_hub; hub = model_hub.ModelHub(); print(hub.url, flush=True); signal.pause()"

@@ -4,9 +4,9 @@
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from models.model_hub import CHAT, EMBEDDING, ModelHub
 from nodes import PROGRAMS, eventually, released
 
+from models.model_hub import CHAT, EMBEDDING, ModelHub
 from models.test_models import CUSTOM, ModelTest
 
 

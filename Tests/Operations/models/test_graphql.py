@@ -10,8 +10,9 @@ import sys
 from pathlib import Path
 from urllib.parse import urlencode
 
-from models.model_hub import CHAT, EMBEDDING, IMAGE, ModelHub
 from nodes import DEADLINE, Node, NodeTest, eventually
+
+from models.model_hub import CHAT, EMBEDDING, IMAGE, ModelHub
 
 # scripts/setup installs the package there. It is pure Python, so it serves any interpreter.
 TOOLS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hivemind/hops-tools"

@@ -11,8 +11,9 @@ import subprocess
 import threading
 import time
 
-from models.model_hub import CHAT, EMBEDDING, GGUF, IMAGE, ModelHub
 from nodes import DEADLINE, PROGRAMS, Node, NodeTest, eventually
+
+from models.model_hub import CHAT, EMBEDDING, GGUF, IMAGE, ModelHub
 
 DEFINITION = "name: {name}\nruntime: vllm\nimage: vllm:{version}\nweights: tiny-chat\nreplicas: 2\n"
 

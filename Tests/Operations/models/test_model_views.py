@@ -9,10 +9,11 @@ from pathlib import Path
 from unittest import mock
 
 from hubs import ControlPlane, connect
-from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 from nodes import Cluster, NodeTest, eventually
 from page import support
 from page.support import MARKUP, selector
+
+from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 
 
 class Page(support.Page):

@@ -9,8 +9,9 @@ import socket
 import ssl
 import threading
 
-from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 from nodes import Node, NodeTest, eventually
+
+from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 
 CUSTOM = "name: {name}\nruntime: custom\nimage: server:{version}\nport: 80\nhealth: /\ncommand: [{command}]\n"
 
