@@ -122,7 +122,7 @@ function matches(items) {
 
 const card = (template, choose) => h('a.tile', { key: idOf(template), href: `#/new/template/${pathOf(template)}`, 'data-test': `template-${template.name}`,
   onclick: event => { event.preventDefault(); choose(template); } },
-h('b', template.title), h('span', template.description), h('span.tag', [template.categories[0], template.source].filter(Boolean).join(' · ')));
+h('b', template.title), h('span', template.description), h('small.dim', [template.categories[0], template.source].filter(Boolean).join(' · ')));
 
 export const templatePicker = choose => loaded(catalogue(), ({ items }) => {
   if (!items.length) return empty(NO_TEMPLATES, addSource.button());
