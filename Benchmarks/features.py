@@ -32,6 +32,7 @@ FEATURES = ["a", "b", "c"]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "hivemind"
 FEAST_TOOLS = CACHE / "hops-slow-tools/bin"
 PEER = Path(__file__).resolve().parents[1] / "Tests/Hops/feast_peer.py"
+CLIENTS = Path(__file__).resolve().with_name("feature_clients.py")
 # The program itself, because the script that pip puts in front of it would add the start of Python to the peer.
 DUCKDB = next((CACHE / "hops-tools/lib").glob("python*/site-packages/duckdb_cli/duckdb"), None)
 
@@ -56,15 +57,28 @@ def take_turns(ways: dict[str, Callable[[], object]]) -> dict[str, list[float]]:
     return times
 
 
+def megabytes(pid: int) -> float:
+    """The resident memory of a process and its descendants."""
+    total = 0.0
+    # A process can end while it is read.
+    with contextlib.suppress(OSError):
+        total += int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+        for thread in Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(OSError):
+                total += sum(megabytes(int(child)) for child in (thread / "children").read_text().split())
+    return total
+
+
 class Tables:
     """A history with 100 rows for each key, and a tenth as many events, in Parquet files and in a store."""
 
-    def __init__(self, rows: int) -> None:
-        self.rows, self.keys, self.directory = rows, rows // 100, Path(DIRECTORY, f"hops-{rows}")
+    def __init__(self, rows: int, features: list[str] = FEATURES) -> None:
+        self.rows, self.keys, self.directory = rows, rows // 100, Path(DIRECTORY, f"hops-{rows}-{len(features)}")
+        self.features, self.is_live = features, False
         self.directory.mkdir()
         self.command = [f"{BINARIES}/hops", "--store", str(self.directory / "store")]
         # A key has one row in each of 100 days, at a random second, so the TTL of one day excludes some matches.
-        values = ", ".join(f"hash(i, '{name}') % 1000000 / 1e3::DOUBLE AS {name}" for name in FEATURES)
+        values = ", ".join(f"hash(i, '{name}') % 1000000 / 1e3::DOUBLE AS {name}" for name in features)
         self.duckdb(f"""
             COPY (SELECT i % {self.keys} AS key, TIMESTAMP '2024-01-01'
                     + to_seconds(i // {self.keys} * 86400 + (hash(i, 'second') % 86400)::BIGINT) AS ts, {values}
@@ -74,8 +88,8 @@ class Tables:
                 FROM range({rows // 10}) numbers(i)) TO 'events.parquet'""")
         self.load("history", "--ttl", str(TTL_SECONDS))
         self.load("events")
-        features = ",".join(["id", "key", "ts", *(f"h_{name}" for name in FEATURES)])
-        join = ("--join", "history LEFT key h_", "--features", features)
+        columns = ",".join(["id", "key", "ts", *(f"h_{name}" for name in features)])
+        join = ("--join", "history LEFT key h_", "--features", columns)
         self.hops("fv", "create", "training", "--feature-group", "events", *join)
         self.hops("fv", "create", "history", "--feature-group", "history")
 
@@ -89,11 +103,36 @@ class Tables:
         run(str(FEAST_TOOLS / "python3"), str(PEER), *words, cwd=self.directory)
 
     def load(self, group: str, *options: str) -> None:
-        history = ("key", "history", ",".join(f"{name}:double" for name in FEATURES))
+        history = ("key", "history", ",".join(f"{name}:double" for name in self.features))
         key, file, features = ("id", "events", "id:bigint") if group == "events" else history
         schema = ("--primary-key", key, "--event-time", "ts", "--features", f"key:bigint,ts:timestamp,{features}")
         self.hops("fg", "create", group, *schema, *options)
         self.hops("fg", "insert", group, "--file", f"{file}.parquet")
+
+    def load_live(self) -> None:
+        """This group has no TTL, because hops would not serve its old rows."""
+        if not self.is_live:
+            self.load("live", "--online")
+            self.hops(
+                "fv", "create", "live", "--feature-group", "live", "--features", ",".join(["key", *self.features])
+            )
+            self.is_live = True
+
+    def through_client(self, client: str, work: str) -> tuple[float, float]:
+        """The p99 of the seconds of the calls, and the peak megabytes of the Python process and its children."""
+        settings = {"KEYS": str(self.keys), "REQUESTS": str(REQUESTS), "HOPS_PROGRAM": self.command[0]}
+        environment = os.environ | settings | {"PYTHONPATH": str(CLIENTS.parents[1] / "Sources/Python")}
+        command, peak = [str(FEAST_TOOLS / "python3"), str(CLIENTS), client, work], 0.0
+        with program("client", *command, cwd=self.directory, env=environment) as process:
+            while process.poll() is None:
+                # Sampling would add to the latency of online reads.
+                peak = max(peak, megabytes(process.pid)) if work == "train" else 0
+                time.sleep(0.02 if work == "train" else 0.5)
+        log = Path(DIRECTORY, "client.log").read_text()
+        if process.returncode:
+            sys.exit(f"error: {client} {work}: {log}")
+        times = sorted(json.loads(next(line for line in reversed(log.splitlines()) if line.startswith("["))))
+        return times[len(times) * 99 // 100], peak
 
     def join(self) -> None:
         self.hops("fv", "read", "training", "--output", "view.parquet")
@@ -230,9 +269,7 @@ def online_reads(tables: Tables) -> None:
 
 
 def online(tables: Tables) -> None:
-    # This group has no TTL, because hops would not serve its old rows.
-    tables.load("live", "--online")
-    tables.hops("fv", "create", "live", "--feature-group", "live", "--features", ",".join(["key", *FEATURES]))
+    tables.load_live()
     times = take_turns(
         {
             "hops": partial(tables.hops, "fg", "materialize-online", "live"),
@@ -244,8 +281,43 @@ def online(tables: Tables) -> None:
     online_reads(tables)
 
 
+def python_clients(tables: Tables) -> None:
+    small = Tables(tables.rows // 10)
+    wide = Tables(small.rows, [f"f{number}" for number in range(10 * len(FEATURES))])
+    ways = [(tables, "hops"), (tables, "feast"), (small, "hops"), (wide, "hops")]
+    for some in (tables, small, wide):
+        some.load_live()
+    for work, what, unit, factor, aim in [
+        ("train", f"training data for {tables.rows // 10:,} labels over {tables.rows:,} rows", "s", 1, "≤ 0.2"),
+        ("load", f"{tables.keys:,} keys into the online store", "s", 1, "≤ 0.2"),
+        ("vectors", "one online vector, p99", "ms", 1000, "≤ 0.5"),
+    ]:
+        results: list[list[tuple[float, float]]] = [[] for _ in ways]
+        for turn in range(TURNS):
+            for index in ((turn + offset) % len(ways) for offset in range(len(ways))):
+                results[index].append(ways[index][0].through_client(ways[index][1], work))
+        ours, theirs, tenth, widened = ([time * factor for time, _ in result] for result in results)
+        row(f"Python: {what}", unit, ours, ("Feast", theirs), aim)
+        row("with ten times the rows", unit, ours, ("a tenth", tenth), "≤ 12")
+        row("with ten times the columns", unit, widened, ("a tenth", tenth), "≤ 12")
+        if work == "train":
+            ours, theirs, tenth, widened = ([peak for _, peak in result] for result in results)
+            row("its peak memory", "MB", ours, ("Feast", theirs), "≤ 0.5")
+            row("with ten times the rows", "MB", ours, ("a tenth", tenth), "≤ 12")
+            row("with ten times the columns", "MB", widened, ("a tenth", tenth), "≤ 12")
+    tables.join_bare()
+    for client in ("hops", "feast"):
+        tables.require_same(f"{client}-train")
+    query = f"SELECT key, {', '.join(FEATURES)} FROM '%s-vectors.parquet'"
+    if tables.duckdb(query % "hops") != tables.duckdb(query % "feast"):
+        sys.exit("error: the online features of the two clients differ")
+    for some in (small, wide):
+        shutil.rmtree(some.directory)
+
+
 def main() -> None:
     parts = {"hops-join": joins, "hops-memory": memory, "hops-online": online, "hops-scaling": scaling}
+    parts["hops-python"] = python_clients
     chosen = [word for word in sys.argv[1:] if word != "hops"] or list(parts)
     if not DUCKDB or not (FEAST_TOOLS / "feast").exists():
         sys.exit("error: DuckDB or Feast is missing\nhint: run scripts/setup hops-slow")
