@@ -4,8 +4,9 @@
 import subprocess
 import time
 
-from addresses import AddressTest, add_address, drop_old_address, identities, renumber, rows
 from nodes import eventually, image_archive, released
+
+from clusters.addresses import AddressTest, add_address, drop_old_address, identities, renumber, rows
 
 
 def tasks(node):

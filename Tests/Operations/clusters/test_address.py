@@ -5,8 +5,9 @@ import contextlib
 import socket
 import threading
 
-from addresses import AddressTest, add_address, drop_old_address, identities, renumber, rows
 from nodes import eventually
+
+from clusters.addresses import AddressTest, add_address, drop_old_address, identities, renumber, rows
 
 
 class Address(AddressTest):
