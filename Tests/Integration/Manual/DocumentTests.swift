@@ -253,7 +253,9 @@ extension BlackBox {
                 #expect(drain.status == 7 && drain.stderr.contains("of app db"), "\(drain)")
                 #expect(drain.stderr.contains("stays with volume `data`"), "\(drain)")
                 let why = try await node.cli("why", "node", "node2").checked()
-                #expect(why.unwrapped.contains("hivemind volume move data --to node"), "\(why)")
+                // The move would be rejected, so no node is named.
+                #expect(why.unwrapped.contains("no other node meets its constraints"), "\(why)")
+                #expect(why.unwrapped.contains("hivemind volume move data --to NODE"), "\(why)")
                 try await node.cli("app", "delete", "db", "--yes").checked()
                 // No other node takes it.
                 try await node.cli("node", "uncordon", "node2").checked()

@@ -32,6 +32,8 @@ class DeadNodes(NodeTest):
         ):
             first.cli("deploy", name, "--image", "web:1", "--constraint", f"node.hostname=={node.name}", *flags)
 
+        first.cli("route", "add", "store.test", "--app", "store", "--port", "80", "--https", "off")
+
         def causes(name):
             return [found["object"]["name"] for found in findings(first, name) if "caused_by" not in found]
 
@@ -40,6 +42,7 @@ class DeadNodes(NodeTest):
         eventually(lambda: "is down" in first.cli("why", third.name).stdout, "the node to be down")
         for name in ("store", "pinned", "front", "rows"):
             eventually(lambda name=name: causes(name) == [third.name], f"one cause for {name}")
+        self.assertEqual([route["state"] for route in first.json("route", "ls")["items"]], ["waiting"])
         [row] = first.json("doctor", code=1)["findings"]
         self.assertEqual(row["code"], "node_down")
         self.assertRegex(" ".join(row["evidence"]), "volume restore rows")

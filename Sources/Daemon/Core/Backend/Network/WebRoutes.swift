@@ -379,6 +379,8 @@ private struct RouteLook {
     private let certificates: [String: WebCertificateRow]
     private let acme: ACMESettings?
     private let exportsTraces: Bool
+    /// A task that cannot be rescheduled keeps the last status that its node reported.
+    private let downNodes: Set<NodeID>
     private var apps: [ObjectKey: Served] = [:]
     var closedPorts: [ServicePort: String] = [:]
 
@@ -388,11 +390,14 @@ private struct RouteLook {
         certificates = Dictionary(try view.webCertificates().map { ($0.name, $0) }, uniquingKeysWith: { $1 })
         acme = try view.acme()
         exportsTraces = try WebPlan.exportsTraces(view)
+        downNodes = Set(try view.nodes().filter { $0.liveness == .down }.map(\.id))
     }
 
     private mutating func served(_ app: ObjectKey) throws -> Served {
         if let known = apps[app] { return known }
-        let ready = try view.tasks(app: app).filter { $0.goal == .run && $0.status.ready && !$0.isQuiet }
+        let ready = try view.tasks(app: app).filter {
+            $0.goal == .run && $0.status.ready && !$0.isQuiet && !downNodes.contains($0.node)
+        }
         let served = Served(
             services: try view.services(of: app), answering: Set(ready.map(\.service)),
             asleep: Dictionary(

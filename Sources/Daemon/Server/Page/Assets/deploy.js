@@ -55,10 +55,18 @@ const projectQuery = (namespace, { file, profile }, values) => ({ namespace, fil
 const sourceSettings = ({ git, branch, path, credentials, ca }, env, values) => ({ git, branch, path, credentials, ca, env, domains: values.domain && [domainText(values)] });
 const isUnset = variable => !variable.is_set;
 
+/** The variables of an app's last deploy, if the cluster has kept them and the user may read them. */
+async function keptVariables({ name, namespace }) {
+  const found = can('GET /v1/apps/{name}/project') && await get(`/v1/apps/${encodeURIComponent(name)}/project`, { namespace }).catch(error => { if (error.status !== 404) throw error; });
+  return Object.fromEntries((found?.project?.variables ?? []).filter(({ value }) => value !== undefined && value !== null).map(({ name: variable, value }) => [variable, value]));
+}
+
 /** Reads the project, and goes on to its settings unless it has a fault that no variable can fix. */
 async function read(project, request) {
   // An app that exists has its passwords.
-  const fill = (inputs, values) => (one('app', keyOf(project)) ? values : withPasswords(inputs, values));
+  const kept = one('app', keyOf(project)) && await keptVariables(project);
+  const fill = (inputs, values) => (kept ? { ...values, variables: Object.fromEntries(inputs.variables.filter(({ name, is_set: isSet }) => name in kept && (!isSet || name in (values.variables ?? {}))).map(({ name }) => [name, kept[name]])) }
+    : withPasswords(inputs, values));
   let found = await review(project, {}, request), values = fill(found.inputs, {}), entered = {};
   // The services are known only once the required variables have values.
   if (!found.inputs.services.length && Object.keys(values.variables ?? {}).length) {
@@ -69,7 +77,7 @@ async function read(project, request) {
   const { inputs, problem } = found, open = inputs.variables.filter(isUnset);
   draft.faults = inputs.faults.filter(fault => /^\.?\/?compose\.yaml$/.test(fault.file ?? ''));
   if (problem && !open.some(variable => variable.required) && (inputs.faults.length || !open.length)) throw refusal(problem);
-  Object.assign(draft, { faults: [], project: { ...project, id: ids += 1, inputs, entered, values, commit: found, generated: { ...values.variables, ...values.secrets } } });
+  Object.assign(draft, { faults: [], project: { ...project, id: ids += 1, inputs, entered, values, commit: found, generated: kept ? {} : { ...values.variables, ...values.secrets } } });
 }
 
 const repositoryName = ({ git }) => slug(git?.replace(/(\.git)?\/*$/, '').split(/[/:]/).at(-1) ?? '');
@@ -272,7 +280,7 @@ const deployTemplate = action({
     return request.isDryRun ? request(options) : deployWith(request.plan, () => request(options), { isFromGit: false });
   },
   preview: (plan, { domain }) => planOf(plan, domain ? [domain] : []),
-  command: (values, { template }) => ['template', 'deploy', `${template.source}/${template.name}`, flags({ name: nameOf(values, templateName(template)), domain: values.domain }), inNamespace(values),
+  command: (values, { template }) => ['template', 'deploy', `${template.source}/${template.name}`, flags({ name: nameOf(values, templateName(template)), domain: values.domain }), inNamespace({ namespace: namespaceOf(values) }),
     Object.entries(values.variables ?? {}).map(([name, value]) => ['-e', template.variables.some(one => one.name === name && (one.secret || one.generated)) ? name : `${name}=${value}`])],
   example: { subject: { template: { name: 'wiki', source: 'team', variables: [{ name: 'TITLE' }, { name: 'PASSWORD', secret: true }] } } },
 });

@@ -45,7 +45,7 @@ export function variableFields(inputs, entered = {}) {
   const all = listed(inputs), fields = {};
   for (const { name, fallback, message, required, is_set: isKnown, is_secret: isSecret } of all) {
     const isSet = isKnown && !(name in entered), isHidden = isSecret || isConfidential(name);
-    fields[`variables.${name}`] = { label: name, mono: true, required: required && !isSet, hint: message ?? (isHidden && !isSecret ? 'The file uses it as a plain variable, which the app\'s settings show.' : undefined), short: !isHidden, advanced: all.length > VISIBLE_MAX && (isSet || Boolean(fallback)),
+    fields[`variables.${name}`] = { label: name, mono: true, required: required && !isSet, hint: message ?? (isHidden && !isSecret ? 'The file uses it as a plain variable, so everyone who may view the app can read it.' : undefined), short: !isHidden, advanced: all.length > VISIBLE_MAX && (isSet || Boolean(fallback)),
       placeholder: isSet ? 'from .env' : fallback || (required ? 'required' : 'empty'), ...isHidden && { widget: 'secret', generate: true } };
   }
   return fields;

@@ -18,6 +18,8 @@ const variablesOf = project => Object.fromEntries(project.variables.map(({ name,
 
 /** The faults of the last review, by app. */
 const faults = new Map();
+/** The last deployed edit, by app. If its release fails, the cluster goes back to the earlier files. */
+const attempts = new Map();
 
 function fileFields(app, { files, compose_files: [main] }) {
   return Object.fromEntries([...files].sort((a, b) => (b.path === main) - (a.path === main)).map(({ path }) => [keyFor(path), {
@@ -48,7 +50,11 @@ const edit = action({
   values: (_, { project }) => ({ ...Object.fromEntries(project.files.map(({ path, text }) => [keyFor(path), text])), variables: variablesOf(project), domains: project.domains, profiles: project.profiles }),
   async run(values, app, request, current) {
     const body = editOf(values, current);
-    if (!request.isDryRun) return request({ body, query: { plan: request.plan.id } });
+    if (!request.isDryRun) {
+      const deployed = await request({ body, query: { plan: request.plan.id } });
+      attempts.set(keyOf(app), { release: deployed.release, values });
+      return deployed;
+    }
     const { inputs, plan, problem } = await request({ body, query: { inputs: true } }), [missing] = inputs.missing_secrets;
     faults.set(keyOf(app), inputs.faults);
     if (problem) throw Object.assign(new Error(problem.detail), { hint: problem.hint });
@@ -73,7 +79,9 @@ export function projectTab(app) {
   if (error?.status === 404) return empty(error.message.replace(/^./, letter => letter.toUpperCase()).concat('.'), h('p.dim', prose(error.hint)));
   if (!value) return h('div.pad', error ? refused(error) : waiting());
   const { project: { origin }, release, deployed_at: time, drift } = value;
+  const attempt = attempts.get(keyOf(app)), failed = attempt && attempt.release === app.rollout?.release && app.rollout?.state === 'rolled_back' ? attempt.values : undefined;
   return h('div.pad.wide', h('p.dim', { 'data-test': 'project-origin' }, prose(`Release ${release}, deployed from ${origins[origin] ?? `the ${origin}`} `), when(time), '.'), gitNotice(app),
     drift.length > 0 && note('warn', h('div', { 'data-test': 'project-drift' }, h('p', h('b', 'The app has changed since. Deploying these files undoes that:')), drift.map(line => h('p', prose(line))))),
-    edit.inline(app));
+    failed && note('warn', h('p', { 'data-test': 'project-failed' }, 'Your last edit was rolled back. The editor shows it, so that you can correct it.')),
+    edit.inline(app, failed));
 }
