@@ -53,6 +53,35 @@ class Flows(IsolatedPageTest):
         self.page.press("apply")
         self.page.lacks("project-form")
 
+    def test_a_project_keeps_its_password_its_volume_and_a_failed_edit(self):
+        page = self.page
+        text = 'services: {web: {image: "web:1", environment: ["P=${DB_PASSWORD}"], volumes: ["data:/data"]}}\n'
+        text += "volumes: {data: {}}\n"
+        passwords = []
+        for _ in range(2):
+            page.go("new/compose")
+            page.fill_in({"compose-text": text, "name": "notes"})
+            page.press("continue")
+            passwords.append(page.value("variables.DB_PASSWORD"))
+            page.press("review")
+            page.press("apply")
+            page.shows("rollout-stage-state")
+            self.one.cli("rollout", "status", "notes")
+        self.assertEqual(passwords, [self.spec("notes")["environment"]["P"]] * 2)
+
+        self.one.cli("rename", "notes", "diary")
+        before = self.spec("diary")["mounts"]
+        self.edit("diary", {"variables.0": "another"}, "another")
+        self.assertEqual(self.spec("diary")["mounts"], before)
+        self.one.cli("rollout", "status", "diary")
+
+        broken = text.replace("environment", "command: [missing], environment")
+        self.edit("diary", {"project-text": broken}, "missing")
+        self.one.cli("rollout", "status", "diary", code=8)
+        page.go("apps/default/diary/file")
+        page.shows("project-failed")
+        self.assertEqual(page.value("project-text"), broken)
+
     def test_an_image_gets_a_generated_secret_and_a_domain(self):
         page = self.page
         page.go("new/image")

@@ -99,4 +99,4 @@ const scanTable = ({ items }) => (items.length ? [
 
 export const scanList = () => [imageTabs('scans'), h('div.page', { 'data-test': 'scans' },
   h('header.split', h('h1', 'Scans'), h('div.tools', scanner() && buttons([stopScanner, setScanner, scanOther]))),
-  scanner()?.isOff && note('warn', h('p', 'Image scanning is off. An admin can turn it on.')), loaded(scans(), scanTable))];
+  scanner()?.isOff && note('warn', h('p', 'Image scanning is off.')), loaded(scans(), scanTable))];
