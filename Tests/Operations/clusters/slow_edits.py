@@ -182,3 +182,10 @@ class Edits(NodeTest):
         self.one.cli("deploy", "everywhere", "--image", "web:1", "--replicas", "3")
         self.one.api("PUT", path, {"schedule": "0 4 1 1 *", "spec": JOB}, {"If-Match": tag})
         self.one.api("PATCH", "/v1/nodes/node3", {"labels": {"a": "b"}}, {"If-Match": node_tag})
+
+    def test_a_schedule_has_its_version_as_etag_as_in_released_versions(self):
+        path = "/v1/crons/released"
+        version = self.one.api("PUT", path, {"schedule": "0 3 1 1 *", "spec": JOB})["version"]
+        reply = self.one.run("curl", "-sfi", "--unix-socket", self.one.socket, f"http://localhost{path}").stdout
+        self.assertRegex(reply, f'(?im)^etag: "{version}"')
+        self.one.api("PUT", path, {"schedule": "0 4 1 1 *", "spec": JOB}, {"If-Match": f'"{version}"'})

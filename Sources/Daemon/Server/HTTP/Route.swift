@@ -39,7 +39,7 @@ package struct Route: Sendable {
     var endsByItself: Bool
     /// Whether `If-Match` and `If-None-Match` have a meaning for this write.
     var takesCondition: Bool
-    /// Whether `?etags=true` adds the field `etag` to each item of this list.
+    /// Whether it takes `?etags=true`, which gives each object the tag of its settings.
     var listsTags: Bool = false
     package var dryRun: DryRun.Support
     /// False for a request that requires write access but changes nothing. The audit log leaves it out.

@@ -23,6 +23,7 @@ extension [Route] {
                     routes[index].takesCondition = true
                     routes[index].handler = { try await conditions.write($0, with: handler) }
                 } else if endpoint.path == object.path {
+                    routes[index].listsTags = object.acceptsVersion
                     routes[index].handler = { try await conditions.tagged(handler($0), for: $0) }
                 } else {
                     routes[index].listsTags = true
@@ -120,6 +121,8 @@ private struct ConditionalRoutes: Sendable {
     // MARK: - Reads
 
     func tagged(_ reply: APIReply, for request: APIRequest) async throws -> APIReply {
+        // Released programs read the ETag of these objects as their version.
+        guard try !object.acceptsVersion || request.flag("etags") else { return reply }
         guard reply.status == .ok, let view = reply.jsonValue else { return reply }
         let lastEdit: UInt64 = try await lastEdits(of: [try key(of: request, view: view)])[0]
         var reply: APIReply = reply

@@ -154,7 +154,8 @@ async function readCurrent(form, target) {
   if (!given) return {};
   const own = given === true && pathOf(form, endpoint), isListed = own && !target.isReadable;
   try {
-    const answer = await send('GET', isListed ? own.replace(/\/[^/]*$/, '') : own || given, { query: own ? { ...queryOf(form, target), ...isListed && { etags: true } } : { namespace: subject?.namespace } });
+    const path = isListed ? own.replace(/\/[^/]*$/, '') : own || given, needsTags = isListed || /^\/v1\/(crons|secrets)\//.test(path);
+    const answer = await send('GET', path, { query: { ...own ? queryOf(form, target) : { namespace: subject?.namespace }, ...needsTags && { etags: true } } });
     const reply = await answer.json(), current = isListed ? reply.items.find(item => item.name === subject.name && item.namespace === subject.namespace) : reply;
     return { current, etag: isListed ? current?.etag : answer.headers.get('ETag'), isAbsent: !current };
   } catch (error) {
