@@ -128,7 +128,7 @@ import Testing
             (#"{"run":{"command":["a\u0000b"]}}"#, "character"),
             (#"{"run":{"command":["a"],"environment":{"A=B":"c"}}}"#, "character"),
             (#"{"run":{"command":["a"],"working_directory":"srv"}}"#, "not an absolute path"),
-            (#"{"port":0}"#, "0 is not a valid port"), (#"{"port":70000}"#, "not valid"),
+            (#"{"port":0}"#, "0 is not a valid port"), (#"{"port":70000}"#, "out of range"),
             (#"{"read_files":"etc"}"#, "not an absolute path"),
             (#"{"write_files":{"path":"../etc"}}"#, "not an absolute path"), ("{}", "one of run"),
             (#"{"port":80,"attach":true}"#, "one of run"),

@@ -38,7 +38,7 @@ extension BlackBox.Page {
 
             // A folder replaces the service, and the page names that loss before the deploy.
             try await go("new/compose")
-            try await shows("compose-form", "Upload a folder")
+            try await shows("compose-folder", "")
             let folder = """
                 (() => {
                   const text = 'name: dropped\\nservices: {web: {image: "\(image)", env_file: süß/web.env, '
