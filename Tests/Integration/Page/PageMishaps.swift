@@ -91,7 +91,7 @@ extension BlackBox.Page.Ways {
         try await shows("link", "Live")
     }
 
-    /// The login of the token `anna` ends while its page is open, and then the node leaves under the next one.
+    /// The login of the token `anna` ends while its page is open, and then the daemon crashes under the next one.
     func lose() async throws {
         try await go("")
         try await shows("health", "")
@@ -102,10 +102,11 @@ extension BlackBox.Page.Ways {
 
         try await browser.open(page: try await daemon.json("ui", "--no-open")["url"].string ?? "")
         try await shows("health", "")
-        try await daemon.cli("cluster", "leave", "--yes").checked()
+        try await daemon.kill9()
         try await shows("health", "This node is not responding")
         try await shows("link", "Disconnected")
-        // Its next life serves the page when it is asked to, and knows no login of the last one.
+        // After a crash the node serves the page when it is asked to, and knows no earlier login.
+        try await daemon.start()
         try await send("POST", "/v1/page/links", nil)
         _ = try await browser.run("dispatchEvent(new Event('online'))")
         try await shows("login", "Log in")
