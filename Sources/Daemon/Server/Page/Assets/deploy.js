@@ -290,6 +290,7 @@ function templateForm(source, name) {
   const id = `${source}/${name}`;
   return loaded(need(`/v1/templates/${id}`, () => get(`/v1/templates/${encodeURIComponent(name)}`, { source })), template => {
     const generated = template.variables.filter(variable => variable.generated).length;
+    if (generated && !can(SECRET_ENDPOINT)) return note('idle', h('p', 'This template creates secrets, which your token may not do. ', h('a', { href: '#/new/template' }, 'Choose another')));
     return [h('header.split', { key: id, 'data-test': 'chosen' }, h('div', h('h2', { tabindex: '-1', made: node => node.focus() }, template.title), h('p.dim', template.description)), h('a', { href: '#/new/template' }, 'Choose another')),
       generated > 0 && h('p.dim', 'Its passwords are generated and stored as secrets.'), deployTemplate.inline({ id: `${draft.id}/${id}`, name: id, template, kept: draft.templates }, draft.templates[id])];
   });
