@@ -48,7 +48,7 @@ extension StateView {
         }
     }
 
-    /// What has changed in an app since its project was deployed. Autoscaling does not count.
+    /// Lists the changes to an app since its project was deployed. Autoscaling does not count.
     public func drift(of app: ObjectKey, from project: ReleaseProject) throws -> [String] {
         let present: [ReleaseProject.Service] = try ReleaseProject(try services(of: app)).services
         let scaled: Set<String> = Set(try autoscalers(of: app).map(\.service))

@@ -8,7 +8,7 @@ import Testing
 
 @testable import Projects
 
-/// What the cluster keeps of a project, and how an edit deploys it again without its folder.
+/// Tests the kept files of a project, and edits that deploy them again without the project's folder.
 @Suite struct KeptProjectTests {
     private static let compose = """
         services:

@@ -6,7 +6,7 @@ import Testing
 
 @testable import Routes
 
-/// What the daemon computes for the forms of the web UI and for the CLI alike.
+/// Tests the results that the daemon computes for both the web UI's forms and the CLI.
 @Suite struct AppFormTests {
     private struct RollbackPreview: Decodable {
         var release: Int

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What forms rely on: a conflict for concurrent edits, also through different nodes, and the field of an error."""
+"""Concurrent edits get a conflict, also through different nodes, and an error names its field."""
 
 import http.server
 import json

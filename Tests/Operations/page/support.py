@@ -199,7 +199,7 @@ class Page(Browser):
         return self.text("command")
 
     def faults(self) -> list[str]:
-        """What is inaccessible or wider than the screen."""
+        """Lists the elements that are inaccessible or wider than the screen."""
         self.settle()
         boxes = "[...document.querySelectorAll('html, body, #top, #main, .rows, .content, dialog, dialog .body')]"
         wide = self.run(

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What all actions of the web UI have in common: they cover the API, have a command, and share one form."""
+"""The actions of the web UI cover the API, have a command, and share one form."""
 
 import functools
 import itertools

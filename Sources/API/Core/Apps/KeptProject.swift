@@ -21,7 +21,7 @@ public struct KeptProject: Hashable, Codable, Sendable {
         public init(name: String, value: Secret?) { (self.name, self.value) = (name, value) }
     }
 
-    /// Of all files and variables together.
+    /// The limit for all files and variables together.
     public static let bytesMax: Int = 256 << 10
 
     /// How it was deployed: `up`, `upload`, `git`, `editor`, or `template NAME`.

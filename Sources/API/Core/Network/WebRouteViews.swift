@@ -140,7 +140,7 @@ public struct WebRouteCheckView: Hashable, Codable, Sendable {
 
 /// `GET /v1/domain-checks/{name}`
 public struct DomainCheckView: Hashable, Codable, Sendable {
-    /// What the domain resolves to on this node.
+    /// The addresses to which the domain resolves on this node.
     public var addresses: [String]
     /// Whether one of them is the address of a node.
     public var reachesNode: Bool

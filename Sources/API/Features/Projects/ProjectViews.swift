@@ -10,7 +10,7 @@ package struct ProjectView: Hashable, Codable, Sendable {
     package var deployedAt: Timestamp
     /// An edit names it.
     package var version: UInt64
-    /// What has changed in the app since, by other means.
+    /// The later changes to the app that did not come from this project.
     package var drift: [String]
 
     package init(_ project: KeptProject, release: Int, deployedAt: Timestamp, version: UInt64, drift: [String]) {
@@ -47,7 +47,7 @@ package struct ProjectEdit: Hashable, Codable, Sendable {
     }
 }
 
-/// What a form must ask for before a project can be deployed.
+/// The inputs that a form must ask for before it deploys a project.
 package struct ProjectInputs: Hashable, Codable, Sendable {
     package struct Variable: Hashable, Codable, Sendable {
         package var name: String

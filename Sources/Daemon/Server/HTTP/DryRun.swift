@@ -16,14 +16,14 @@ package struct DryRun: Sendable {
         }
     }
 
-    /// What a rollback would do to an app.
+    /// The effects that a rollback would have on an app.
     package struct RollbackPreview: Sendable {
         /// The release that it restores.
         var release: Int
         var losses: [DeployLoss]
         /// Values of environment variables are hidden.
         var changes: [SpecChange]
-        /// What it does not restore, and secrets that get an earlier value.
+        /// The parts that it does not restore, and the secrets that get an earlier value.
         var warnings: [Reason]
 
         package init(release: Int, losses: [DeployLoss], changes: [SpecChange], warnings: [Reason]) {

@@ -25,7 +25,7 @@ extension [VariableUse] {
 }
 
 extension Project {
-    /// What the project was read from.
+    /// The sources from which the project was read.
     public struct Origin: Sendable {
         /// Absolute paths, or `-`.
         public var composeFiles: [String] = []

@@ -5,7 +5,7 @@ internal import Compose
 internal import FeatureAPI
 internal import Model
 
-/// What the last deploy made of the files that the cluster does not keep: mounts, secrets, configs and built images.
+/// The mounts, secrets, configs and images that the last deploy made from files that the cluster does not keep.
 /// An edit of the project reuses them, as long as it leaves their entries alone.
 struct DeployedParts: Sendable {
     struct Bind: Hashable, Sendable {

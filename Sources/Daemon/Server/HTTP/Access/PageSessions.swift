@@ -108,7 +108,7 @@ package final class PageSessions: Sendable {
         fileprivate var logins: [Item]
     }
 
-    /// Nil if nobody is logged in. It leaves out logins with a node's certificate, whose name means nothing in another cluster.
+    /// Nil if no user is logged in. It leaves out logins with a node's certificate, whose name means nothing in another cluster.
     package func saved(now: Timestamp) -> Saved? {
         let logins: [Saved.Item] = state.withLock { $0.sessions.all }.compactMap { cookie, entry in
             let caller: Caller = entry.caller

@@ -90,7 +90,7 @@ extension Authorization {
         service.containers.contains { !nodeAccess(of: $0).isEmpty }
     }
 
-    /// What the services of a plan may do outside their containers, one sentence for each way.
+    /// Lists the privileges that a plan's services have outside their containers, one sentence for each.
     package static func privileges(of services: [ServiceSpec]) -> [String] {
         services.flatMap { (service: ServiceSpec) -> [String] in
             var ways: [String] = service.containers.flatMap(nodeAccess)

@@ -3,7 +3,7 @@ internal import BaseText
 internal import Model
 internal import Store
 
-/// What a form must know about a field beyond its Swift type: its unit, its choices, its limits and its meaning.
+/// The unit, choices, limits and meaning of a field, which forms need and its Swift type does not give.
 enum FieldDetails {
     /// A name has the same format wherever it is used.
     private static let integerFormats: [(word: Substring, format: String)] = [

@@ -18,7 +18,7 @@ const look = {
 /** From light to dark, and back. */
 export function turnTheme() {
   const wantsDark = look.theme ? look.theme !== 'dark' : !system.matches;
-  // What the system has by itself needs no choice, and follows it again.
+  // If the theme is that of the system, no choice is stored, so the UI follows the system again.
   look.theme = wantsDark === system.matches ? '' : wantsDark ? 'dark' : 'light';
   draw();
 }

@@ -21,7 +21,7 @@ import { bytes, cores, nodeState, plural, prose, state, taskState, when } from '
 const patching = { endpoint: 'PATCH /v1/nodes/{id}', renew: 'why/node', done: node => keep('node', node) };
 const hasOthers = () => all('node').length > 1;
 
-/** An undo must not replace what somebody else has done since. */
+/** An undo must not overwrite another user's later change. */
 const undo = (node, isUnchanged, run) => ({ action: 'Undo', run: () => attempt(`undo/${node.name}`, async () => {
   if (!isUnchanged(await get(at('nodes', node)))) throw overtaken(node.name);
   await run();
