@@ -9,6 +9,7 @@ import select
 import signal
 import subprocess
 import time
+from pathlib import Path
 
 OPTIONS = [
     *("--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run"),
@@ -26,8 +27,9 @@ class Browser:
                 *enter,
                 "sh",
                 "-c",
-                'exec chromium "$@" 3<&0 4>&1 >/dev/null',
+                'exec "$@" 3<&0 4>&1 >/dev/null',
                 "sh",
+                Path(__file__).with_name("chromium"),
                 *OPTIONS,
                 f"--user-data-dir={directory}/browser",
             ],

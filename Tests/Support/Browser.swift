@@ -22,7 +22,8 @@ public actor Browser {
             Glibc.open(ends[0], O_RDWR | O_CLOEXEC), Glibc.open(ends[1], O_RDWR | O_CLOEXEC | O_NONBLOCK)
         )
         let words = [
-            "chromium", "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
+            "\(Repository.root)/Tests/Harness/chromium",
+            "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
             "--remote-debugging-pipe", "--window-size=\(width),900", "--user-data-dir=\(directory.file("browser"))",
         ]
         process = try ChildProcess(

@@ -58,8 +58,7 @@ class ModelViews(NodeTest):
 
     def test_a_model_is_found_installed_verified_and_deployed(self):
         page, asked = self.page, len(self.hub.requests)
-        page.key("g", 71)
-        page.key("l", 76)
+        page.keys("gl")
         page.shows("library-card")
         page.inspect("library")
         self.assertEqual(self.hub.requests[asked:], [], "opening the Library must not contact the hub")

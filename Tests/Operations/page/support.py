@@ -12,6 +12,7 @@ An element is named by its `data-test`, or by `css SELECTOR`. HIVEMIND_SCREENSHO
 import base64
 import json
 import os
+import time
 from pathlib import Path
 
 from nodes import CHECKOUT, Network, Node, NodeTest, eventually
@@ -52,21 +53,16 @@ class Page(Browser):
 
     def log_in(self, node: Node, token: str | None = None) -> None:
         """Logs in as an admin, or with a token. For a node in a network namespace, start `Page(dir, node.enter)`."""
-
-        # Chromium cancels its requests when a network interface appears, as happens in tests that run in parallel.
-        def load() -> bool:
-            link = node.json("ui", "--no-open")["url"]
-            self.open("about:blank")
-            self.look(self.size, self.scheme)
-            if token:
-                self.call("Network.clearBrowserCookies")
-            self.open(link.split("/page/")[0] if token else link)
-            if token:
-                self.fill("token", token)
-                self.press("log-in")
-            return eventually(lambda: self.text("link") == "Live", "the event stream", within=20)
-
-        eventually(load, "the page to load")
+        link = node.json("ui", "--no-open")["url"]
+        self.open("about:blank")
+        self.look(self.size, self.scheme)
+        if token:
+            self.call("Network.clearBrowserCookies")
+        self.open(link.split("/page/")[0] if token else link)
+        if token:
+            self.fill("token", token)
+            self.press("log-in")
+        self.until(lambda: self.text("link") == "Live", "the event stream")
 
     def look(self, size: tuple[int, int] = DESKTOP, scheme: str = "light") -> None:
         """Sets the size of the screen and the colour scheme."""
@@ -118,11 +114,17 @@ class Page(Browser):
         script = f"(e => Boolean(e) && !e.disabled && e.ariaBusy !== 'true' && ({action}, true))({element(name)})"
         self.until(lambda: self.run(script), f"{name} to be enabled")
 
-    def key(self, key: str, code: int | None = None, modifiers: int = 0) -> None:
-        event = {"key": key, "windowsVirtualKeyCode": code or KEY_CODES.get(key) or ord(key.upper())}
+    def key(self, key: str, code: int | None = None, modifiers: int = 0, **fields: float) -> None:
+        event = {"key": key, "windowsVirtualKeyCode": code or KEY_CODES.get(key) or ord(key.upper()), **fields}
         text = "\r" if key == "Enter" else key if len(key) == 1 and not modifiers else ""
         self.call("Input.dispatchKeyEvent", type="keyDown", text=text, modifiers=modifiers, **event)
         self.call("Input.dispatchKeyEvent", type="keyUp", modifiers=modifiers, **event)
+
+    def keys(self, text: str) -> None:
+        """Presses keys at the same instant, so that a slow browser still reads them as one shortcut."""
+        now = time.time()
+        for key in text:
+            self.key(key, timestamp=now)
 
     def tab_to(self, name: str) -> None:
         """Moves the focus to an element with Tab, and with the arrow keys inside a tab bar or a list."""

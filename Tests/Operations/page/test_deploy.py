@@ -22,6 +22,13 @@ class Deploy(IsolatedPageTest):
         services = self.one.api("GET", "/v1/apps/shop")["services"]
         return next(service["spec"]["environment"] for service in services if service["name"] == "web")
 
+    def test_the_browser_loses_no_request_when_other_tests_add_addresses(self):
+        requests = "[...Array(200).keys()].map(n => fetch(`/v1/status?${n}`).then(() => 0, () => 1))"
+        self.page.run(f"void (window.lost = Promise.all({requests}))")
+        for number in range(1, 11):
+            self.one.run("ip", "address", "add", f"192.0.2.{number}/32", "dev", "eth0")
+        self.assertEqual(sum(self.page.run("lost")), 0)
+
     def test_a_compose_file_is_deployed_with_its_inputs_and_edited_after_a_reload(self):
         page, title = self.page, f'it\'s "$HOME" \\n {MARKUP}'
         page.go("new/compose")

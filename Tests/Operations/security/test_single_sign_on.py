@@ -112,7 +112,7 @@ class RealProvider(SignOnTest):
 
         page.open("about:blank")
         page.open(f"{self.origin}/#/settings/sso")
-        return eventually(step, "the settings", within=60)
+        eventually(step, "the settings", within=240)
 
     def test_the_cli_logs_in_with_the_device_flow(self):
         set_provider(self.first, self.provider, "--client-secret-stdin", stdin=CLIENT_SECRET + "\n")
@@ -149,16 +149,12 @@ class RealProvider(SignOnTest):
         page.press("css dialog [type=submit]")
         page.shows("trust-rules", "sub=<b>job</b>")
 
-        def forged_reply():
-            page.open(f"{self.origin}/oidc/callback?code=forged&state=forged")
-            return eventually(lambda: page.has("sso-login"), "the login form", within=20)
-
-        # Chromium cancels its requests when a network interface appears, as happens in tests that run in parallel.
-        eventually(forged_reply, "the page to load")
+        page.open(f"{self.origin}/oidc/callback?code=forged&state=forged")
+        page.shows("sso-login")
         page.shows("login", "not started in this browser tab")
         page.inspect("sso-login")
         self.provider.log_in("bert")("PUT", "/api/auth/grant/public", {"scope": "openid"})
-        eventually(lambda: self.browser_login(page, "bert"), "the login", within=240)
+        self.browser_login(page, "bert")
         page.shows("sessions", "oidc:bert@example.com", "admin")
         page.inspect("sso-settings")
         self.assertFalse(page.has("edit-oidc"))

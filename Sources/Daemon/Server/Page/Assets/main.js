@@ -199,7 +199,7 @@ const keys = [['Ctrl K', 'search for an object or action'], ['/', 'filter the li
 whenWarned(text => tell(text, { tone: 'warn' }));
 
 const jumps = { o: '', a: 'apps', t: 'templates', b: 'databases', c: 'new/compose', j: 'jobs', v: 'volumes', k: 'secrets', i: 'images', d: 'models', w: 'weights', l: 'library', n: 'nodes', m: 'network', r: 'routes', s: 'security' };
-let wantsJump = 0;
+let wantsJump = -Infinity;
 
 addEventListener('keydown', event => {
   const { key, target } = event;
@@ -222,8 +222,8 @@ addEventListener('keydown', event => {
     fields[0]?.focus();
     fields[0]?.select();
   } else if (key === '?') open({ title: 'Keyboard shortcuts', test: 'keys', body: () => [h('dl.keys', keys.map(([name, text]) => h('div', h('dt', h('kbd', name)), h('dd', text)))), lettersSwitch()] });
-  else if (Date.now() - wantsJump < 1500 && key in jumps) { wantsJump = 0; location.hash = `#/${jumps[key]}`; }
-  else if (key === 'g') { wantsJump = Date.now(); return; }
+  else if (event.timeStamp - wantsJump < 1500 && key in jumps) { wantsJump = -Infinity; location.hash = `#/${jumps[key]}`; }
+  else if (key === 'g') { wantsJump = event.timeStamp; return; }
   else if ((key === 'ArrowDown' || key === 'ArrowUp') && target === document.body && !opened) main.querySelector('.rows')?.focus();
   else return;
   event.preventDefault();
