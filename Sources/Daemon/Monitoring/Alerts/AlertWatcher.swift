@@ -17,6 +17,7 @@ package struct AlertWatcher: Controller {
         var plan: AlertPlan = AlertPlan()
         var errors: RouteErrors = RouteErrors()
         var causes: AlertCauses = AlertCauses()
+        var troubled: AlertPlan.TroubledApps = AlertPlan.TroubledApps()
         var hasWaited: Bool = false
     }
 
@@ -94,13 +95,18 @@ package struct AlertWatcher: Controller {
     /// - Returns: how long it took to read the whole cluster.
     private func look(_ memory: inout Memory, as leader: Authority) async throws -> Duration {
         let now = Clock.now()
-        let (known, off) = try await state.read { (try $0.alerts(), try $0.alertRulesOff()) }
         let begun = ContinuousClock.now
-        let (seen, nodes) = try await state.read { (try AlertPlan.found($0, now: now), try $0.nodes()) }
+        let (known, off, seen, troubled, nodes, routes) = try await state.read { [last = memory.troubled] view in
+            var troubled: AlertPlan.TroubledApps = last
+            let seen: [Alert] = try AlertPlan.found(view, &troubled, now: now)
+            let routes: [WebRouteRow]? = try view.webRoutes().isEmpty ? nil : RouteErrors.watchedRoutes(view)
+            return (try view.alerts(), try view.alertRulesOff(), seen, troubled, try view.nodes(), routes)
+        }
+        memory.troubled = troubled
         let reading = ContinuousClock.now - begun
         var found = seen
         if let clocks = duties?.clocks { found += clocks.alerts(nodes, leader: node, known: known) }
-        found += try await failingRoutes(&memory.errors, now: now)
+        found += try await failingRoutes(routes, nodes, &memory.errors, now: now)
         found += try await notifier.alerts(known: known, now: now)
         for source in sources { found += try await source(known, now) }
         found.removeAll { off.contains($0.rule) }
@@ -128,12 +134,14 @@ package struct AlertWatcher: Controller {
         }
     }
 
-    private func failingRoutes(_ errors: inout RouteErrors, now: Timestamp) async throws -> [Alert] {
-        let (routes, nodes) = try await state.read { (try RouteErrors.watchedRoutes($0), try $0.nodes()) }
-        guard !routes.isEmpty else {
+    /// - Parameter watched: nil if the cluster has no routes at all.
+    private func failingRoutes(
+        _ watched: [WebRouteRow]?, _ nodes: [NodeRow], _ errors: inout RouteErrors, now: Timestamp
+    ) async throws -> [Alert] {
+        guard let routes = watched, !routes.isEmpty else {
             errors = RouteErrors()
             // Without routes the next counters start at zero, so the first errors of a new route count.
-            if try await state.read({ try $0.webRoutes() }).isEmpty {
+            if watched == nil {
                 for node in nodes { errors.add([], from: node.id, now: now) }
             }
             return []

@@ -48,6 +48,25 @@ import Testing
         #expect(try found(ground) == ["node_down/node-2"])
     }
 
+    @Test func `the memory of troubled apps follows both writes and time`() throws {
+        var ground = try Ground(nodes: 1)
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        try ground.deploy(Self.key, [ServiceSpec(name: "web", image: "web:1", replicas: 1)])
+        _ = try ground.settle(Self.key)
+        var troubled = AlertPlan.TroubledApps()
+        func rules(after milliseconds: Int64) throws -> [String] {
+            try ground.state.read { try AlertPlan.found($0, &troubled, now: ground.now + milliseconds) }.map(\.rule)
+        }
+        #expect(try rules(after: 0).isEmpty)
+        let killed = TaskIncident(at: ground.now, exitCode: 137, reason: Reason(.outOfMemory, "killed"))
+        try report(&ground, killed, ready: true)
+        #expect(try rules(after: 300_000) == ["out_of_memory"])
+        let index = try ground.state.read { try $0.meta().appliedIndex }
+        #expect(troubled.isComplete(at: index, now: ground.now + 700_000))
+        #expect(try rules(after: 305_000) == ["out_of_memory"])
+        #expect(try rules(after: 700_000).isEmpty)
+    }
+
     @Test func `a schedule that leaves its times out because a job does not end is found`() throws {
         for (minutes, omissions) in [(1, 3), (1_440, 1)] as [(Int64, Int)] {
             var ground = try Ground(nodes: 1)

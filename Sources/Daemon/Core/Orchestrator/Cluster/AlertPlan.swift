@@ -86,7 +86,33 @@ public struct AlertPlan: Sendable {
 
     // MARK: - Rules
 
+    /// The apps that had an alert when all apps were last examined.
+    ///
+    /// Time can end or change the alert of an app, but only a write gives an alert to an app that has none.
+    public struct TroubledApps: Sendable {
+        /// More are read faster together with all others.
+        fileprivate static let countMax: Int = 50
+        /// For a clock that was set back, and for a repair that replaced the state.
+        fileprivate static let ageMilliseconds: Int64 = 600_000
+
+        fileprivate var examined: (index: UInt64, at: Timestamp)?
+        fileprivate var keys: Set<ObjectKey> = []
+
+        public init() {}
+
+        func isComplete(at index: UInt64, now: Timestamp) -> Bool {
+            guard let examined, examined.index == index else { return false }
+            return keys.count <= Self.countMax && (0..<Self.ageMilliseconds).contains(now - examined.at)
+        }
+    }
+
     public static func found(_ state: StateView, now: Timestamp) throws -> [Alert] {
+        var troubled = TroubledApps()
+        return try found(state, &troubled, now: now)
+    }
+
+    /// - Parameter troubled: from the previous call. While the state is the same, the other apps are not read.
+    public static func found(_ state: StateView, _ troubled: inout TroubledApps, now: Timestamp) throws -> [Alert] {
         let nodes = try state.nodes(), meta = try state.meta()
         var alerts = nodes.filter { $0.liveness == .down }.map { node in
             Alert(
@@ -108,10 +134,17 @@ public struct AlertPlan: Sendable {
                         + "renewed",
                     hint: "hivemind security certs renew \(name)"))
         }
-        let incidents = try state.incidents()
-        for picture in try AppPicture.all(state) where !picture.app.deleting && !picture.isStopped {
-            alerts += found(picture, incidents, now: now)
+        let isKnown: Bool = troubled.isComplete(at: meta.appliedIndex, now: now)
+        let pictures: [AppPicture] =
+            try isKnown ? troubled.keys.compactMap { try AppPicture(state, $0, nodes: nodes) } : AppPicture.all(state)
+        let incidents = pictures.isEmpty ? [:] : try state.incidents()
+        var keys: Set<ObjectKey> = []
+        for picture in pictures where !picture.app.deleting && !picture.isStopped {
+            let own: [Alert] = found(picture, incidents, now: now)
+            if !own.isEmpty { keys.insert(picture.app.key) }
+            alerts += own
         }
+        if !isKnown { (troubled.examined, troubled.keys) = ((meta.appliedIndex, now), keys) }
         alerts += try ofScheduledWork(state, now: now)
         if meta.level >= .level6 { alerts += try VolumeRecovery.alerts(state, now: now) }
         return alerts.sorted { $0.id < $1.id }
