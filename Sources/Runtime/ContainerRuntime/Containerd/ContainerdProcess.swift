@@ -226,7 +226,7 @@ actor ContainerdProcess {
         var delay = Duration.milliseconds(100)
         var startedAt = ContinuousClock.now
         while !Task.isCancelled {
-            do { try await Task.sleep(for: .milliseconds(200)) } catch { return }
+            do { try await process?.waitForEnd(milliseconds: 5_000) } catch { return }
             boundLog()
             guard let current = process, current.hasEnded else {
                 if process != nil { continue }
