@@ -269,7 +269,7 @@ struct Services {
         services += [
             publisher, networkRepair, release, agent, coreFailure, restart, bootstrap(addresses), acts,
             socketServer(routes, backend, metrics), CertificateReload(transport: peers?.transport, log: log),
-            MemoryTrimmer(log: log),
+            MemoryTrimmer(state: state, log: log),
             ImageCleaner(disk: disk, log: log), pageListener,
             DiskWatcher(node: identity.id, core: core, disk: disk, log: log),
             upgrades, upgrades.coordinator,
@@ -292,7 +292,7 @@ struct Services {
                 node: identity.id, core: core, state: state, networking: effects.networking, seal: seal,
                 obstacles: webObstacles, log: log),
             RequestLogger(
-                state: state, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
+                core: core, networking: effects.networking, requests: requests, traces: metrics.traces, log: log),
             WebWaker(backend: backend, log: log),
             CoreService(
                 core: core, transport: peers?.transport, compareInterval: configuration.compareInterval,
@@ -316,8 +316,8 @@ struct Services {
         if let runtime = effects.runtime as? any LogPaging {
             services.append(
                 LogShipping(
-                    desk: logTargetDesk, runtime: runtime, dataDirectory: configuration.dataDirectory,
-                    log: log))
+                    desk: logTargetDesk, proposals: core.proposals, runtime: runtime,
+                    dataDirectory: configuration.dataDirectory, log: log))
         }
         if let runtime = effects.runtime as? any LogTailing {
             services.append(LogCopying(core: core, calls: calls, runtime: runtime, copies: copies, log: log))

@@ -40,6 +40,8 @@ public final class StateMachine: Sendable {
                 sql: "PRAGMA foreign_keys = ON; PRAGMA cache_size = -\(kibibytes); PRAGMA secure_delete = OFF")
         }
         configuration.maximumReaderCount = Self.readersMax
+        // `releaseMemory` then empties the caches of the readers, and does not close them.
+        configuration.persistentReadOnlyConnections = true
         // Who answers names while no daemon runs may be reading it.
         configuration.busyMode = .timeout(5)
         if let path {
@@ -131,6 +133,9 @@ public final class StateMachine: Sendable {
             return false
         }
     }
+
+    /// Frees the cached pages and statements of each connection, as soon as that connection is free. It does not wait.
+    public func releaseMemory() { (database as? DatabasePool)?.releaseMemoryEventually() }
 
     /// Cancels running reads and closes the file. Later reads fail.
     ///

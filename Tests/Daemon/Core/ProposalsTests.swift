@@ -3,6 +3,7 @@ import Orchestrator
 import Raft
 import RaftLog
 import Store
+import Synchronization
 import Testing
 
 @testable import Replication
@@ -24,6 +25,37 @@ import Testing
         #expect(proposals.watching == 1)
         proposals.applied([applied(1, term: 1)])
         try await staying.value
+    }
+
+    @Test func `only a waiter with an earlier deadline wakes the thread that expires waiters`() async throws {
+        let proposals = Proposals()
+        let wakes = Mutex(0)
+        #expect(proposals.nextExpiry(before: 100) { wakes.withLock { $0 += 1 } } == 100)
+        let late = Task { try await proposals.watch(for: 1, deadline: 200) }
+        #expect(await eventually { proposals.watching == 1 })
+        #expect(wakes.withLock { $0 } == 0)
+        let early = Task { await proposals.applied(through: 1, deadline: 50) }
+        #expect(await eventually { wakes.withLock { $0 } == 1 })
+        #expect(proposals.nextExpiry(before: 100) {} == 50)
+        proposals.expire(now: 200)
+        #expect(await early.value == false)
+        try await late.value
+    }
+
+    @Test func `a service without work gets its next round from a write, also from one during its round`() async {
+        let proposals = Proposals()
+        let service = Task {
+            var rounds = Rounds(every: .milliseconds(1), proposals)
+            var results = [await rounds.next(hasWork: true)]
+            proposals.applied([applied(1, term: 1)])
+            for _ in 0..<3 { results.append(await rounds.next(hasWork: false)) }
+            return results
+        }
+        #expect(await eventually { proposals.watching == 1 })
+        proposals.applied([applied(2, term: 1)])
+        #expect(await eventually { proposals.watching == 1 })
+        service.cancel()
+        #expect(await service.value == [true, true, true, false])
     }
 
     @Test func `a change of a leader of the past is given up when the log goes on without it`() async {

@@ -79,7 +79,7 @@ package final class ActRecorder: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             while true {
-                do { try await Task.sleep(for: Self.interval) } catch {
+                guard await Clock.tick(every: Self.interval) else {
                     // A cancelled task cannot write the last records. Without a leader they would only delay the stop.
                     if core.consensus.leaderlessMilliseconds == nil { await Task { await self.flush() }.value }
                     return

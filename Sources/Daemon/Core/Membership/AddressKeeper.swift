@@ -34,7 +34,7 @@ package struct AddressKeeper: Service {
         await cancelWhenGracefulShutdown {
             var hints: [MemberID: PeerAddress] = identity.joined?.movedPeers?.addresses ?? [:]
             transport.suggest(hints, from: .search)
-            while (try? await Task.sleep(for: Self.interval)) != nil {
+            while await Clock.tick(every: Self.interval) {
                 do { try await look(&hints) } catch {
                     log.debug("cannot update the addresses of nodes", metadata: ["error": "\(error)"])
                 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Crypto
+internal import DaemonSupport
 internal import FoundationEssentials
 package import HTTPClient
 package import Logging
@@ -67,7 +68,7 @@ package final class Succession: Service {
             var ledAt = ContinuousClock.now
             var round = 0
             while !Task.isCancelled {
-                try? await Task.sleep(for: Self.interval)
+                _ = await Clock.tick(every: Self.interval)
                 if core.consensus.status.leader != nil {
                     ledAt = .now
                 } else if ContinuousClock.now - ledAt >= Self.patience {

@@ -4,6 +4,7 @@ internal import FoundationEssentials
 internal import Glibc
 package import Logging
 internal import ServiceLifecycle
+package import Store
 
 /// Decides when free memory is returned to the kernel: while the node is idle and has grown by more than `growthBytes` since
 /// the last time.
@@ -52,9 +53,11 @@ package struct MemoryTrimmer: Service {
     /// Between two looks.
     package static let interval = Duration.seconds(5)
 
+    private let state: StateMachine
     package let log: Logger
 
-    package init(log: Logger) {
+    package init(state: StateMachine, log: Logger) {
+        self.state = state
         self.log = log
     }
 
@@ -63,13 +66,16 @@ package struct MemoryTrimmer: Service {
             var schedule = TrimSchedule()
             var (looked, used) = (Clock.monotonic(), Self.processorMilliseconds())
             while !Task.isCancelled {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
+                guard await Clock.tick(every: Self.interval) else { return }
                 let (now, usedNow) = (Clock.monotonic(), Self.processorMilliseconds())
                 guard let resident = Self.residentBytes() else { continue }
                 let isDue = schedule.isDue(
                     resident: resident, processorMilliseconds: usedNow - used, elapsedMilliseconds: now - looked)
                 (looked, used) = (now, usedNow)
                 guard isDue else { continue }
+                // The kernel caches the same pages. The connections free theirs on their own threads.
+                state.releaseMemory()
+                try? await Task.sleep(for: .milliseconds(50))
                 await Self.trimOnThread()
                 let left = Self.residentBytes() ?? resident
                 schedule.trimmed(resident: left)

@@ -54,18 +54,21 @@ package struct WeightsKeeper: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown {
             var own = Own()
+            var rounds = Rounds(every: Self.interval, core.proposals)
             while !Task.isCancelled {
-                do { try await look(&own) } catch {
+                var hasWork: Bool = true
+                do { hasWork = try await look(&own) } catch {
                     log.debug("cannot continue model downloads", metadata: ["reason": "\(failureText(error))"])
                 }
-                do { try await Task.sleep(for: Self.interval) } catch { break }
+                guard await rounds.next(hasWork: hasWork) else { break }
             }
             for work in own.fills.values { await work.end() }
             for work in own.checks.values { await work.end() }
         }
     }
 
-    private func look(_ own: inout Own) async throws {
+    /// - Returns: false if this node has no model.
+    private func look(_ own: inout Own) async throws -> Bool {
         let (mine, resting) = try await state.read { [node] view in
             let all = try view.weightsVolumes()
             let rows = all.filter { $0.node == node }
@@ -103,6 +106,7 @@ package struct WeightsKeeper: Service {
                 own.fills[row.key] = begin(row)
             }
         }
+        return !mine.isEmpty || !own.checks.isEmpty
     }
 
     private func begin(_ row: WeightsVolumeRow) -> WeightsWork {

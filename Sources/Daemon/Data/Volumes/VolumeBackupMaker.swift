@@ -49,11 +49,14 @@ package struct VolumeBackupMaker: Service {
         await cancelWhenGracefulShutdown {
             await withDiscardingTaskGroup { group in
                 group.addTask { await ScratchVolumes(volumes: volumes, log: log).removeLeftovers(unknownTo: state) }
+                var rounds = Rounds(every: Self.interval, core.proposals)
                 while !Task.isCancelled {
+                    var hasWork: Bool = true
                     do {
                         // A backup that runs now may delete files that the state still lists.
                         let busy = backups.volumes
                         let work = try await due()
+                        hasWork = work.mayBecomeDue
                         for (row, files) in work.tests
                         where !busy.contains(row.volume) && tests.begin([row.volume], reading: files) {
                             group.addTask {
@@ -73,7 +76,7 @@ package struct VolumeBackupMaker: Service {
                             }
                         }
                     } catch { log.debug("cannot check for due backups", metadata: ["reason": "\(error)"]) }
-                    do { try await Task.sleep(for: Self.interval) } catch { break }
+                    guard await rounds.next(hasWork: hasWork) else { break }
                 }
                 group.cancelAll()
             }
@@ -106,6 +109,8 @@ package struct VolumeBackupMaker: Service {
         /// Each group shares a snapshot.
         var backups: [[VolumeBackupRow]] = []
         var tests: [(VolumeBackupRow, [VolumeBackupFile])] = []
+        /// False if no volume has a schedule.
+        var mayBecomeDue: Bool = true
     }
 
     private func due() async throws -> Work {
@@ -120,7 +125,7 @@ package struct VolumeBackupMaker: Service {
             {
                 rows.removeAll(where: \.rule.isOfCluster)
             }
-            guard !rows.isEmpty else { return Work() }
+            guard !rows.isEmpty else { return Work(mayBecomeDue: false) }
             // While one is copied to another node, its tasks may stop at any moment.
             let busy = Set(try view.volumeMoves().filter { !$0.phase.isOver }.flatMap(\.keys))
             let own = VolumeBackupPlan.due(

@@ -50,16 +50,19 @@ package struct VolumeMover: Service {
 
     private func work() async {
         var own = Own()
+        var rounds = Rounds(every: Self.interval, core.proposals)
         while !Task.isCancelled {
-            do { try await look(&own) } catch {
+            var hasWork: Bool = true
+            do { hasWork = try await look(&own) } catch {
                 log.debug("cannot copy or delete data for volume moves", metadata: ["reason": "\(failureText(error))"])
             }
-            try? await Task.sleep(for: Self.interval)
+            guard await rounds.next(hasWork: hasWork) else { break }
         }
         for copy in own.copies.values { await copy.end() }
     }
 
-    private func look(_ own: inout Own) async throws {
+    /// - Returns: whether a move is in progress.
+    private func look(_ own: inout Own) async throws -> Bool {
         let (moves, nodes, unused) = try await state.read { view in
             let moves = try view.volumeMoves().filter { !$0.phase.isOver }
             let unused = try moves.filter {
@@ -100,6 +103,7 @@ package struct VolumeMover: Service {
             case nil: break
             }
         }
+        return !moves.isEmpty
     }
 
     private func tell(of copy: VolumeCopy, _ move: VolumeMoveRow, _ own: inout Own) async throws {

@@ -164,23 +164,26 @@ package final class VolumeRestorer: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var hasListed = false
+            var rounds = Rounds(every: Self.interval, core.proposals)
             while !Task.isCancelled {
+                var hasWork: Bool = true
                 do {
                     if core.isConfirmed.withLock({ $0 }), try await core.state.read({ try $0.meta().level >= .level6 })
                     {
-                        try await tidy()
+                        let isBusy: Bool = try await tidy()
                         if !hasListed { try await reportUnknownCopies() }
-                        hasListed = true
+                        (hasListed, hasWork) = (true, isBusy)
                     }
                 } catch {
                     log.debug("cannot check for old copies of volumes", metadata: ["reason": "\(failureText(error))"])
                 }
-                do { try await Task.sleep(for: Self.interval) } catch { return }
+                guard await rounds.next(hasWork: hasWork) else { return }
             }
         }
     }
 
-    private func tidy() async throws {
+    /// - Returns: whether this node has restores or old copies to attend to.
+    private func tidy() async throws -> Bool {
         let (restores, copies) = try await core.state.read { [node] in
             (try $0.volumeRestores(on: node), try $0.pendingOldCopies(on: node))
         }
@@ -191,6 +194,7 @@ package final class VolumeRestorer: Service {
             try await volumes.setAside(copy.directory, as: copy.volume.name)
             try await record(copy.volume)
         }
+        return !restores.isEmpty || !copies.isEmpty
     }
 
     /// The copies that this machine set aside when it left a cluster.

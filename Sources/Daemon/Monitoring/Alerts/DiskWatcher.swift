@@ -25,7 +25,7 @@ package struct DiskWatcher: Service {
         await cancelWhenGracefulShutdown {
             var filling = DiskFilling()
             while true {
-                do { try await Task.sleep(for: AlertWatcher.interval) } catch { return }
+                guard await Clock.tick(every: AlertWatcher.interval) else { return }
                 do { try await look(&filling) } catch {
                     log.debug("cannot evaluate the disk's alert rule", metadata: ["error": "\(error)"])
                 }

@@ -103,7 +103,7 @@ package final class Agent: Service {
         while !Task.isCancelled {
             let addresses = await effects.networking.refusing()
             if !addresses.isEmpty { report(.refusing(Set(addresses))) }
-            try? await Task.sleep(for: .seconds(1))
+            guard await Clock.tick(every: .seconds(1)) else { return }
         }
     }
 

@@ -48,7 +48,7 @@ package final class NetworkRepair: Service {
         await cancelWhenGracefulShutdown { [self] in
             var fault: String?
             var resolvers = HostResolvers()
-            var looksAtResolvers = true
+            var round: Int = 0
             while !Task.isCancelled {
                 do {
                     take(try await networking.tend())
@@ -62,8 +62,8 @@ package final class NetworkRepair: Service {
                     }
                     fault = text
                 }
-                // Every other time is soon enough.
-                if looksAtResolvers, let settings = await resolvers.change(names) { tell(settings) }
+                // This is only for the log: the DNS server checks the file itself before it uses it.
+                if round % 4 == 0, let settings = await resolvers.change(names) { tell(settings) }
                 // Simulated names never have any.
                 if resolvers.becameEmpty(), !isSimulated {
                     log.warning(
@@ -72,8 +72,8 @@ package final class NetworkRepair: Service {
                         the cluster
                         """)
                 }
-                looksAtResolvers.toggle()
-                try? await Task.sleep(for: Self.interval)
+                round += 1
+                guard await Clock.tick(every: Self.interval) else { return }
             }
         }
     }

@@ -50,8 +50,7 @@ package struct ImageReplicator: Service {
         await cancelWhenGracefulShutdown {
             var known = Situation()
             var dueAt: Int64 = 0
-            while true {
-                do { try await Task.sleep(for: .seconds(2)) } catch { return }
+            while await Clock.tick(every: .seconds(2)) {
                 do {
                     let now: Situation = try await situation(after: known)
                     let isChanged: Bool = now.nodes != known.nodes || now.digests != known.digests

@@ -26,16 +26,20 @@ package actor DiscoveryService: Service {
     }
 
     private func follow() async {
+        var rounds = Rounds(every: .seconds(2), backend.core.proposals)
         while !Task.isCancelled {
-            do { try await apply() } catch {
+            var hasWork: Bool = true
+            do {
+                let settings = try await backend.state.read { try $0.get(DiscoverySettings.record) }
+                if let settings { try await apply(settings) } else { hasWork = false }
+            } catch {
                 backend.log.debug("cannot apply the discovery settings", metadata: ["error": "\(failureText(error))"])
             }
-            do { try await Task.sleep(for: .seconds(2)) } catch { return }
+            guard await rounds.next(hasWork: hasWork) else { return }
         }
     }
 
-    private func apply() async throws {
-        guard let settings = try await backend.state.read({ try $0.get(DiscoverySettings.record) }) else { return }
+    private func apply(_ settings: StoredRecord<NoKey, DiscoverySettings>) async throws {
         let id: NodeID = backend.identity.id
         let isRemoved: Bool = backend.membership.isRemoved()
         await answerMDNS(settings.value.mdns && !isRemoved)

@@ -286,7 +286,7 @@ package actor UpgradeAgent: Service {
 
     private func keepHouse() async throws {
         for round in 0... {
-            try await Task.sleep(for: .seconds(2))
+            guard await Clock.tick(every: .seconds(2)) else { return }
             UpgradeProcess.reapInheritedChildren()
             guard !isRestarting else { continue }
             if round == 15 { ListeningSockets.closeUnused() }

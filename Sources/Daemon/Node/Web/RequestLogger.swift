@@ -4,6 +4,7 @@ package import Logging
 package import Model
 internal import NodeMetrics
 internal import Orchestrator
+package import Replication
 internal import ServiceLifecycle
 package import Store
 
@@ -13,6 +14,7 @@ package struct RequestLogger: Service {
     private static let interval = Duration.milliseconds(200)
     private static let busyInterval = Duration.milliseconds(100)
 
+    private let proposals: Proposals
     package let state: StateMachine
     package let networking: any Networking
     package let requests: RequestLog
@@ -20,9 +22,10 @@ package struct RequestLogger: Service {
     package let log: Logger
 
     package init(
-        state: StateMachine, networking: any Networking, requests: RequestLog, traces: TraceQueue, log: Logger
+        core: CoreOwner, networking: any Networking, requests: RequestLog, traces: TraceQueue, log: Logger
     ) {
-        self.state = state
+        proposals = core.proposals
+        state = core.state
         self.networking = networking
         self.requests = requests
         self.traces = traces
@@ -32,8 +35,11 @@ package struct RequestLogger: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown {
             var fault: String?, pause = Self.interval
-            while true {
-                do { try await Task.sleep(for: pause) } catch { return }
+            var checkAt: Int64 = 0
+            while await Clock.tick(every: pause) {
+                if pause == Self.interval, Clock.monotonic() >= checkAt, await waitForRoutes() {
+                    checkAt = Clock.monotonic() + 60_000
+                }
                 let found = await networking.webRequests(now: Clock.now())
                 pause = found.isEmpty ? Self.interval : Self.busyInterval
                 guard !found.isEmpty else { continue }
@@ -61,6 +67,15 @@ package struct RequestLogger: Service {
                 fault = why
             }
         }
+    }
+
+    /// Without routes, waits for a write or for the fallback timer. That timer finds the last requests of a deleted route.
+    /// - Returns: true, without waiting, if there are routes.
+    private func waitForRoutes() async -> Bool {
+        var rounds = Rounds(every: Self.interval, proposals)
+        guard (try? await state.read { try $0.webRoutes().isEmpty }) == true else { return true }
+        _ = await rounds.next(hasWork: false)
+        return false
     }
 
     /// With the addresses at which the proxy asks them.

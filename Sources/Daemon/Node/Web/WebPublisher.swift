@@ -36,6 +36,8 @@ package final class WebPublisher: Service {
     private static let pause = Duration.milliseconds(100)
     /// A proxy that ended is back after it.
     private static let lookMilliseconds: Int64 = 500
+    /// A repair can replace the state without changing its index, so the plan is read again after this time.
+    private static let planMilliseconds: Int64 = 30_000
 
     private let node: NodeID
     private let core: CoreOwner
@@ -61,19 +63,23 @@ package final class WebPublisher: Service {
     package func run() async throws {
         await cancelWhenGracefulShutdown { [self] in
             var wasServing = true
+            var plan: WebPlan = .empty
+            var planned: (index: UInt64, until: Int64) = (0, 0)
             while !Task.isCancelled {
                 let index = core.proposals.appliedIndex
-                let own = node
-                let plan: WebPlan
-                do { plan = try await state.read { try WebPlan.make($0, node: own) } } catch {
-                    log.warning("cannot read web routes", metadata: ["error": "\(error)"])
-                    try? await Task.sleep(for: .seconds(1))
-                    continue
+                if index != planned.index || Clock.monotonic() >= planned.until {
+                    do { plan = try await state.read { [node] in try WebPlan.make($0, node: node) } } catch {
+                        log.warning("cannot read web routes", metadata: ["error": "\(error)"])
+                        try? await Task.sleep(for: .seconds(1))
+                        continue
+                    }
+                    planned = (index, Clock.monotonic() + Self.planMilliseconds)
                 }
-                take(!plan.routes.isEmpty || wasServing ? await serve(plan) : [], index: index)
+                let isServing: Bool = !plan.routes.isEmpty || wasServing
+                take(isServing ? await serve(plan) : [], index: index)
                 wasServing = !plan.routes.isEmpty
-                _ = await core.proposals.applied(
-                    through: index + 1, deadline: Clock.monotonic() + Self.lookMilliseconds)
+                try? await core.proposals.watch(
+                    for: index + 1, deadline: isServing ? Clock.monotonic() + Self.lookMilliseconds : planned.until)
                 try? await Task.sleep(for: Self.pause)
             }
         }

@@ -24,8 +24,10 @@ package struct WebWaker: Service {
         await Authority.duty("waking idle services").performUntilShutdown {
             var known: (index: UInt64, sleepers: [WebAddress: [SleepingService]]) = (0, [:])
             var refused: Set<SleepingService> = []
-            while true {
-                do { try await Task.sleep(for: Self.interval) } catch { return }
+            var rounds = Rounds(every: Self.interval, backend.core.proposals)
+            while await rounds.next(
+                hasWork: !known.sleepers.isEmpty || known.index != backend.core.proposals.appliedIndex)
+            {
                 let index = backend.core.proposals.appliedIndex
                 if index != known.index {
                     guard let sleepers = try? await backend.state.read({ try Self.sleepers($0) }) else { continue }

@@ -82,6 +82,9 @@ package final class ConsensusOwner: Sendable {
     /// How long proposals wait at most for the batch before them to be committed, so that many share one write, one message
     /// to each member and one transaction. One client alone never waits: nothing is before it.
     static let gatherMilliseconds: Int64 = 4
+    /// A node that needs no ticks gets them this rarely, once it has had no input for `quietMilliseconds`.
+    private static let restMilliseconds: Int64 = 5_000
+    private static let quietMilliseconds: Int64 = 1_000
     /// Inputs waiting for the core. Beyond it messages are dropped and proposals refused.
     static let inboxMax = 20_000
 
@@ -97,6 +100,17 @@ package final class ConsensusOwner: Sendable {
         var gatherUntil: Int64 = 0
         /// Nothing is taken any more.
         var isOver = false
+        var lastInputAt: Int64 = 0
+        /// The thread sleeps beyond `nextTick`.
+        var isResting: Bool = false
+
+        /// Ticks drive elections and heartbeats. An observer has neither, and nor has a leader that is the only member.
+        func needsTicks(now: Int64) -> Bool {
+            guard now - lastInputAt >= ConsensusOwner.quietMilliseconds, gathered.isEmpty else { return true }
+            guard let raft else { return false }
+            return !raft.isReady || raft.commitIndex < raft.lastPosition.index
+                || raft.membership.membership.members.count > 1
+        }
 
         /// A batch of this leader is on its way and not for long.
         func gathers(now: Int64) -> Bool {
@@ -184,7 +198,8 @@ package final class ConsensusOwner: Sendable {
             guard !core.isOver, core.sinks != nil, core.nextTick > 0 else { return nil }
             let gathered = core.gathered.isEmpty
             turn(&core, inputs)
-            return gathered && !core.gathered.isEmpty
+            defer { core.isResting = false }
+            return core.isResting || (gathered && !core.gathered.isEmpty)
         }
         switch gathers {
         case .some(.some(true)): mailbox.nudge()
@@ -261,6 +276,12 @@ package final class ConsensusOwner: Sendable {
         while true {
             let (wakeAt, isPatient, isOver) = core.withLock { core in
                 turn(&core, [])
+                core.isResting = !core.needsTicks(now: Clock.monotonic())
+                if core.isResting {
+                    let limit: Int64 = core.nextTick + Self.restMilliseconds
+                    let expiry: Int64 = proposals.nextExpiry(before: limit) { [mailbox] in mailbox.nudge() }
+                    return (max(core.nextTick, expiry), false, core.isOver)
+                }
                 let gathers = !core.gathered.isEmpty && core.gathers(now: Clock.monotonic())
                 return (gathers ? min(core.nextTick, core.gatherUntil) : core.nextTick, gathers, core.isOver)
             }
@@ -279,6 +300,7 @@ package final class ConsensusOwner: Sendable {
             return
         }
         let now = Clock.monotonic()
+        if !inputs.isEmpty { core.lastInputAt = now }
         if now >= core.nextTick {
             // A machine that slept or stopped sends one tick for all it missed: silence it did not hear is no
             // reason for an election.

@@ -54,7 +54,14 @@ package final class Proposals: Sendable {
         var token: UInt64?
     }
 
+    /// A time in which the thread that calls `expire` sleeps.
+    private struct Rest {
+        var until: Int64
+        var wake: @Sendable () -> Void
+    }
+
     private struct State {
+        var rest: Rest?
         var nextToken: UInt64 = 1
         var waiters: [UInt64: Waiter] = [:]
         /// Waiters whose proposal is in the log.
@@ -73,6 +80,13 @@ package final class Proposals: Sendable {
         var isClosed = false
 
         var isFull: Bool { waiters.count + readers.count + indexWaiters.count >= Proposals.waitersMax }
+
+        /// To be called for each new waiter.
+        mutating func expect(_ deadline: Int64) {
+            guard let current = rest, deadline < current.until else { return }
+            rest = nil
+            current.wake()
+        }
 
         mutating func token() -> UInt64 {
             defer { nextToken += 1 }
@@ -128,6 +142,7 @@ package final class Proposals: Sendable {
                 guard !state.isClosed else { return nil }
                 let token = state.token()
                 state.waiters[token] = Waiter(continuation: continuation, deadline: deadline)
+                state.expect(deadline)
                 return token
             }
             if let token { submit(token) } else { continuation.resume(returning: .inDoubt) }
@@ -159,6 +174,7 @@ package final class Proposals: Sendable {
                 if let known = state.result(at: position) { return known }
                 let token = state.token()
                 state.waiters[token] = Waiter(continuation: continuation, deadline: deadline)
+                state.expect(deadline)
                 if let other = state.appended[position.index] {
                     // Two claims to one index: at most one is right, and the entry's term tells.
                     guard other.position.term < position.term else {
@@ -181,6 +197,7 @@ package final class Proposals: Sendable {
                 guard !state.isClosed else { return nil }
                 let token = state.token()
                 state.readers[token] = Reader(continuation: continuation, deadline: deadline)
+                state.expect(deadline)
                 return token
             }
             if let token { submit(token) } else { continuation.resume(returning: nil) }
@@ -195,6 +212,7 @@ package final class Proposals: Sendable {
                 if state.isClosed { return false }
                 state.indexWaiters.append(
                     IndexWaiter(index: index, continuation: continuation, deadline: deadline))
+                state.expect(deadline)
                 return nil
             }
             if let known { continuation.resume(returning: known) }
@@ -213,6 +231,7 @@ package final class Proposals: Sendable {
                     if state.isClosed || Task.isCancelled { return false }
                     state.indexWaiters.append(
                         IndexWaiter(index: index, continuation: continuation, deadline: deadline, token: token))
+                    state.expect(deadline)
                     return nil
                 }
                 if let known { continuation.resume(returning: known) }
@@ -346,6 +365,19 @@ package final class Proposals: Sendable {
             guard waiter.index <= applied else { return false }
             waiter.continuation.resume(returning: true)
             return true
+        }
+    }
+
+    /// The time at which `expire` must be called next, at most `limit`.
+    /// - Parameter wake: called once if a waiter with an earlier deadline arrives. It must not block.
+    func nextExpiry(before limit: Int64, wake: @escaping @Sendable () -> Void) -> Int64 {
+        state.withLock { state in
+            var until: Int64 = limit
+            for waiter in state.waiters.values { until = min(until, waiter.deadline) }
+            for reader in state.readers.values { until = min(until, reader.deadline) }
+            for waiter in state.indexWaiters { until = min(until, waiter.deadline) }
+            state.rest = Rest(until: until, wake: wake)
+            return until
         }
     }
 

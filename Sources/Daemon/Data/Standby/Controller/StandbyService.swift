@@ -95,11 +95,13 @@ package final class StandbyService: Service {
     package func run() async throws {
         let keeper: CopyKeeper = CopyKeeper(host: host, backend: backend)
         await Authority.duty("standbys").performUntilShutdown { [self] in
-            while !Task.isCancelled {
-                // Most clusters have no standby, and pay for one query a second.
-                if await hasWork() { await maintain(keeper) }
-                try? await Task.sleep(for: .seconds(1))
-            }
+            var unused: (index: UInt64, until: Int64) = (0, 0)
+            repeat {
+                // A standby starts with a write, but a freeze for a backup does not.
+                let index: UInt64 = backend.core.proposals.appliedIndex
+                if index == unused.index, Clock.monotonic() < unused.until, await host.fence.isIdle { continue }
+                if await hasWork() { await maintain(keeper) } else { unused = (index, Clock.monotonic() + 30_000) }
+            } while await Clock.tick(every: .seconds(1))
         }
         for session in senders.withLock({ Array($0.values) }) { await session.close() }
         await keeper.stop()

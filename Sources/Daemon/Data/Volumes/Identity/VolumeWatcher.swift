@@ -33,21 +33,26 @@ package struct VolumeWatcher: Service {
 
     package func run() async throws {
         await cancelWhenGracefulShutdown {
+            var rounds = Rounds(every: Self.interval, core.proposals)
             while !Task.isCancelled {
                 let start: ContinuousClock.Instant = .now
-                do { try await checkAll() } catch {
+                var hasWork: Bool = true
+                do { hasWork = try await checkAll() } catch {
                     log.debug("cannot check the volumes", metadata: ["reason": "\(failureText(error))"])
                 }
                 // With many volumes, the checks take at most a twentieth of the time.
-                let pause: Duration = min(.seconds(60), max(Self.interval, (ContinuousClock.now - start) * 20))
-                do { try await Task.sleep(for: pause) } catch { return }
+                let pause: Duration = min(.seconds(60), (ContinuousClock.now - start) * 20)
+                if pause > Self.interval / 2 { try? await Task.sleep(for: pause) }
+                guard await rounds.next(hasWork: hasWork) else { return }
             }
         }
     }
 
-    private func checkAll() async throws {
-        guard core.isConfirmed.withLock({ $0 }) else { return }
-        for volume in try await core.state.read({ [node] in try $0.volumes(on: node) }) where !volume.deleting {
+    /// - Returns: false if this node has no volumes.
+    private func checkAll() async throws -> Bool {
+        guard core.isConfirmed.withLock({ $0 }) else { return true }
+        let own: [VolumeRow] = try await core.state.read { [node] in try $0.volumes(on: node) }
+        for volume in own where !volume.deleting {
             try Task.checkCancellation()
             do { try await check(volume) } catch let lost as LostData {
                 log.warning("a volume has lost its data", metadata: ["reason": "\(lost.reason.message)"])
@@ -56,6 +61,7 @@ package struct VolumeWatcher: Service {
                     "cannot check a volume", metadata: ["volume": "\(volume.key)", "reason": "\(failureText(error))"])
             }
         }
+        return !own.isEmpty
     }
 
     /// `ensure` labels and reports. It would also create the directory of a volume that nothing has used yet.

@@ -5,6 +5,7 @@ internal import FoundationEssentials
 internal import Glibc
 package import Logging
 internal import Model
+package import Replication
 internal import ServiceLifecycle
 internal import Store
 internal import Synchronization
@@ -14,6 +15,7 @@ package final class LogShipping: Service {
     private static let interval = Duration.seconds(1)
 
     private let desk: LogTargetDesk
+    private let proposals: Proposals
     private let runtime: any LogPaging
     private let directory: String
     private let log: Logger
@@ -21,10 +23,10 @@ package final class LogShipping: Service {
     private let running = Mutex<Set<String>>([])
 
     package init(
-        desk: LogTargetDesk, runtime: any LogPaging, dataDirectory: String,
-        log: Logger
+        desk: LogTargetDesk, proposals: Proposals, runtime: any LogPaging, dataDirectory: String, log: Logger
     ) {
         self.desk = desk
+        self.proposals = proposals
         self.runtime = runtime
         directory = "\(dataDirectory)/log-targets"
         self.log = log
@@ -38,8 +40,10 @@ package final class LogShipping: Service {
         }
         await cancelWhenGracefulShutdown { [self] in
             await withDiscardingTaskGroup { group in
+                var rounds = Rounds(every: Self.interval, proposals)
                 while !Task.isCancelled {
-                    let targets = await targets()
+                    let found: [LogTargetRow]? = await targets()
+                    let targets: [LogTargetRow] = found ?? []
                     desk.traces.want(targets.contains(where: \.isForTraces))
                     for name in targets.map(\.name) where running.withLock({ $0.insert(name).inserted }) {
                         group.addTask { [self] in
@@ -48,16 +52,17 @@ package final class LogShipping: Service {
                             _ = running.withLock { $0.remove(name) }
                         }
                     }
-                    do { try await Task.sleep(for: Self.interval) } catch { return }
+                    guard await rounds.next(hasWork: found?.isEmpty != true) else { return }
                 }
             }
         }
     }
 
-    private func targets() async -> [LogTargetRow] {
+    /// Nil if the state cannot be read.
+    private func targets() async -> [LogTargetRow]? {
         do { return try await desk.state.read { try $0.logTargets().filter { !$0.isForAudit } } } catch {
             log.debug("cannot read log targets", metadata: ["error": "\(error)"])
-            return []
+            return nil
         }
     }
 

@@ -40,12 +40,16 @@ package struct LimitKeeper: Service {
         await Authority.duty("resource limits").performUntilShutdown {
             var reached: Set<Goal> = []
             var failed: [Goal: Failure] = [:]
-            var isUsed: Bool = true
-            while true {
-                do { try await Task.sleep(for: .seconds(isUsed ? 1 : 5)) } catch { return }
-                let found: (goals: Set<Goal>, stored: ResizeFailures)? = try? await read()
-                isUsed = found != nil
-                guard let (goals, stored) = found else { continue }
+            var hasWork: Bool = true
+            var rounds = Rounds(every: .seconds(1), backend.core.proposals)
+            while await rounds.next(hasWork: hasWork) {
+                hasWork = true
+                let found: (goals: Set<Goal>, stored: ResizeFailures)?
+                do { found = try await read() } catch { continue }
+                guard let (goals, stored) = found else {
+                    hasWork = false
+                    continue
+                }
                 reached.formIntersection(goals)
                 failed = failed.filter { goals.contains($0.key) }
                 for goal in goals.subtracting(reached) where Clock.monotonic() >= failed[goal]?.retryAt ?? .min {
@@ -66,6 +70,7 @@ package struct LimitKeeper: Service {
                 }
                 let failures: ResizeFailures = ResizeFailures(
                     failed.map { ResizeFailures.Entry(task: $0.key.task, reason: $0.value.reason) })
+                hasWork = !failed.isEmpty || failures != stored
                 // Without a leader this fails, and the next round tries again.
                 if failures != stored { _ = try? await backend.write(failures.change(for: backend.identity.id)) }
             }
