@@ -14,11 +14,12 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any
 
-from measuring import BINARIES, IMAGE, Node, begin_table, cluster, eventually, row, single_node
+from measuring import BINARIES, IMAGE, ROUNDS, Node, begin_table, cluster, eventually, row, single_node
 from network import ZONE, Resolver, inside, put, sleeper
 
 SERVICES = int(os.environ.get("SERVICES", "10000"))
 PER_APP = int(os.environ.get("PER_APP", "100"))
+APPS = int(os.environ.get("APPS", "10000"))
 DEPLOYS = int(os.environ.get("DEPLOYS", "2000"))
 CONTAINERS = int(os.environ.get("CONTAINERS", "250"))
 NODES = int(os.environ.get("NODES", "10"))
@@ -58,6 +59,32 @@ def services() -> None:
         row(f"create {SERVICES:,} services in {len(apps):,} apps, until all names resolve", "s", [seconds], aim="< 60")
         row("CPU time of the daemon for that", "s", [node.seconds() - before])
         row("peak memory of the daemon (RSS)", "MiB", [node.peak()])
+
+
+def many_apps() -> None:
+    """Each app has its own spec, without replicas. The list is measured on the way, at 2,000 apps."""
+
+    def create(numbers: range) -> float:
+        start = time.monotonic()
+        list(clients.map(lambda number: put(node, f"app-{number}", [sleeper(f"web-{number}", 0)]), numbers))
+        for number in numbers:
+            eventually(f"app-{number} resolves", partial(resolver.addresses, f"app-{number}.{ZONE}"))
+        return time.monotonic() - start
+
+    def list_all() -> float:
+        before = node.seconds()
+        expect("listed apps", len(node.call("GET", "/v1/apps")["items"]), listed)
+        return 1000 * float(node.seconds() - before)
+
+    listed = min(APPS, 2000)
+    with single_node() as node, ThreadPoolExecutor(CLIENTS) as clients:
+        node.import_image()
+        resolver = Resolver()
+        seconds = create(range(listed))
+        lists = [list_all() for _ in range(ROUNDS)]
+        seconds += create(range(listed, APPS))
+        row(f"create {APPS:,} apps, until all names resolve", "s", [seconds], aim="≤ 30")
+        row(f"list {listed:,} apps, CPU time of the daemon", "ms", lists, aim="≤ 50")
 
 
 def deploys() -> None:
@@ -149,6 +176,7 @@ def many_nodes() -> None:
 
 PARTS = {
     "scale-services": services,
+    "scale-apps": many_apps,
     "scale-deploys": deploys,
     "scale-containers": containers,
     "scale-nodes": many_nodes,
