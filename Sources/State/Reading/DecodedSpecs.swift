@@ -6,41 +6,57 @@ internal import Synchronization
 /// Specs of services that were decoded lately, by their text: every look at the state reads the same ones, and decoding took most
 /// of its time.
 struct DecodedSpecs: ~Copyable {
-    /// Of each half. Reading on in a full cache drops what was not asked for since it filled the last time.
-    private static let countMax = 512
+    /// The memory of each half, enough for about 2,000 usual specs. A full half drops the specs that were not read since it
+    /// filled the last time.
+    private static let halfBytesMax: Int = 4 << 20
     /// A spec with long commands or variables is decoded each time.
-    private static let bytesMax = 8 << 10
+    private static let bytesMax: Int = 8 << 10
+
+    /// Compared as bytes, because texts that Swift calls equal can differ in how an accent is written.
+    private struct Text: Hashable {
+        let bytes: [UInt8]
+
+        func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    }
+
+    /// A spec is too large for the unused slots of a dictionary.
+    private final class Entry: Sendable {
+        let spec: ServiceSpec
+
+        init(_ spec: ServiceSpec) { self.spec = spec }
+    }
 
     private struct Halves {
-        // Bytes, because texts that Swift calls equal can differ in how an accent is written.
-        var recent: [[UInt8]: ServiceSpec] = [:]
-        var earlier: [[UInt8]: ServiceSpec] = [:]
+        var recent: [Text: Entry] = [:]
+        var earlier: [Text: Entry] = [:]
+        var recentBytes: Int = 0
 
-        mutating func keep(_ spec: ServiceSpec, for text: [UInt8]) {
-            if recent.count >= DecodedSpecs.countMax {
-                earlier = recent
-                recent = [:]
-            }
-            recent[text] = spec
+        mutating func keep(_ entry: Entry, for text: Text) {
+            if recentBytes >= DecodedSpecs.halfBytesMax { (earlier, recent, recentBytes) = (recent, [:], 0) }
+            recent[text] = entry
+            recentBytes += text.bytes.count + MemoryLayout<ServiceSpec>.size
         }
     }
 
-    private let halves = Mutex(Halves())
+    private let halves: Mutex<Halves> = Mutex(Halves())
 
-    func spec(of text: [UInt8]) throws -> ServiceSpec {
-        let known = halves.withLock { halves -> ServiceSpec? in
-            if let spec = halves.recent[text] { return spec }
-            guard let spec = halves.earlier[text] else { return nil }
-            halves.keep(spec, for: text)
-            return spec
+    func spec(of bytes: [UInt8], decode: (Data) throws -> ServiceSpec) rethrows -> ServiceSpec {
+        let text: Text = Text(bytes: bytes)
+        let known = halves.withLock { halves -> Entry? in
+            if let entry = halves.recent[text] { return entry }
+            guard let entry = halves.earlier.removeValue(forKey: text) else { return nil }
+            halves.keep(entry, for: text)
+            return entry
         }
-        if let known { return known }
-        let spec = try JSON.decode(ServiceSpec.self, from: Data(text))
-        if text.count <= Self.bytesMax { halves.withLock { $0.keep(spec, for: text) } }
+        if let known { return known.spec }
+        let spec: ServiceSpec = try decode(Data(bytes))
+        if bytes.count <= Self.bytesMax { halves.withLock { $0.keep(Entry(spec), for: text) } }
         return spec
     }
 }
 
 private let decodedSpecs = DecodedSpecs()
 
-func decodeSpec(_ text: String) throws -> ServiceSpec { try decodedSpecs.spec(of: Array(text.utf8)) }
+func decodeSpec(_ text: String) throws -> ServiceSpec {
+    try decodedSpecs.spec(of: Array(text.utf8)) { try JSON.decode(ServiceSpec.self, from: $0) }
+}

@@ -17,12 +17,23 @@ import Testing
         }
     }
 
-    @Test func `more specs than are kept are all read right`() throws {
-        for _ in 0..<2 {
-            for number in 0..<1500 {
-                let image = "web:\(number)"
-                #expect(try decodeSpec(encodeText(ServiceSpec(name: "web", image: image))).image == image)
+    @Test func `the specs of 2,000 apps are decoded once, and the cache drops specs that are no longer read`() {
+        let cache = DecodedSpecs()
+        var decoded = 0
+        func read(_ numbers: Range<Int>) {
+            for number in numbers {
+                let image = "web:\(number)", text = Array(image.utf8) + [UInt8](repeating: 32, count: 500)
+                let spec = cache.spec(of: text) { _ in
+                    decoded += 1
+                    return ServiceSpec(name: "web", image: image)
+                }
+                if spec.image != image { Issue.record("\(spec.image) instead of \(image)") }
             }
         }
+        for _ in 0..<3 { read(0..<2_000) }
+        #expect(decoded == 2_000)
+        read(2_000..<12_000)
+        read(0..<1)
+        #expect(decoded == 12_001)
     }
 }
