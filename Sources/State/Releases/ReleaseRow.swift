@@ -63,6 +63,13 @@ extension StateView {
         }
     }
 
+    /// Whether a kept release of the app has this word in the JSON of its services. Much cheaper than decoding them.
+    public func releases(of key: ObjectKey, mention word: String) throws -> Bool {
+        try db.row(
+            "SELECT 1 FROM releases WHERE namespace = ? AND app = ? AND instr(services, ?) > 0",
+            [key.namespace, key.name, word]) != nil
+    }
+
     private func authors(ofReleasesOf key: ObjectKey) throws -> [Int: String] {
         guard try StateMachine.level(db) >= .level5 else { return [:] }
         var authors: [Int: String] = [:]

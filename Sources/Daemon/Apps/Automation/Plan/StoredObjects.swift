@@ -40,7 +40,8 @@ extension AutomationPlan {
 
     /// Whether any kept release of an app has declarations. It reads only that app.
     package static func mayDeclare(_ app: ObjectKey, _ view: StateView) throws -> Bool {
-        try view.releases(of: app).contains { $0.inForce.contains { $0.automation != nil } }
+        try view.releases(of: app, mention: #""automation":"#)
+            && view.releases(of: app).contains { $0.inForce.contains { $0.automation != nil } }
     }
 
     /// The apps, schedules and volumes for which `read` may have another result after these writes.
