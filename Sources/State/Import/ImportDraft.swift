@@ -127,7 +127,7 @@ public final class ImportDraft: Sendable {
             for (name, key) in Schema.tables(at: try StateMachine.level(live.db)) {
                 guard ImportTable.byName[name]?.replaces == false, !name.hasSuffix("_versions") else { continue }
                 for row in try live.db.rows("SELECT \(key) FROM \(name) ORDER BY \(key)") {
-                    let values: [DatabaseValue] = Array(row.databaseValues)
+                    let values: [DatabaseValue] = row.databaseValues
                     let marks: String = values.map { _ in "?" }.joined(separator: ", ")
                     try db.run("DELETE FROM \(name) WHERE (\(key)) = (\(marks))", StatementArguments(values))
                     guard db.changesCount > 0 else { continue }
@@ -177,7 +177,7 @@ public final class ImportDraft: Sendable {
                 }
             }
             for table in ImportTable.all {
-                let rows: RowCursor = try Row.fetchCursor(db, sql: "SELECT * FROM \(table.name)")
+                let rows: RowCursor = try RowCursor(db, "SELECT * FROM \(table.name)")
                 while let row = try rows.next() {
                     guard let packed = try Self.pack(row, of: table, reseal) else { continue }
                     buffer.append(try JSON.encodeExact(packed))
@@ -202,7 +202,7 @@ public final class ImportDraft: Sendable {
         // These settings describe the network of the new cluster's nodes.
         if table.name == "settings", ["overlay_port", "encryption"].contains(row.text("name")) { return nil }
         var packed: ImportedRow = ImportedRow(table: table.name, values: [:])
-        for (column, value) in row {
+        for (column, value) in zip(row.columnNames, row.databaseValues) {
             switch value.storage {
             case .null: break
             case .int64(let number) where table.indexes.contains(column):

@@ -236,7 +236,7 @@ extension Database {
             _ column: String, of table: String, key: String, _ body: (ObjectKey, inout Value) throws -> Void
         ) throws {
             for row in try rows("SELECT \(key) FROM \(table) WHERE \(column) IS NOT NULL ORDER BY \(key)") {
-                let values: [DatabaseValue] = Array(row.databaseValues)
+                let values: [DatabaseValue] = row.databaseValues
                 let condition: String = "(\(key)) = (\(values.map { _ in "?" }.joined(separator: ", ")))"
                 let arguments: StatementArguments = StatementArguments(values)
                 let text: String? = try self.row("SELECT \(column) FROM \(table) WHERE \(condition)", arguments)?[0]

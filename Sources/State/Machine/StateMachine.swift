@@ -161,9 +161,12 @@ extension Database {
         try cachedStatement(sql: sql).execute(arguments: arguments)
     }
     func rows(_ sql: String, _ arguments: StatementArguments = []) throws -> [Row] {
-        try Row.fetchAll(try cachedStatement(sql: sql), arguments: arguments)
+        let cursor: RowCursor = try RowCursor(self, sql, arguments)
+        var rows: [Row] = []
+        while let row = try cursor.next() { rows.append(row) }
+        return rows
     }
     func row(_ sql: String, _ arguments: StatementArguments = []) throws -> Row? {
-        try Row.fetchOne(try cachedStatement(sql: sql), arguments: arguments)
+        try RowCursor(self, sql, arguments).next()
     }
 }

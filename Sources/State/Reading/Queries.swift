@@ -238,12 +238,12 @@ public struct StateView {
     public func configs(
         namespace: String?, prefix: String, after: ObjectKey?, bytesMax: Int
     ) throws -> (items: [ConfigView], isLast: Bool) {
-        let cursor = try Row.fetchCursor(
+        let cursor = try RowCursor(
             db,
-            sql: """
-                SELECT * FROM configs WHERE (namespace, name) > (?1, ?2) AND namespace <= coalesce(?3, char(1114111))
-                    AND substr(name, 1, length(?4)) = ?4 ORDER BY namespace, name
-                """, arguments: [after?.namespace ?? namespace ?? "", after?.name ?? "", namespace, prefix])
+            """
+            SELECT * FROM configs WHERE (namespace, name) > (?1, ?2) AND namespace <= coalesce(?3, char(1114111))
+                AND substr(name, 1, length(?4)) = ?4 ORDER BY namespace, name
+            """, [after?.namespace ?? namespace ?? "", after?.name ?? "", namespace, prefix])
         var items: [ConfigView] = [], bytes = 0
         while bytes < bytesMax {
             guard let row = try cursor.next() else { return (items, true) }
@@ -325,7 +325,7 @@ public struct StateView {
             var number: Int
         }
         var specs: [Generation: ServiceSpec] = [:]
-        let rows = try Row.fetchCursor(try db.cachedStatement(sql: sql), arguments: arguments)
+        let rows = try RowCursor(db, sql, arguments)
         var tasks: [TaskRow] = []
         while let row = try rows.next() {
             let generation = Generation(namespace: row[1], app: row[2], service: row[3], number: row[4])

@@ -122,7 +122,7 @@ extension StateMachine {
             var rows: [[QueryCell]] = []
             var bytes = 0
             var truncated = false
-            let cursor = try Row.fetchCursor(statement)
+            let cursor = try GRDB.Row.fetchCursor(statement)
             while let row = try cursor.next() {
                 // Measured before it is copied: one row can be far larger than the whole result may be.
                 bytes += size(ofRow: statement.sqliteStatement)
@@ -175,6 +175,6 @@ extension StateMachine {
     }
 }
 
-extension Row {
+extension GRDB.Row {
     fileprivate func databaseValue(atIndex index: Int) -> DatabaseValue { self[index] }
 }
