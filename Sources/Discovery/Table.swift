@@ -63,7 +63,7 @@ final class Table: Sendable {
         services = table.services
         networkNames = NetworkNames(table)
         taskNames = TaskNames(table)
-        var nodes = ByName<Node>()
+        var nodes = ByName<Node>(capacity: 2 * table.services.count)
         var aliases = ByName<ServiceAddresses>()
         for service in table.services where service.standalone?.contains(where: \.isOpen) ?? true {
             guard let label = Self.label(service.service), let app = Self.label(service.app.name),
@@ -250,7 +250,9 @@ private struct ByName<Value: Sendable>: Sendable {
         func hash(into hasher: inout Hasher) { wire.withUnsafeBytes { hasher.combine(bytes: $0) } }
     }
 
-    private var values: [Key: Value] = [:]
+    private var values: [Key: Value]
+
+    init(capacity: Int = 0) { values = Dictionary(minimumCapacity: capacity) }
 
     var isEmpty: Bool { values.isEmpty }
 

@@ -21,7 +21,7 @@ struct TablePace: Sendable {
 
     /// Records a rebuild. The next turn is at most one pause away, also after rebuilds that could not wait.
     mutating func count(services: Int, now: Timestamp) {
-        pauseMilliseconds = min(Int64(services / 500) * 20, Self.pauseMillisecondsMax)
+        pauseMilliseconds = min(Int64(services / 500) * 100, Self.pauseMillisecondsMax)
         paidAt = min(max(paidAt, now), now + Self.burst * pauseMilliseconds) + pauseMilliseconds
     }
 }

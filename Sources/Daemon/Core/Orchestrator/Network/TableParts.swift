@@ -5,10 +5,21 @@ internal import Store
 /// The tables of all apps, kept app by app: nothing in one app's part depends on another app, so a change costs what the
 /// apps it touches have, not what the cluster has. Who may call whom does depend on others, and is decided at the end.
 struct TableParts: Sendable {
-    private typealias Part = (names: NameTable, balancing: BalancingTable, members: [Reachability.Member])
+    /// A class, so that sorting and joining thousands of parts copies none of them.
+    private final class Part: Sendable {
+        let app: ObjectKey
+        let names: NameTable
+        let balancing: BalancingTable
+        let members: [Reachability.Member]
+
+        init(app: ObjectKey, names: NameTable, balancing: BalancingTable, members: [Reachability.Member]) {
+            (self.app, self.names, self.balancing, self.members) = (app, names, balancing, members)
+        }
+    }
 
     private let node: NodeID
-    private var parts: [ObjectKey: Part] = [:]
+    /// Sorted by app.
+    private var parts: [Part] = []
     private var silent: [NodeID: NodeRow.Liveness] = [:]
     private var rules = Reachability.Rules()
     private var externals: [ExternalName] = []
@@ -25,8 +36,7 @@ struct TableParts: Sendable {
         externals = try Tables.externals(state)
         tenants = try Tables.tenants(state)
         ranges = try state.meta().ranges
-        parts = [:]
-        for app in try state.apps() { parts[app.key] = try part(state, app.key) }
+        parts = try state.apps().map(\.key).sorted().compactMap { try part(state, $0) }
     }
 
     /// - Parameters:
@@ -39,7 +49,7 @@ struct TableParts: Sendable {
             let silent = try Self.silent(state)
             if silent != self.silent {
                 self.silent = silent
-                touched.formUnion(parts.keys)
+                touched.formUnion(parts.map(\.app))
             }
         }
         var isChanged = false
@@ -57,9 +67,11 @@ struct TableParts: Sendable {
             ranges = current
         }
         for key in touched {
-            let new = try part(state, key), old = parts[key]
+            let position: Int = position(of: key)
+            let old: Part? = position < parts.count && parts[position].app == key ? parts[position] : nil
+            let new: Part? = try part(state, key)
             if new?.names == old?.names, new?.balancing == old?.balancing, new?.members == old?.members { continue }
-            parts[key] = new
+            parts.replaceSubrange(position..<position + (old == nil ? 0 : 1), with: new.map { [$0] } ?? [])
             isChanged = true
         }
         return isChanged
@@ -67,19 +79,41 @@ struct TableParts: Sendable {
 
     /// As `Tables.make` gives it for the whole state.
     func joined(index: UInt64) -> (names: NameTable, balancing: BalancingTable) {
-        let sorted = parts.sorted { $0.key < $1.key }.map(\.value)
         var names = NameTable(
-            index: index, services: sorted.flatMap(\.names.services),
-            clients: sorted.flatMap(\.names.clients).sorted { $0.address < $1.address })
+            index: index, services: all { $0.names.services },
+            clients: Self.sorted(all { $0.names.clients }) { $0.address })
         names.externals = externals
         names.tenants = tenants
         names.ranges = ranges
         let balancing = BalancingTable(
-            index: index, services: sorted.flatMap(\.balancing.services).sorted { $0.vip < $1.vip },
-            pinned: sorted.flatMap(\.balancing.pinned).sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },
-            guards: Reachability.guards(sorted.flatMap(\.members), rules))
+            index: index, services: Self.sorted(all { $0.balancing.services }) { $0.vip },
+            pinned: all { $0.balancing.pinned }.sorted { ($0.port, $0.endpoint) < ($1.port, $1.endpoint) },
+            guards: Reachability.guards(all { $0.members }, rules))
         names.clients = NameForwarding.permitted(names.clients, balancing)
         return (names, balancing)
+    }
+
+    private func all<Item>(_ items: (Part) -> [Item]) -> [Item] {
+        var all: [Item] = []
+        all.reserveCapacity(parts.count)
+        for part in parts { all += items(part) }
+        return all
+    }
+
+    /// Sorts numbers instead of the items, which are expensive to move.
+    private static func sorted<Item>(_ items: [Item], by address: (Item) -> IPv4Address) -> [Item] {
+        let order: [UInt64] = items.indices.map { UInt64(address(items[$0]).value) << 32 | UInt64($0) }
+        return order.sorted().map { items[Int($0 & 0xFFFF_FFFF)] }
+    }
+
+    /// Where the app's part is, or belongs.
+    private func position(of app: ObjectKey) -> Int {
+        var (low, high): (Int, Int) = (0, parts.count)
+        while low < high {
+            let middle: Int = (low + high) / 2
+            if parts[middle].app < app { low = middle + 1 } else { high = middle }
+        }
+        return low
     }
 
     /// Nil for an app that is gone.
@@ -90,7 +124,7 @@ struct TableParts: Sendable {
             index: 0, node: node, services: services, tasks: tasks, ailing: try Tables.ailing(tasks, state),
             ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent,
             canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
-        return (names, balancing, Tables.members(services, tasks))
+        return Part(app: key, names: names, balancing: balancing, members: Tables.members(services, tasks))
     }
 
     private static func silent(_ state: StateView) throws -> [NodeID: NodeRow.Liveness] {
