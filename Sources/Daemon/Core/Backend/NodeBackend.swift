@@ -62,7 +62,7 @@ package final class NodeBackend: Sendable {
     package let grants: Grants
     package let log: Logger
     /// For reads of a few rows.
-    let reader: StateReader
+    package let reader: StateReader
     /// How long the tasks of a new release must stay healthy, as configured on this node.
     let minHealthy: Duration
     let startedAt = ContinuousClock.now

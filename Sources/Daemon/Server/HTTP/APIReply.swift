@@ -32,7 +32,7 @@ package struct APIReply: Sendable {
         var reply = APIReply(status, index: index)
         reply.headers[.contentType] = "application/json"
         if let version { reply.headers[.eTag] = "\"\(version)\"" }
-        reply.body = .bytes(ByteBuffer(bytes: try JSON.encode(value)))
+        reply.body = .bytes(ByteBuffer(bytes: try ReplyEncoder.encode(value)))
         return reply
     }
 

@@ -129,7 +129,7 @@ package final class DeclarationController: Controller {
 
     /// Deletes the failure records of an app, so that its steps do not wait for their retry.
     static func retryFailures(of app: ObjectKey, _ backend: NodeBackend) async throws {
-        let failures = try await backend.state.read {
+        let failures = try await backend.reader.read {
             try $0.keys(DeclarationStatus.failures, prefix: ObjectPart.prefix(app))
         }
         try await forget(failures, backend, as: .duty("declarations"))

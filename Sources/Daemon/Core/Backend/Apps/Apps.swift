@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import HTTPAPI
 package import Model
 internal import NodeAgent
 internal import Orchestrator
+internal import Replication
 package import Store
 
 /// Apps and their rollouts.
@@ -78,7 +80,7 @@ extension NodeBackend {
     ) async throws -> ChosenApp {
         let key = spec.key
         var chosen = ChosenApp(spec: spec)
-        let (present, former) = try await state.read {
+        let (present, former) = try await reader.read {
             (try $0.services(namespace: key.namespace, app: key.name), try $0.formerNames(of: key))
         }
         let open = spec.services.indices.filter { index in

@@ -2,6 +2,7 @@
 package import APIModel
 internal import DaemonSupport
 internal import Findings
+internal import HTTPAPI
 package import Model
 internal import NodeAgent
 internal import Orchestrator

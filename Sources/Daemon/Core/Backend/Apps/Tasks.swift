@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import HTTPAPI
 package import Model
 internal import Orchestrator
 internal import Store

@@ -11,7 +11,7 @@ internal import Store
 extension NodeBackend {
     /// Sets `imageOwner` of every container, whatever the request said.
     func withImageOwners(_ spec: AppSpec, pull: [String: PullPolicy]) async throws -> AppSpec {
-        let present = try await state.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
+        let present = try await reader.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
         var spec = spec
         spec.services = try await withImageOwners(spec.services, in: spec.key.namespace, present: present) {
             pull[$0] ?? .always
@@ -72,7 +72,7 @@ extension NodeBackend {
         let registry = RegistryName.of(image: image)
         var supply = ImageSupply(isLocalRegistry: RegistryName.isLocal(registry), isPinned: image.contains("@"))
         let login = ScopedName(owner: namespace, name: registry).description
-        supply.hasOwnLogin = try await state.read { try $0.registryLogin(login) != nil }
+        supply.hasOwnLogin = try await reader.read { try $0.registryLogin(login) != nil }
         supply.own = try await copy(of: ScopedName(owner: namespace, name: image).description)
         if isBound || supply.own != .absent { supply.shared = try await copy(of: image) }
         return supply

@@ -3,6 +3,7 @@ package import APIModel
 internal import Control
 internal import DaemonSupport
 internal import Findings
+internal import HTTPAPI
 internal import Logging
 internal import Model
 internal import Orchestrator

@@ -292,6 +292,7 @@ struct DatabaseAdmission: ServiceOperator {
     /// The state and the password exist before the first task. They are written only if the state would accept the deploy too.
     /// If it still fails, the operator removes them.
     private func createStates(of app: AppSpec, for deploy: Change, _ backend: NodeBackend) async throws {
+        guard app.services.contains(where: { DatabaseService.volume(of: $0) != nil }) else { return }
         var (records, passwords): ([ChangeRecords.Item], [Change]) = ([], [])
         let provided: [ObjectKey] = try await backend.state.read { try providedSecrets(for: app, in: $0) }
         func put(_ secret: ObjectKey, _ text: String) async throws -> Change {

@@ -3,6 +3,7 @@ internal import APIModel
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
+internal import Replication
 internal import Store
 internal import Synchronization
 
@@ -52,7 +53,7 @@ extension Deployer {
     {
         let caller: Caller? = try RequestContext.required()?.caller
         if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
-        let (version, present): (UInt64?, [ServiceSpec]) = try await backend.state.read { view in
+        let (version, present): (UInt64?, [ServiceSpec]) = try await backend.reader.read { view in
             if let delay = try NodeBackend.delayOfDeletion(of: key, in: view) {
                 throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", hint: delay.hint)
             }

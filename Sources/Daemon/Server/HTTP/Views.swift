@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 internal import DaemonSupport
-internal import Model
-internal import Orchestrator
-internal import Store
+package import Model
+package import Orchestrator
+package import Store
 
-/// Rows as the API shows them.
-enum Views {
-    static func app(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> AppView {
+/// Rows as the API shows them. Lists convert thousands of rows, so this is in an optimised module.
+package enum Views {
+    package static func app(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> AppView {
         let views = services(picture, placement: placement, now: now)
         let replicas = views.map(\.replicas).reduce(ReplicaCounts(desired: 0, running: 0, ready: 0), +)
         let loop = views.compactMap(\.reason).first { $0.code == .crashLoop }
@@ -75,7 +75,9 @@ enum Views {
             ? nil : Reason(.waiting, count == 1 ? "1 task is still stopping" : "\(count) tasks are still stopping")
     }
 
-    static func services(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now()) -> [ServiceView] {
+    package static func services(_ picture: AppPicture, placement: Reason?, now: Timestamp = Clock.now())
+        -> [ServiceView]
+    {
         let tasks = Dictionary(grouping: picture.tasks, by: \.service)
         return picture.services.filter { !$0.removed }.map {
             service($0, tasks[$0.name] ?? [], picture, placement: placement, now: now)
@@ -121,7 +123,7 @@ enum Views {
         return view
     }
 
-    static func rollout(_ row: RolloutRow, _ picture: AppPicture) -> RolloutView {
+    package static func rollout(_ row: RolloutRow, _ picture: AppPicture) -> RolloutView {
         var updated = 0
         var total = 0
         let tasks = Dictionary(grouping: picture.tasks, by: \.service)
@@ -146,7 +148,7 @@ enum Views {
     }
 
     /// Of one node: those that are there, then those that are gone while a task has them.
-    static func devices(_ devices: [NodeDevice], _ held: [HeldDevice]) -> [DeviceView] {
+    package static func devices(_ devices: [NodeDevice], _ held: [HeldDevice]) -> [DeviceView] {
         let names = Set(devices.flatMap(\.names))
         return devices.map { device in
             DeviceView(
@@ -159,7 +161,7 @@ enum Views {
     }
 
     /// Why nobody knows what a task does; nil when its node answers, or the task has ended.
-    static func silence(of task: TaskRow, _ silent: [NodeID: String]) -> Reason? {
+    package static func silence(of task: TaskRow, _ silent: [NodeID: String]) -> Reason? {
         guard !task.status.state.isTerminal, let node = silent[task.node] else { return nil }
         var message = "node `\(node)` is not responding, so the state of the task is unknown"
         if let replica = task.replica, task.spec.hasReplicaVolumes {
@@ -179,7 +181,7 @@ enum Views {
     ///   - health: nil where its node has not said anything of it.
     ///   - incidents: newest first.
     ///   - silent: names of the nodes that do not answer.
-    static func task(
+    package static func task(
         _ row: TaskRow, health: TaskHealth?, incidents: [TaskIncident]?, node: String, silent: [NodeID: String]
     ) -> TaskView {
         let isDown = row.status.state == .running && row.status.pid == nil && row.goal == .run
