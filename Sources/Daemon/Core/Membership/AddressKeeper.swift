@@ -16,6 +16,7 @@ package struct AddressKeeper: Service {
     private let calls: NodeCalls
     private let state: StateMachine
     private let transport: PeerTransport
+    private let roster: Roster
     private let log: Logger
 
     package init(
@@ -27,6 +28,7 @@ package struct AddressKeeper: Service {
         self.state = state
         self.calls = calls
         self.transport = transport
+        roster = Roster(core)
         self.log = log
     }
 
@@ -43,7 +45,7 @@ package struct AddressKeeper: Service {
     }
 
     private func look(_ hints: inout [MemberID: PeerAddress]) async throws {
-        let (nodes, meta) = try await state.read { (try $0.nodes(), try $0.meta()) }
+        let (nodes, meta) = try await roster.current()
         // Older nodes would log a warning for each call. A hint is newer than the version in the state.
         let others: [NodeRow] = nodes.filter { (node: NodeRow) -> Bool in
             node.id != identity.id && (FeatureLevel.known(to: node.version) >= .level6 || hints[node.member] != nil)

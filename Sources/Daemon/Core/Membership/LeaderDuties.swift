@@ -27,6 +27,7 @@ package final class LeaderDuties: Service {
     private let state: StateMachine
     private let calls: NodeCalls
     private let log: Logger
+    private let roster: Roster
     private let changes: AsyncStream<Void>
     private let changesInput: AsyncStream<Void>.Continuation
     private let watch = Mutex<Watch?>(nil)
@@ -39,6 +40,7 @@ package final class LeaderDuties: Service {
         self.state = state
         self.calls = calls
         self.log = log
+        roster = Roster(core)
         (changes, changesInput) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
@@ -422,7 +424,7 @@ package final class LeaderDuties: Service {
             return
         }
         do {
-            let (nodes, meta) = try await state.read { (try $0.nodes(), try $0.meta()) }
+            let (nodes, meta) = try await roster.current()
             let judged = detector { detector in
                 detector.limits = FailureDetector.Limits(downMilliseconds: meta.downAfterMilliseconds)
                 let isYoung =
@@ -474,7 +476,7 @@ package final class LeaderDuties: Service {
             guard status.isReady, let membership = status.configuration?.membership else { return }
             let members = status.progress.filter { $0.silentTicks < 20 || $0.id == core.member }.map(\.id)
             do {
-                let nodes = try await state.read { try $0.nodes() }
+                let nodes: [NodeRow] = try await roster.current().nodes
                 let observers = nodes.filter { !membership.contains($0.member) }
                 let heard = detector { detector in
                     observers.filter { detector.hears($0.id, at: Clock.monotonic()) }.map(\.member)
