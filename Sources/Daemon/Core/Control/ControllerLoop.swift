@@ -1,9 +1,10 @@
-// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Orchestrator
+// SPDX-License-Identifier: Apache-2.0
+internal import Programs
 internal import Replication
 internal import Store
 internal import Synchronization
@@ -105,7 +106,7 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
             while !Task.isCancelled, await step(&work, in: term) {
                 let delay = min(work.queue.wakeAt ?? .max, work.listAt) - Clock.monotonic()
                 let timer = Task { [signal] in
-                    try await Task.sleep(for: .milliseconds(max(1, delay)))
+                    try await Timeout.sleep(for: .milliseconds(max(1, delay)))
                     signal.yield()
                 }
                 await signals.next()

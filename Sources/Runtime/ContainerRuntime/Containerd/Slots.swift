@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Programs
 internal import Synchronization
 
 /// A fixed number of slots, handed out in the order asked for.
@@ -36,7 +37,7 @@ final class Slots: Sendable {
             return state.next
         }
         let clock = Task {
-            try await Task.sleep(for: timeout)
+            try await Timeout.sleep(for: timeout)
             self.giveUp(ticket)
         }
         defer { clock.cancel() }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Programs
 
 /// Runs one piece of work per key at a time; who asks while it runs gets its result. The work is cancelled when
 /// everybody who waits for it was.
@@ -48,7 +49,7 @@ func withDeadline<Value: Sendable>(
     try await withThrowingTaskGroup(of: Value?.self) { group in
         group.addTask { try await work() }
         group.addTask {
-            try await Task.sleep(for: limit)
+            try await Timeout.sleep(for: limit)
             return nil
         }
         defer { group.cancelAll() }
