@@ -7,7 +7,7 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from measuring import IMAGE, Node, begin_table, eventually, row, single_node
+from measuring import Node, begin_table, eventually, row, single_node
 from network import ZONE, Resolver, put, sleeper
 
 APPS = int(os.environ.get("APPS", "2000"))
@@ -33,7 +33,8 @@ def memory(node: Node) -> tuple[list[float], list[float]]:
 def cpu_percent(node: Node) -> float:
     before, start = node.seconds(), time.monotonic()
     time.sleep(SECONDS_EACH)
-    return 100 * (node.seconds() - before) / (time.monotonic() - start)
+    used: float = node.seconds() - before
+    return 100 * used / (time.monotonic() - start)
 
 
 def measure(node: Node, what: str, memory_aim: str, cpu_aim: str = "") -> None:
