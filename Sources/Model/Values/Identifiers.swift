@@ -61,12 +61,23 @@ public struct ContainerID: Identifier {
 /// Makes ids from a generator handed in, so that a cluster run from one seed makes the same ids.
 public enum IdentifierMaker {
     private static let alphabet = Array("abcdefghijkmnpqrstuvwxyz23456789")
+    private static let alphabetBytes: [UInt8] = Array(String(alphabet).utf8)
 
     /// 12 characters, 60 random bits, first one a letter.
     public static func make(using random: inout some RandomNumberGenerator) -> String {
         var text = String(alphabet[Int.random(in: 0..<24, using: &random)])
         for _ in 1..<12 { text.append(alphabet[Int.random(in: 0..<alphabet.count, using: &random)]) }
         return text
+    }
+
+    /// The same form from 64 random bits. It is much faster, because it is not generic.
+    public static func make(bits: UInt64) -> String {
+        let alphabet: [UInt8] = alphabetBytes
+        return String(unsafeUninitializedCapacity: 12) { text in
+            text[0] = alphabet[Int(bits % 24)]
+            for place in 1..<12 { text[place] = alphabet[Int((bits / 24) >> UInt64(5 * (place - 1)) & 31)] }
+            return 12
+        }
     }
 
     /// Whether people may mean an id by it: a whole one, or its first four characters and more.

@@ -31,6 +31,8 @@ package struct Route: Sendable {
 
     package let endpoint: EndpointDescription
     let parts: [Part]
+    /// What the audit log calls a request.
+    let action: String
     /// Takes as long as images take.
     var isImageWork: Bool
     /// How current the state must be that the handler reads, unless the request says otherwise; nil when it reads none.
@@ -58,6 +60,7 @@ package struct Route: Sendable {
     ) {
         self.endpoint = endpoint
         self.parts = parts
+        action = Authorization.action(of: endpoint, parts: parts)
         self.isImageWork = isImageWork
         self.reads = reads
         self.endsByItself = endsByItself
@@ -103,20 +106,33 @@ package struct Route: Sendable {
         }
     }
 
-    /// Names found in the path; nil when the path does not match.
-    package func match(_ path: [String]) -> [String: String]? {
+    func matches(_ path: [String]) -> Bool {
+        guard path.count >= parts.count else { return false }
+        for (index, part) in parts.enumerated() {
+            switch part {
+            case .text(let text): if path[index] != text { return false }
+            case .name: break
+            case .rest: return true
+            }
+        }
+        return parts.count == path.count
+    }
+
+    var hasNames: Bool { parts.contains { if case .text = $0 { false } else { true } } }
+
+    /// The names in a path that matches.
+    func names(in path: [String]) -> [String: String] {
         var names: [String: String] = [:]
         for (index, part) in parts.enumerated() {
-            guard index < path.count else { return nil }
             switch part {
-            case .text(let text): if path[index] != text { return nil }
+            case .text: break
             case .name(let name): names[name] = path[index]
             case .rest(let name):
-                names[name] = path[index...].joined(separator: "/")
+                names[name] = index + 1 == path.count ? path[index] : path[index...].joined(separator: "/")
                 return names
             }
         }
-        return parts.count == path.count ? names : nil
+        return names
     }
 }
 

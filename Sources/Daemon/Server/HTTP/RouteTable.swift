@@ -40,30 +40,36 @@ package struct RouteTable: Sendable {
     /// - Throws: `badRequest` for a path that cannot be decoded, `notFound`, `methodNotAllowed` with what is allowed.
     package func find(_ method: HTTPRequest.Method, path: String) throws(RouteFault) -> (Route, [String: String]) {
         var decoded: [String] = []
-        for part in path.split(separator: "/", omittingEmptySubsequences: true) {
-            guard let text = percentDecoded(part) else {
+        decoded.reserveCapacity(6)
+        let isEncoded: Bool = path.utf8.contains(UInt8(ascii: "%"))
+        for bytes in path.utf8.split(separator: UInt8(ascii: "/")) {
+            let part: String = String(Substring(bytes))
+            guard let text = isEncoded ? percentDecoded(part) : part else {
                 throw RouteFault(
                     Problem(.badRequest, "`\(part)` in the path is not percent-encoded UTF-8", hint: "write % as %25"))
             }
             decoded.append(text)
         }
         var allowed: [String] = []
-        var found: (Route, [String: String])?
+        var found: Int?
         // What is written out in one path is no name in another: `/v1/cluster/tokens/rotate`, with any method.
         var isWrittenOut = false
         let word: String? = decoded.count > 1 ? decoded[1] : nil
         for place in candidates[word] ?? candidates[String?.none] ?? [] {
-            let route = routes[place]
-            guard let names = route.match(decoded), names.isEmpty || !isWrittenOut else { continue }
-            if names.isEmpty, !isWrittenOut { (allowed, found, isWrittenOut) = ([], nil, true) }
-            guard route.method == method || (method == .head && route.method == .get) else {
-                allowed.append(route.method.rawValue)
+            // A route is large, so only the one that is found is copied.
+            guard routes[place].matches(decoded) else { continue }
+            let hasNames: Bool = routes[place].hasNames
+            if hasNames, isWrittenOut { continue }
+            if !hasNames, !isWrittenOut { (allowed, found, isWrittenOut) = ([], nil, true) }
+            let routeMethod: HTTPRequest.Method = routes[place].method
+            guard routeMethod == method || (method == .head && routeMethod == .get) else {
+                allowed.append(routeMethod.rawValue)
                 continue
             }
-            if names.isEmpty { return (route, names) }
-            found = found ?? (route, names)
+            if !hasNames { return (routes[place], [:]) }
+            found = found ?? place
         }
-        if let found { return found }
+        if let found { return (routes[found], routes[found].names(in: decoded)) }
         guard !allowed.isEmpty else {
             throw RouteFault(
                 Problem(

@@ -14,9 +14,13 @@ extension Authorization {
         return RequestContext(caller: request.caller, act: act(of: request, route), isAudited: isAudited)
     }
 
-    private static func act(of request: APIRequest, _ route: Route) -> Act {
-        let (verb, kind) = (route.verb, route.kind)
-        let texts = Route.parts(of: route.endpoint.original.path).map { part in
+    /// The action in the audit records of an endpoint.
+    /// - Parameter parts: of the endpoint's path.
+    static func action(of endpoint: EndpointDescription, parts: [Route.Part]) -> String {
+        guard endpoint.method != .get else { return "read" }
+        let kind: Kind? = endpoint.access.subject?.kind
+        let path: String = endpoint.original.path
+        let texts: [String] = (path == endpoint.path ? parts : Route.parts(of: path)).map { part in
             if case .text(let text) = part { text } else { "" }
         }
         // `POST /v1/apps/{name}/scale` scales, and `POST /v1/images/pull` pulls.
@@ -25,12 +29,16 @@ extension Authorization {
         }
         // `begin` or `end` alone would not name the upgrade.
         if texts.dropLast().last == "upgrade" { last = last.map { $0 + "-upgrade" } }
-        let what =
-            last ?? ["POST": "create", "PUT": "put", "PATCH": "change", "DELETE": "delete"][route.method.rawValue]
+        let method: String = endpoint.method.rawValue
+        return last ?? ["POST": "create", "PUT": "put", "PATCH": "change", "DELETE": "delete"][method] ?? method
+    }
+
+    private static func act(of request: APIRequest, _ route: Route) -> Act {
+        let (verb, kind) = (route.verb, route.kind)
         // An alert may be in none.
         let standard = kind == .alert ? "" : ObjectKey.defaultNamespace
         return Act(
-            by: request.caller, what: route.method == .get ? "read" : what ?? route.method.rawValue, kind: kind,
+            by: request.caller, what: route.action, kind: kind,
             namespace: need(verb, kind).reach == .namespace ? request.query["namespace"] ?? standard : "",
             name: request.names["name"] ?? request.names["id"] ?? "")
     }
