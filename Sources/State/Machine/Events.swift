@@ -83,6 +83,14 @@ extension StateView {
         return .events(found, through: found.last?.index ?? index)
     }
 
+    /// Whether an event of this kind is stored after the index. It costs much less than reading the events.
+    public func hasEvents(of kind: StateEvent.Kind, after index: UInt64) throws -> Bool {
+        var statement = try HotStatement(db, "SELECT 1 FROM events WHERE log_index > ? AND kind = ? LIMIT 1")
+        statement.bind(Int64(bitPattern: index))
+        statement.bind(kind.rawValue)
+        return try statement.firstRow(integers: 1) != nil
+    }
+
     /// Version the object of an event has now; nil when it is gone. The view of an object belongs to an event only when
     /// this is still the event's version.
     public func version(of event: StateEvent) throws -> UInt64? {

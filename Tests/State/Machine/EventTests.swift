@@ -20,6 +20,18 @@ import Testing
         words(try fixture.state.events(after: index, limit: 1_000))
     }
 
+    @Test func `events of one kind are found only after the index`() throws {
+        let fixture = try F()
+        try fixture.apply(F.put("x", [F.service("a")]))
+        let found: [Bool] = try fixture.state.read {
+            [
+                try $0.hasEvents(of: .app, after: 1), try $0.hasEvents(of: .app, after: 2),
+                try $0.hasEvents(of: .job, after: 0),
+            ]
+        }
+        #expect(found == [true, false, false])
+    }
+
     @Test func `a deploy, its tasks and its end are told`() throws {
         let fixture = try F()
         #expect(try all(fixture, after: 0) == ["1.0 node /node1 created"])

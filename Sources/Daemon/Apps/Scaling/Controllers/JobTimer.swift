@@ -48,6 +48,7 @@ package struct JobTimer: Service {
     /// - Returns: the index to continue after.
     private func observe(after start: UInt64, _ starts: inout [ObjectKey: Timestamp]) async throws -> UInt64 {
         let (events, steps, index): ([StateEvent], [StateEvent: JobState], UInt64) = try await backend.state.read {
+            guard try $0.hasEvents(of: .job, after: start) else { return ([], [:], try $0.meta().appliedIndex) }
             switch try $0.events(after: start, limit: Self.eventsMax) {
             case .compacted(_, let applied): return ([], [:], applied)
             case .events(let all, let through):
