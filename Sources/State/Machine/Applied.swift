@@ -12,8 +12,8 @@ public struct Applied: Hashable, Sendable {
 
     public enum Outcome: Hashable, Sendable {
         case done(Effect)
-        /// Nothing was changed.
-        case refused(Problem)
+        /// Nothing was changed. It is `indirect` because a node keeps thousands of recent outcomes, and few are rejections.
+        indirect case refused(Problem)
     }
 
     /// What the proposer wants to know besides "done".

@@ -43,7 +43,7 @@ extension StateMachine {
         }
 
         var comparesState: Bool {
-            if case .command(let command) = content, command.change == .compareState { return true }
+            if case .command(let command) = content, case .compareState = command.change { return true }
             return false
         }
     }

@@ -2,6 +2,8 @@
 package import Model
 
 /// The facts about a change that rights, admission policies and quotas judge. An empty value needs no check.
+///
+/// Each write makes several of these, so the enums that contain whole specs are `indirect`.
 package struct ChangeImpact: Sendable {
     /// The services that a change stores.
     package enum Deployment: Sendable {
@@ -30,7 +32,7 @@ package struct ChangeImpact: Sendable {
     }
 
     /// The work that a change stores for later, and that needs its caller's grant.
-    package enum Work: Sendable {
+    package indirect enum Work: Sendable {
         /// The hooks and declarations of the deployed services.
         case deployment(ObjectKey)
         case schedule(ObjectKey, job: ServiceSpec)
@@ -41,7 +43,7 @@ package struct ChangeImpact: Sendable {
     }
 
     /// The work that a change starts or installs.
-    package enum Start: Sendable {
+    package indirect enum Start: Sendable {
         case deployment
         case app(ObjectKey)
         case service(String, of: ObjectKey)
@@ -51,7 +53,7 @@ package struct ChangeImpact: Sendable {
     }
 
     /// The changes that can damage a service that an operator manages, such as a database.
-    package enum Operation: Sendable {
+    package indirect enum Operation: Sendable {
         case deploy(AppSpec)
         case rollBack(ObjectKey, release: Int)
         case scale(ObjectKey, service: String, replicas: Int)

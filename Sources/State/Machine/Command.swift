@@ -25,7 +25,9 @@ public struct Command: Hashable, Sendable {
 }
 
 /// Every kind of change. The number of a kind is part of the log format: never reuse one.
-public enum Change: Hashable, Sendable {
+///
+/// It is `indirect` because every copy would otherwise move as many bytes as the largest body has.
+public indirect enum Change: Hashable, Sendable {
     case initializeCluster(InitializeCluster)
     case putNode(NodeRow)
     case putApp(PutApp)

@@ -318,7 +318,8 @@ extension Command {
                 hint: "use at most \(Self.requestBytesMax) bytes")
         }
         var writer = CommandWriter()
-        writer.bytes.reserveCapacity(Self.headBytes + requestBytes + bodyBytes)
+        let actBytes: Int = act.map { 96 + $0.name.utf8.count } ?? 0
+        writer.bytes.reserveCapacity(Self.headBytes + requestBytes + actBytes + bodyBytes)
         writer.put(Self.formatVersion)
         let innerKind: UInt16 = act == nil ? kind : Self.auditedKind
         writer.put(edit == nil ? innerKind : Self.editKind)
@@ -430,7 +431,12 @@ private struct CommandReader {
     mutating func text(bytes count: Int) -> String? {
         guard count <= rest.count else { return nil }
         defer { rest = rest.dropFirst(count) }
-        return String(validating: rest.prefix(count), as: UTF8.self)
+        return rest.withUnsafeBufferPointer { buffer in
+            let bytes = UnsafeBufferPointer(rebasing: buffer[..<count])
+            // The validating initializer is not specialized, and ASCII needs no validation.
+            let isASCII: Bool = bytes.reduce(0, |) < 0x80
+            return isASCII ? String(decoding: bytes, as: UTF8.self) : String(validating: bytes, as: UTF8.self)
+        }
     }
 
     mutating func text() -> String? {

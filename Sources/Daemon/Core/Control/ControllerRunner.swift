@@ -71,7 +71,7 @@ package final class ControllerRunner: Sendable {
     }
 
     private func distribute(_ touched: Touched?, to loops: [any AnyControllerLoop]) async {
-        if let touched, !touched.changes.contains(where: \.concernsAllKeys) {
+        if let touched, !touched.changes.contains(where: { $0.concernsAllKeys }) {
             let read: Void? = try? await core.state.read { view in for loop in loops { loop.note(touched, in: view) } }
             if read != nil { return }
         }
