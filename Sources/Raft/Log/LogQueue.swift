@@ -143,8 +143,9 @@ final class LogQueue: @unchecked Sendable {
     private func locked<Value, Failure: Error>(_ body: () throws(Failure) -> Value) throws(Failure) -> Value {
         pthread_mutex_lock(mutex)
         defer {
-            pthread_cond_broadcast(changed)
             pthread_mutex_unlock(mutex)
+            // After the unlock, or the woken thread would at once block on the mutex.
+            withExtendedLifetime(self) { _ = pthread_cond_broadcast(changed) }
         }
         return try body()
     }

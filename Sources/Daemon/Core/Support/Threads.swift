@@ -29,8 +29,9 @@ package final class Signal: @unchecked Sendable {
     package func raise() {
         pthread_mutex_lock(mutex)
         raised = true
-        pthread_cond_signal(condition)
         pthread_mutex_unlock(mutex)
+        // After the unlock, or the woken thread would at once block on the mutex.
+        withExtendedLifetime(self) { _ = pthread_cond_signal(condition) }
     }
 
     /// Returns when raised, and lowers the flag, or when the time is over.

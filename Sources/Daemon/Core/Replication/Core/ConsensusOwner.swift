@@ -79,7 +79,7 @@ package final class ConsensusOwner: Sendable {
     }
 
     package static let tickMilliseconds: Int64 = 50
-    /// How long proposals wait at most for the batch before them to be committed, so that many share one write, one message
+    /// How long proposals wait at most for the batch before them to be applied, so that many share one write, one message
     /// to each member and one transaction. One client alone never waits: nothing is before it.
     static let gatherMilliseconds: Int64 = 4
     /// A node that needs no ticks gets them this rarely, once it has had no input for `quietMilliseconds`.
@@ -115,7 +115,7 @@ package final class ConsensusOwner: Sendable {
         /// A batch of this leader is on its way and not for long.
         func gathers(now: Int64) -> Bool {
             guard let raft else { return false }
-            return now < gatherUntil && raft.isLeader && raft.commitIndex < raft.lastPosition.index
+            return now < gatherUntil && raft.isLeader && raft.appliedIndex < raft.lastPosition.index
         }
     }
 

@@ -283,7 +283,7 @@ package final class CoreOwner: Sendable {
                 begin: { [self] in try beginLog(at: $0, $1) }))
         consensus.connect(
             ConsensusOwner.Sinks(
-                committed: { [stateOwner] in stateOwner.put(.committed($0)) },
+                committed: { [stateOwner, consensus] in stateOwner.put($0, canWait: !consensus.status.isLeader) },
                 install: { [stateOwner] in stateOwner.put(.install($0)) },
                 leadership: { [stateOwner, leaderFeed] in
                     stateOwner.put(.event(.leadership($0)))

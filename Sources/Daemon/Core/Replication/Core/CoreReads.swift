@@ -16,6 +16,7 @@ extension CoreOwner {
         let end = Clock.monotonic() + Int64(deadline / .milliseconds(1))
         while true {
             if let index = await currentIndex(before: end) {
+                if proposals.appliedIndex < index { stateOwner.hurry() }
                 // Waiting helps only where there is room to apply anything.
                 let soon = Clock.monotonic() + Self.fullDiskMilliseconds
                 let patience = stateOwner.status.isOutOfSpace ? min(end, soon) : end

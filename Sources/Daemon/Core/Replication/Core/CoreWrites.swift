@@ -180,7 +180,8 @@ extension CoreOwner {
     private func forward(
         _ payload: [UInt8], to leader: MemberID, over link: any PeerLink, end: Int64
     ) async -> Proposals.Outcome {
-        switch await placeElsewhere(payload, to: leader, over: link, end: end) {
+        stateOwner.hurry()
+        return switch await placeElsewhere(payload, to: leader, over: link, end: end) {
         case .appended(let position): await proposals.result(at: position, deadline: end)
         case .refused(let reason): .refused(reason)
         case .unanswered: .unanswered

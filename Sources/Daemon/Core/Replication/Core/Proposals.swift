@@ -314,6 +314,9 @@ package final class Proposals: Sendable {
 
     package func applied(_ entries: [NodeCore.AppliedEntry]) {
         guard let last = entries.last else { return }
+        var answers: [(continuation: CheckedContinuation<Outcome, Never>, outcome: Outcome)] = []
+        // After the unlock, because a resumed task soon needs the lock for its next proposal.
+        defer { for answer in answers { answer.continuation.resume(returning: answer.outcome) } }
         state.withLock { state in
             for entry in entries {
                 if entry.position.term > state.appliedTerm {
@@ -321,9 +324,10 @@ package final class Proposals: Sendable {
                     Self.endLost(&state)
                 }
                 state.record(entry)
-                guard let accepted = state.appended.removeValue(forKey: entry.position.index) else { continue }
-                state.waiters.removeValue(forKey: accepted.token)?.continuation
-                    .resume(returning: State.outcome(of: entry, for: accepted.position))
+                guard let accepted = state.appended.removeValue(forKey: entry.position.index),
+                    let waiter = state.waiters.removeValue(forKey: accepted.token)
+                else { continue }
+                answers.append((waiter.continuation, State.outcome(of: entry, for: accepted.position)))
             }
             Self.reached(last.position.index, &state)
         }

@@ -90,6 +90,7 @@ package final class StateOwner: @unchecked Sendable {
     /// Entries of one transaction.
     static let batchEntriesMax = 256
     static let retryMilliseconds: Int64 = 1_000
+    private static let hurryMilliseconds: Int64 = 100
 
     private var core: NodeCore
     /// Nil unless this node observes: its id, should it become a member.
@@ -99,6 +100,9 @@ package final class StateOwner: @unchecked Sendable {
     /// Committed and not applied, because the disk is full.
     private var held: [Entry] = []
     private var retryAt: Int64 = 0
+    private var pace: ApplyPace = ApplyPace()
+    /// Until this time, committed entries do not gather.
+    private let hurriesUntil: Atomic<Int64> = Atomic(0)
     private let mailbox = Mailbox<Job>()
     private let shared = Mutex(Status())
     private let placed = Mutex<[ObjectKey: Reason]>([:])
@@ -149,6 +153,19 @@ package final class StateOwner: @unchecked Sendable {
 
     package func put(_ job: Job) { mailbox.put(job) }
 
+    /// - Parameter canWait: the entries may gather with later ones, as `ApplyPace` decides.
+    func put(_ committed: Committed, canWait: Bool) {
+        let isAwaited: Bool = Clock.monotonic() < hurriesUntil.load(ordering: .relaxed)
+        mailbox.put(.committed(committed), canWait: canWait && !isAwaited)
+    }
+
+    /// A request on this node waits for entries to be applied, so none gather for a while.
+    func hurry() {
+        let now: Int64 = Clock.monotonic()
+        let wasHurried: Bool = now < hurriesUntil.exchange(now + Self.hurryMilliseconds, ordering: .relaxed)
+        if !wasHurried { mailbox.nudge() }
+    }
+
     // MARK: - The thread
 
     private func loop() {
@@ -156,7 +173,7 @@ package final class StateOwner: @unchecked Sendable {
         guard let sinks = sinks.withLock({ $0 }) else { return }
         do {
             while true {
-                let (jobs, isClosed) = mailbox.take(waitMilliseconds: wait())
+                let (jobs, isClosed) = nextJobs()
                 if isClosed, jobs.isEmpty { return }
                 if !held.isEmpty, Clock.monotonic() >= retryAt { try apply([], sinks) }
                 if jobs.isEmpty {
@@ -176,6 +193,13 @@ package final class StateOwner: @unchecked Sendable {
                 DaemonError(
                     "cannot write the cluster state: \(error)", hint: "check the disk, then start the daemon again"))
         }
+    }
+
+    private func nextJobs() -> (items: [Job], isClosed: Bool) {
+        let pause: Int64 = pace.pause(at: Clock.monotonic())
+        guard pause > 0 else { return mailbox.take(waitMilliseconds: wait()) }
+        mailbox.wait(milliseconds: min(pause, wait()), isPatient: true)
+        return mailbox.takeAll()
     }
 
     private func wait() -> Int64 {
@@ -220,6 +244,7 @@ package final class StateOwner: @unchecked Sendable {
             let batch = Array(held.prefix(StateMachine.batch(of: held, max: Self.batchEntriesMax)))
             do {
                 let start = ContinuousClock.now
+                pace.countTransaction(at: Clock.monotonic())
                 try step(.committed(batch), sinks)
                 shared.withLock { $0.applies.add(ContinuousClock.now - start) }
             } catch let error as StateMachine.NoSpace {

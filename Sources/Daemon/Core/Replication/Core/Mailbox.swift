@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Synchronization
 
 /// A queue for one thread: many threads put items in, the owner waits for them and takes all at once, in order.
 ///
 /// It has no bound of its own: callers that act on requests from outside look at `count` first.
-package final class Mailbox<Item: Sendable>: Sendable {
+final class Mailbox<Item: Sendable>: Sendable {
     private struct Contents {
         var items: [Item] = []
         var isClosed = false
@@ -32,12 +33,10 @@ package final class Mailbox<Item: Sendable>: Sendable {
     private let contents = Mutex(Contents())
     private let signal = Signal()
 
-    package init() {}
-
-    package var count: Int { contents.withLock { $0.items.count } }
+    var count: Int { contents.withLock { $0.items.count } }
 
     /// - Parameter canWait: does not end a patient wait; the item is taken together with the next one.
-    package func put(_ item: Item, canWait: Bool = false) {
+    func put(_ item: Item, canWait: Bool = false) {
         change { contents in
             contents.items.append(item)
             if !canWait { contents.isUrgent = true }
@@ -45,10 +44,10 @@ package final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// Ends a wait, now or the next.
-    package func nudge() { change { $0.isNudged = true } }
+    func nudge() { change { $0.isNudged = true } }
 
     /// No more waiting from here on.
-    package func close() { change { $0.isClosed = true } }
+    func close() { change { $0.isClosed = true } }
 
     private func change(_ body: (inout Contents) -> Void) {
         let wakes = contents.withLock { contents in
@@ -60,7 +59,7 @@ package final class Mailbox<Item: Sendable>: Sendable {
 
     /// Returns when there is something to take, or nothing more will come, or the time is over; sometimes for nothing.
     /// - Parameter isPatient: what can wait does not end the waiting.
-    package func wait(milliseconds: Int64, isPatient: Bool = false) {
+    func wait(milliseconds: Int64, isPatient: Bool = false) {
         let sleeps = contents.withLock { contents in
             guard milliseconds > 0, !contents.endsWait(isPatient) else {
                 contents.isNudged = false
@@ -79,7 +78,7 @@ package final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// Everything there is. `isClosed` with no items: nothing more comes.
-    package func takeAll() -> (items: [Item], isClosed: Bool) {
+    func takeAll() -> (items: [Item], isClosed: Bool) {
         contents.withLock { contents in
             defer {
                 contents.items = []
@@ -90,7 +89,7 @@ package final class Mailbox<Item: Sendable>: Sendable {
     }
 
     /// `takeAll` after `wait`.
-    package func take(waitMilliseconds: Int64) -> (items: [Item], isClosed: Bool) {
+    func take(waitMilliseconds: Int64) -> (items: [Item], isClosed: Bool) {
         wait(milliseconds: waitMilliseconds)
         return takeAll()
     }
