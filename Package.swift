@@ -13,6 +13,7 @@ let targets: [Target] = [
     c("CCrashReports", "Base/CCrashReports"),
     c("CICUData", "Base/CICUData"),
     c("CAllocator", "Executables/CAllocator"),
+    c("CConformances", "Executables/CConformances"),
     c("CProfiler", "Daemon/Monitoring/CProfiler", links: ["dl"]),
     c("CLauncher", "Daemon/Core/Support/Runner/CLauncher"),
     c("CSocketMount", "Daemon/Server/Docker/CSocketMount"),
@@ -191,7 +192,7 @@ let targets: [Target] = [
     // Programs.
     program("LogCapture", "Executables/hivemind-log", [.optimized], uses: "CCrashReports"),
     program("FleetExecutable", "Executables/hivemind-fleet", uses: "CCrashReports CICUData FleetCommands"),
-    program("ClientExecutable", "Executables/hivemind", uses: "CCrashReports CICUData RootCommand"),
+    program("ClientExecutable", "Executables/hivemind", uses: "CConformances CCrashReports CICUData RootCommand"),
     module("DaemonTools", "Executables/DaemonTools", uses: "Daemon DaemonVerbs Projects Yams"),
     program("DaemonExecutable", "Executables/hivemindd", uses: "CAllocator CCrashReports CICUData DaemonTools"),
 
@@ -281,10 +282,14 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
     let base = module(name, folder, traits, uses: uses)
     // Programs contain the Swift runtime, so they run on a machine without Swift. SwiftPM's `--static-swift-stdlib` would
     // apply to the tests too, and Swift Testing has no static library.
-    let runtime = [
+    var runtime = [
         "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
         "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
     ]
+    if uses.contains("CConformances") {
+        let functions = ["swift_conformsToProtocol", "swift_conformsToProtocolWithExecutionContext"]
+        runtime += functions.flatMap { ["-Xlinker", "--wrap=\($0)"] }
+    }
     return .executableTarget(
         name: name, dependencies: base.dependencies, path: base.path, swiftSettings: settings(traits),
         linkerSettings: [.unsafeFlags(["-use-ld=lld"]), .unsafeFlags(runtime, .when(configuration: .release))])
