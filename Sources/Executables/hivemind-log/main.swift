@@ -12,7 +12,8 @@ if words.first == "await" { Successor.run(Array(words.dropFirst())) }
 switch Options.parse(words) {
 case .failure(let problem):
     let text = "hivemind-log: \(problem.message)\n"
-    _ = text.utf8.withContiguousStorageIfAvailable { write(2, $0.baseAddress, $0.count) }
+    // No closure here: its check for the main actor would link the concurrency runtime into every log writer.
+    _ = write(2, text, text.utf8.count)
     exit(2)
 case .success(let options):
     var capture = Capture(options: options)
