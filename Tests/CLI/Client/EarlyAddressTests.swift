@@ -28,6 +28,24 @@ struct EarlyAddressTests {
         #expect(lines.count { $0.hasPrefix("watching release 2 for 8 more seconds; Ctrl-C is safe") } == 1, "\(result)")
     }
 
+    /// - Parameter latePolls: how often the rollout still runs after its watch period.
+    @Test(arguments: [(0, 130...130), (1, 160...160), (20, 5_000...10_000)])
+    func `the result is fetched when the watch period ends, and less often if it is late`(
+        latePolls: Int, milliseconds: ClosedRange<Int>
+    ) async {
+        let daemon = DeployTests.daemon(Sample.rollout(.running, updated: 0))
+        var watched = Sample.operation(Sample.rollout(.running, updated: 3))
+        for remaining in [10] + [Int64](repeating: 0, count: latePolls) {
+            watched.watchRemainingMs = remaining
+            daemon.on("GET /v1/operations/op1", .ok(watched))
+        }
+        daemon.on("GET /v1/operations/op1", .ok(Sample.operation(Sample.rollout(.succeeded))))
+        let fake = FakeTerminal()
+        let result = await hivemind(Self.deploy, daemon: daemon, fake: fake)
+        #expect(result.status == 0, "\(result)")
+        #expect(milliseconds.contains(Int(fake.elapsed / .milliseconds(1))))
+    }
+
     @Test func `the operation's notes are printed, and its failure fails the deploy`() async {
         var end = Sample.operation(Sample.rollout(.succeeded))
         end.notes = ["https://a.example.com routes to web:80"]

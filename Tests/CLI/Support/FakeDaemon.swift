@@ -153,6 +153,7 @@ final class FakeTerminal: Sendable {
     private let state = Mutex(State())
     static let now = Timestamp(milliseconds: 1_772_368_205_000)
 
+    var elapsed: Duration { state.withLock { $0.elapsed } }
     var sockets: [String] { state.withLock { $0.sockets } }
     var contexts: [Context] { state.withLock { $0.contexts } }
 

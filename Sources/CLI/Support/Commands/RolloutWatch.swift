@@ -42,8 +42,15 @@ package struct RolloutWatch: Sendable {
         var isAnnounced = false
         var progress = Progress(terminal: terminal)
         var tasks = TaskLines()
-        return try await poll(&progress) { progress in
+        var watchEnd: Duration?
+        func shortened(_ pause: Duration) -> Duration {
+            watchEnd.map { Self.pause(atMost: pause, untilEnd: $0 - terminal.elapsed()) } ?? pause
+        }
+        return try await poll(&progress, pause: shortened) { progress in
             let view = try await client.call(OperationAPI.get, id)
+            if let remaining = view.value.watchRemainingMs, remaining > 0 || watchEnd == nil {
+                watchEnd = terminal.elapsed() + .milliseconds(remaining)
+            }
             let rollout = view.value.rollout
             // Without a namespace, a client gets the tasks of all.
             let listed: [TaskView] = try await client.call(TaskAPI.list, query: [("app", app), ("all", "true")])
@@ -59,6 +66,13 @@ package struct RolloutWatch: Sendable {
             }
             return rollout.state == .running && rollout.rest == nil ? nil : view.value
         }
+    }
+
+    /// Aims the next poll just after the end of a release's watch period. If the result is late, the pauses grow again.
+    /// - Parameter untilEnd: negative once the end has passed.
+    private static func pause(atMost usual: Duration, untilEnd: Duration) -> Duration {
+        let commitTime: Duration = .milliseconds(20)
+        return min(usual, commitTime + (untilEnd > .zero ? untilEnd : untilEnd / -2))
     }
 
     /// The app after its rollout. A daemon that is briefly unavailable must not make a finished deploy fail.
@@ -176,7 +190,8 @@ package struct RolloutWatch: Sendable {
     }
 
     private func poll<Value>(
-        _ progress: inout Progress, _ step: (inout Progress) async throws -> Value?
+        _ progress: inout Progress, pause adjusted: (Duration) -> Duration = { $0 },
+        _ step: (inout Progress) async throws -> Value?
     ) async throws -> Value {
         defer { progress.clear() }
         var pause = Duration.milliseconds(100)
@@ -209,7 +224,7 @@ package struct RolloutWatch: Sendable {
                         ?? "the change continues; run `hivemind app info \(app)` or `hivemind ps \(app)` to see its progress"
                 )
             }
-            try await terminal.sleep(min(pause, max(.milliseconds(1), deadline - terminal.elapsed())))
+            try await terminal.sleep(min(adjusted(pause), max(.milliseconds(1), deadline - terminal.elapsed())))
             pause = min(pause * 3 / 2, .milliseconds(500))
         }
     }
