@@ -213,11 +213,16 @@ public struct StateView {
             .map { try volume(row: $0) }
     }
 
-    private func volume(row: Row) throws -> VolumeRow {
-        let key = ObjectKey(namespace: row.text("namespace"), name: row.text("name"))
-        let users = try db.rows(
+    /// The apps that mount a volume, sorted. The volume of a replica has users before it exists.
+    public func users(ofVolume key: ObjectKey) throws -> [String] {
+        try db.rows(
             "SELECT app FROM volume_users WHERE namespace = ? AND volume = ? ORDER BY app", [key.namespace, key.name]
         ).map { $0.text("app") }
+    }
+
+    private func volume(row: Row) throws -> VolumeRow {
+        let key = ObjectKey(namespace: row.text("namespace"), name: row.text("name"))
+        let users: [String] = try users(ofVolume: key)
         return VolumeRow(
             key: key, driver: row.text("driver"), node: row.optionalText("node").map { NodeID($0) },
             deleting: row.flag("deleting"), version: row.index("version"), createdAt: row.time("created_at"),

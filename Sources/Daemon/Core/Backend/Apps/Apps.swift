@@ -152,7 +152,13 @@ extension NodeBackend {
         let wanted = Set(services.flatMap { written($0, by: $0.replicas) })
         guard !wanted.isEmpty else { return [] }
         let others = try await state.read { view in
-            try view.services(namespace: key.namespace).filter { other in
+            let users: [String] = try wanted.flatMap {
+                try view.users(ofVolume: ObjectKey(namespace: key.namespace, name: $0))
+            }
+            let candidates: [ServiceRow] = try Set(users).sorted().flatMap {
+                try view.services(namespace: key.namespace, app: $0)
+            }
+            return try candidates.filter { other in
                 guard other.app != key, !other.removed, other.replicas > 0,
                     written(other.spec, by: other.replicas).contains(where: wanted.contains)
                 else { return false }
