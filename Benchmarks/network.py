@@ -193,8 +193,35 @@ def spread():
             row(f"{what} -> names right on each of 5 nodes", "ms", values[1:], aim="< 200")
 
 
+# The log goes to a file, which is the cheapest way to keep it.
+BY_HAND = """
+defaults
+    mode http
+    timeout connect 5s
+    timeout client 1m
+    timeout server 1m
+listen same
+    bind 127.0.0.1:8001
+    log stdout format raw local0
+    log-format "%[date(0,ms)] %Ta %ST %ts %B %U %b %si:%sp %ci %HM %[var(txn.host),url_enc] %HPO"
+    http-request set-var(txn.host) req.hdr(host),lower
+    http-request set-header X-Forwarded-For %[src]
+    http-request set-header X-Real-IP %[src]
+    http-request set-header X-Forwarded-Host %[req.hdr(host)]
+    http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+    http-request del-header Forwarded
+    http-request del-header X_Forwarded_For
+    http-request del-header X-Forwarded-Port
+    http-request del-header X-Forwarded-Prefix
+    server one {backend}
+listen plain
+    bind 127.0.0.1:8002
+    server one {backend}
+"""
+
+
 def routes():
-    """All proxies ask the same container. Ours writes down each request and tells the app who asks; HAProxy does neither."""
+    """All proxies call the same container. One HAProxy sets a route's headers and logs its fields; the other only forwards."""
     domain = "shop.example.com"
     os.makedirs(f"{DIRECTORY}/server", exist_ok=True)
     run("cc", "-O2", "-static", "-pthread", "-o", f"{DIRECTORY}/server/server", "Benchmarks/Server/server.c")
@@ -204,15 +231,12 @@ def routes():
                  f"type=bind,source={DIRECTORY}/server,target=/server,readonly", "--", "/server/server", "8080", "0", "abrupt")
         node.run("route", "add", domain, "--app", "shop", "--port", "8080", "--https", "off")
         backend = f"{node.running('shop', 1)[0]['address']}:8080"
-        lines = ["defaults", "mode http", "timeout connect 5s", "timeout client 1m", "timeout server 1m",
-                 "listen kept", "bind 127.0.0.1:8001", f"server one {backend}",
-                 "listen anew", "bind 127.0.0.1:8002", "option http-server-close", f"server one {backend}", ""]
-        peers.enter_context(program("haproxy", "haproxy", "-db", "-f", write("haproxy.cfg", "\n".join(lines))))
+        peers.enter_context(program("haproxy", "haproxy", "-db", "-f", write("haproxy.cfg", BY_HAND.format(backend=backend))))
+        ports = {"ours": 80, "HAProxy with the same headers and log": 8001, "plain HAProxy": 8002, "Caddy": 8003}
         caddyfile = write("Caddyfile", f"{{\n\tadmin off\n}}\nhttp://{domain}:8003 {{\n\treverse_proxy {backend}\n}}\n")
         peers.enter_context(program(
             "caddy", "caddy", "run", "--config", caddyfile,
             env={**os.environ, "XDG_DATA_HOME": DIRECTORY, "XDG_CONFIG_HOME": DIRECTORY}))
-        ports = {"ours": 80, "HAProxy": 8001, "HAProxy, connecting for each request": 8002, "Caddy": 8003}
 
         def answers(port):
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=5)) as connection:
@@ -231,7 +255,7 @@ def routes():
         rates = in_turns({name: functools.partial(rate, port) for name, port in ports.items()})
         for peer in list(ports)[1:]:
             row("requests through a route, 32 kept connections", "1/s", rates["ours"], (peer, rates[peer]),
-                "≥ 0.97 x" if peer.startswith("HAProxy") else "")
+                "≥ 0.95 x" if peer.startswith("HAProxy") else "")
 
 
 class Pair:

@@ -39,6 +39,18 @@ import Testing
         #expect(Self.configuration([target]).text.contains("application/grpc"))
     }
 
+    @Test func `a request with a normal path skips only the rules about paths`() throws {
+        var target = WebTarget(
+            address: try WebAddress("a.example"), spec: WebRouteSpec(app: "a"), servers: [], port: 80)
+        target.traceSampleRate = 1
+        let lines: [Substring] = Self.configuration([target]).text.split(separator: "\n")
+        let first: Int = try #require(lines.firstIndex { $0.hasPrefix("    http-request allow ") })
+        let last: Int = try #require(lines.firstIndex { $0.hasPrefix("    use_backend ") })
+        let aboutPaths: [String] = ProxyPath.lines(for: []) + ProxyPath.refusingDetours(directory: "/d")
+        let others: [Substring] = lines[(first + 1)..<last].filter { !aboutPaths.contains(String($0)) }
+        #expect(others.allSatisfy { $0.contains("set-var(txn.backend)") }, "\(others)")
+    }
+
     @Test func `what users write stays text`() throws {
         var spec = WebRouteSpec(app: "web")
         spec.headers = ["X-Team": "a'b \"c\" %[src] $HOME #\\"]

@@ -28,6 +28,15 @@ import Testing
         #expect(line.request.url == "shop.example.com/%1B[2J%0A%C3%BC%zz" && line.request.user == "a%20b%0A")
     }
 
+    @Test func `missing values and cut escapes are parsed`() throws {
+        let bare: String = "request 1772368205250 -1 -1 CR 0 0 web -:- -:- ::1 <BADREQ> - - -"
+        let line = try #require(ProxyRequestLine(bare))
+        #expect(line.request.url == "-" && line.request.user == nil && line.request.milliseconds == 0)
+        #expect(line.request.method == "<BADREQ>" && line.connection == nil)
+        #expect(ProxyRequestLine(Self.line(path: "%2f%c3%2"))?.request.url == "shop.example.com/%C3%2")
+        #expect(ProxyRequestLine(Self.line(path: "/ü"))?.request.url == "shop.example.com/%C3%BC")
+    }
+
     @Test func `it says why a request did not go as it should`() {
         let ends: [(String, WebRequestFault?)] = [
             ("--", nil), ("LR", nil), ("PR", nil), ("CD", .clientLeft), ("cD", .clientSilent), ("SC", .unreachable),
@@ -42,5 +51,8 @@ import Testing
 }
 
 extension ProxyRequestLine {
-    fileprivate init?(_ text: String) { self.init(ArraySlice(text.utf8)) }
+    fileprivate init?(_ text: String) {
+        guard let line = Array(text.utf8).withUnsafeBufferPointer({ ProxyRequestLine($0) }) else { return nil }
+        self = line
+    }
 }

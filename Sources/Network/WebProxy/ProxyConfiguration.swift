@@ -208,7 +208,7 @@ struct ProxyConfiguration: Hashable, Sendable {
         lines += [
             // Behind a `?` there may be secrets.
             "    http-request set-var(txn.asked) path",
-            "    http-request set-var(txn.host) req.hdr(host),regsub(:[0-9]*$,),lower,regsub([.]$,)",
+            #"    http-request set-var(txn.host) 'req.hdr(host),regsub("[.]?(:[0-9]*)?$",),lower'"#,
         ]
         if let thumbprint = table.accountThumbprint {
             lines.append(
@@ -220,16 +220,6 @@ struct ProxyConfiguration: Hashable, Sendable {
                 + "\"the request headers are larger than \(Self.headerBytesMax >> 10) KiB: "
                 + "try clearing your cookies for this site\\n\" if { req.hdrs,length gt \(Self.headerBytesMax) }"
         ]
-        lines += ProxyPath.lines(for: choices.places)
-        lines += [
-            "    http-request set-var(txn.key) var(txn.host),concat(,txn.path,/)",
-            "    http-request set-var(txn.backend) var(txn.key),map_beg(\(directory)/exact.map)",
-            "    http-request set-var(txn.key) var(txn.host),regsub(^[^.]+,*),concat(,txn.path,/) "
-                + "if !{ var(txn.backend) -m found }",
-            "    http-request set-var(txn.backend) var(txn.key),map_beg(\(directory)/wildcard.map) "
-                + "if !{ var(txn.backend) -m found }",
-        ]
-        lines += ProxyPath.refusingDetours(directory: directory)
         if isTraced { lines += ProxyTracing.frontendLines }
         lines += [
             // What a client says of itself is not believed.
@@ -241,11 +231,27 @@ struct ProxyConfiguration: Hashable, Sendable {
             "    http-request del-header X-Forwarded-Port",
             "    http-request del-header X-Forwarded-Prefix",
             "    http-request set-header X-Forwarded-Proto %[var(txn.scheme)]",
-            "    use_backend %[var(txn.backend)] if { var(txn.backend) -m beg \(Self.prefix) }",
         ]
+        lines += lookUp("txn.asked")
+        // `allow` skips the remaining rules of this section only. Put a rule for all requests above it.
+        lines += ["    http-request allow if \(ProxyPath.isNormal)", "    http-request unset-var(txn.backend)"]
+        lines += ProxyPath.lines(for: choices.places)
+        lines += lookUp("txn.path")
+        lines += ProxyPath.refusingDetours(directory: directory)
+        lines.append("    use_backend %[var(txn.backend)] if { var(txn.backend) -m beg \(Self.prefix) }")
         lines += choices.lines
         lines.append("    default_backend none")
         return lines.joined(separator: "\n") + "\n"
+    }
+
+    /// Rules that set `txn.backend` from the request's domain and the path in this variable.
+    private func lookUp(_ path: String) -> [String] {
+        let rule: String = "    http-request set-var(txn.backend) var(txn.host)"
+        return [
+            "\(rule),concat(,\(path),/),map_beg(\(directory)/exact.map)",
+            "\(rule),regsub(^[^.]+,*),concat(,\(path),/),map_beg(\(directory)/wildcard.map) "
+                + "if !{ var(txn.backend) -m found }",
+        ]
     }
 
     private func backend(_ target: WebTarget, _ logins: ProxyLogins, hasEmptySeats: Bool) -> String {
@@ -255,7 +261,7 @@ struct ProxyConfiguration: Hashable, Sendable {
             ? ProxySeats.all(of: target, isEmpty: hasEmptySeats) : ProxyServer.all(of: target)
         var lines = ["backend \(name)"]
         if let rate = target.traceSampleRate { lines += ProxyTracing.backendLines(sampleRate: rate) }
-        if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) var(txn.uri)") }
+        if spec.logQueries == true { lines.append("    http-request set-var(txn.asked) pathq") }
         if let allow = spec.allow {
             lines += Self.list("allowed", "src", allow)
             lines.append("    http-request deny deny_status 403 unless allowed")

@@ -18,10 +18,7 @@ struct ProxyFronts: Hashable, Sendable {
             lines.append("    tcp-request connection expect-proxy layer4 if speaks_proxy")
         }
         if fronts.trustedIps != nil { lines.append("    tcp-request session set-var(sess.peer) src") }
-        lines += [
-            "    http-request set-var(txn.scheme) str(http)",
-            "    http-request set-var(txn.scheme) str(https) if { ssl_fc }",
-        ]
+        lines.append("    http-request set-var(txn.scheme) ssl_fc,iif(https,http)")
         guard let ranges = fronts.trustedIps else { return lines }
         lines += ProxyConfiguration.list("from_front", "var(sess.peer) -m ip", ranges)
         lines += ProxyConfiguration.list("still_front", "src", ranges)

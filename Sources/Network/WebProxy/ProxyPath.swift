@@ -9,6 +9,9 @@ enum ProxyPath {
     private static let slash: UInt8 = UInt8(ascii: "/")
     private static let percent: UInt8 = UInt8(ascii: "%")
 
+    /// The condition for a path that `lines(for:)` would leave as it is. Such a request skips those rules.
+    static let isNormal: String = "{ path -m beg / } !{ path -m sub % ; // /. }"
+
     /// Leave the path in `txn.path`; the request itself stays as it came. Most have neither `%` nor `;`, and skip what is for these.
     /// - Parameter places: as `place(of:)` gives them.
     static func lines(for places: [WebAddress]) -> [String] {

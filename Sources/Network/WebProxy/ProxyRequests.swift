@@ -15,7 +15,7 @@ actor ProxyRequests {
     private static let setPipeSize: Int32 = 1_031
     /// Ports are used again: who answered long ago is not looked for.
     private static let youngMilliseconds: Int64 = 3_000
-    /// Of one reading. To find out who answered takes 50 µs: of more than a thousand requests a second nobody knows it of all.
+    /// Connections that one read looks up in conntrack. Each takes 50 µs, so the replica of further ones stays unknown.
     private static let lookupsMax = 100
 
     /// By the names of sections.
@@ -65,17 +65,34 @@ actor ProxyRequests {
     func next(now: Timestamp) -> [WebRequest] {
         let routes = routes.withLock { $0 }
         guard worker.refusal == nil, open(hasRoutes: !routes.addresses.isEmpty) else { return [] }
-        var lookups = 0
-        return read().compactMap { ProxyRequestLine($0) }.map { line in
-            var request = line.request
-            request.route = routes.now[line.backend] ?? routes.before[line.backend]
-            guard let connection = line.connection else { return request }
-            request.server = connection.destination
-            if now - request.endedAt < Self.youngMilliseconds, lookups < Self.lookupsMax {
-                lookups += 1
-                request.server = answering(connection) ?? connection.destination
+        let bytes: [UInt8] = read()
+        // A busy route has few connections and many requests in a row, so both are looked up once.
+        var servers: [ProxyRequestLine.Connection: IPv4Address] = [:]
+        var last: (backend: String, route: WebAddress?) = ("", nil)
+        return bytes.withUnsafeBufferPointer { text in
+            let lines: [ProxyRequestLine.Word] = ProxyRequestLine.split(text, at: "\n", expected: text.count / 100)
+            var requests: [WebRequest] = []
+            requests.reserveCapacity(lines.count)
+            for words in lines {
+                guard var line = ProxyRequestLine(words) else { continue }
+                if line.backend != last.backend {
+                    last = (line.backend, routes.now[line.backend] ?? routes.before[line.backend])
+                }
+                line.request.route = last.route
+                if let connection = line.connection {
+                    var server: IPv4Address?
+                    if now - line.request.endedAt < Self.youngMilliseconds {
+                        server = servers[connection]
+                        if server == nil, servers.count < Self.lookupsMax {
+                            server = answering(connection) ?? connection.destination
+                            servers[connection] = server
+                        }
+                    }
+                    line.request.server = server ?? connection.destination
+                }
+                requests.append(line.request)
             }
-            return request
+            return requests
         }
     }
 
@@ -91,7 +108,8 @@ actor ProxyRequests {
         return true
     }
 
-    private func read() -> [ArraySlice<UInt8>] {
+    /// The whole lines that have arrived, without the last newline.
+    private func read() -> [UInt8] {
         let raw = pipe?.raw ?? -1
         var part = [UInt8](repeating: 0, count: 1 << 16)
         // More than the pipe holds may come while it is read.
@@ -104,9 +122,10 @@ actor ProxyRequests {
             if rest.count >= Int(Self.pipeBytes) { rest = [] }
             return []
         }
-        let whole = rest[..<end]
-        rest = Array(rest[(end + 1)...])
-        return whole.split(separator: UInt8(ascii: "\n"))
+        var whole: [UInt8] = Array(rest[(end + 1)...])
+        swap(&whole, &rest)
+        whole.removeLast(whole.count - end)
+        return whole
     }
 
     /// Whom the kernel has led a connection to.

@@ -45,7 +45,7 @@ enum ProxyTracing {
 
     /// Removes the fields of `logPrefix` from the words of a log line, if it has them.
     /// - Returns: nil if the request's route is not traced.
-    static func takeTrace(from words: inout [ArraySlice<UInt8>]) -> (id: String, span: WebSpan?)? {
+    static func takeTrace(from words: inout [ProxyRequestLine.Word]) -> (id: String, span: WebSpan?)? {
         guard words.count > logWords, words[0].elementsEqual(mark.utf8) else { return nil }
         let fields: [String] = words[..<logWords].map { String(decoding: $0, as: UTF8.self) }
         words.removeFirst(logWords)

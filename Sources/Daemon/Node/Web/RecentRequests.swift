@@ -14,10 +14,17 @@ package final class RecentRequests: Sendable {
     /// - Parameter versions: of the routes. Requests to an earlier version say nothing about the current one.
     package func add(_ records: [RequestRecord], versions: [WebAddress: UInt64]) {
         var latest: [WebAddress: [RequestRecord]] = [:]
-        // Redirects, logins and the maintenance page are answered by the proxy, on purpose.
-        for record in records.reversed() where record.request.server != nil || record.request.fault == .unreachable {
-            guard let route = record.request.route, latest[route]?.count ?? 0 < Self.requestsMax else { continue }
-            latest[route, default: []].append(record)
+        // The last route that had enough: comparing with it is cheaper than hashing.
+        var full: WebAddress?
+        for index in records.indices.reversed() {
+            guard let route = records[index].request.route, route != full else { continue }
+            // Redirects, logins and the maintenance page are answered by the proxy, on purpose.
+            guard records[index].request.server != nil || records[index].request.fault == .unreachable else { continue }
+            if latest[route]?.count ?? 0 < Self.requestsMax {
+                latest[route, default: []].append(records[index])
+            } else {
+                full = route
+            }
         }
         routes.withLock { routes in
             for (route, added) in latest {

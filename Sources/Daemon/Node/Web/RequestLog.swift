@@ -29,6 +29,7 @@ package struct RequestLog: Sendable {
     package func append(_ records: [RequestRecord]) throws(DiskFailure) {
         let path = store.path(task: Self.folder, attempt: 0)
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(records.count * 160)
         for record in records {
             // Times of logs have nanoseconds.
             record.request.endedAt.append(to: &bytes)

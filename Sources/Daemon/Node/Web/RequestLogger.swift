@@ -47,9 +47,7 @@ package struct RequestLogger: Service {
                 do {
                     let (records, versions) = try await state.read { view in
                         var versions: [WebAddress: UInt64] = [:]
-                        for route in Set(found.compactMap(\.route)) {
-                            versions[route] = try view.webRoute(route)?.version
-                        }
+                        for route in Self.routes(of: found) { versions[route] = try view.webRoute(route)?.version }
                         return (try Self.records(found, view), versions)
                     }
                     requests.recent.add(records, versions: versions)
@@ -76,6 +74,17 @@ package struct RequestLogger: Service {
         guard (try? await state.read { try $0.webRoutes().isEmpty }) == true else { return true }
         _ = await rounds.next(hasWork: false)
         return false
+    }
+
+    /// Compares before it hashes, because most requests have the route of the one before.
+    private static func routes(of requests: [WebRequest]) -> Set<WebAddress> {
+        var routes: Set<WebAddress> = []
+        var last: WebAddress?
+        for index in requests.indices where requests[index].route != last {
+            last = requests[index].route
+            if let last { routes.insert(last) }
+        }
+        return routes
     }
 
     /// With the addresses at which the proxy asks them.

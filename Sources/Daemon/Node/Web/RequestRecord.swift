@@ -36,9 +36,13 @@ package struct RequestRecord: Hashable, Sendable {
 
     /// Its `text`, without a string for each part: a busy node writes ten thousand in a second.
     package func append(to bytes: inout [UInt8]) {
+        func add(_ text: String) {
+            var text: String = text
+            text.withUTF8 { bytes.append(contentsOf: $0) }
+        }
         func put(_ word: String?, then end: String = " ") {
-            bytes += (word ?? "-").utf8
-            bytes += end.utf8
+            add(word ?? "-")
+            if end == " " { bytes.append(UInt8(ascii: " ")) } else { add(end) }
         }
         put(namespace)
         put(request.route?.description)
