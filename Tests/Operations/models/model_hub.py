@@ -48,15 +48,15 @@ class ModelHub:
     that error. Clear the event `downloads` to hold downloads until it is set again. A gated model requires TOKEN.
     """
 
-    def __init__(self, models=None):
+    def __init__(self, models=None, address="127.0.0.1"):
         self.models = standard_models() if models is None else models
         self.requests = []
         self.status = None
         self.downloads = threading.Event()
         self.downloads.set()
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.server = http.server.ThreadingHTTPServer((address, 0), Handler)
         self.server.hub = self
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
+        self.url = f"http://{address}:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()
 
     def close(self):

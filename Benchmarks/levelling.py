@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides whether a series of evenly spaced readings has levelled off."""
+
+import statistics
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+READINGS_MIN = 6
+# A rise below this share of the value is noise.
+SHARE = 0.03
+
+
+@dataclass(frozen=True)
+class Trend:
+    """The medians of the three thirds of a series. The first third is the warm-up."""
+
+    first: float
+    middle: float
+    last: float
+    is_level: bool
+
+
+def trend(values: Sequence[float], noise: float) -> Trend:
+    """A series is level if its last third is no higher than its middle third, apart from noise.
+
+    Medians ignore the peaks of single operations. `noise` is the rise that means nothing even for small values.
+    """
+    if len(values) < READINGS_MIN:
+        raise ValueError(f"a trend needs {READINGS_MIN} readings, but there are {len(values)}")
+    third = len(values) // 3
+    first, middle, last = map(statistics.median, (values[:third], values[third:-third], values[-third:]))
+    return Trend(first, middle, last, last - middle <= max(noise, SHARE * middle))
