@@ -1,0 +1,296 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# mypy: allow-untyped-calls
+"""Measures how the costs of a cluster grow with its nodes. Start it as `Benchmarks/run hundred-nodes`."""
+
+import contextlib
+import os
+import shutil
+import statistics
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from measuring import BINARIES, DIRECTORY, IMAGE, Node, begin_table, eventually, program, row, run
+
+SIZES = [int(word) for word in os.environ.get("SIZES", "10 30 100").split()]
+IDLE_SECONDS = float(os.environ.get("IDLE_SECONDS", "20"))
+DEPLOYS = int(os.environ.get("UPDATES", "3"))
+TASKS_PER_NODE = 50
+# Five voters and two standbys. They are the first nodes that join.
+MEMBERS = 7
+BRIDGE = "many"
+PATIENCE = 600
+
+
+def address(number: int) -> str:
+    return f"198.18.100.{number}"
+
+
+def mac(number: int) -> str:
+    return f"02:00:00:00:00:{number:02x}"
+
+
+def ip(commands: list[str], *options: str) -> None:
+    run("ip", *options, "-batch", "-", input="\n".join(commands))
+
+
+class Machine(Node):
+    """A daemon with the simulated runtime, in a network namespace of its own."""
+
+    def __init__(self, number: int, size: int, stack: contextlib.ExitStack) -> None:
+        self.name, self.address = f"node{number}", address(number)
+        self.port = f"{BRIDGE}{size}-{number}"
+        ip(
+            [
+                f"netns add {self.port}",
+                f"link add {self.port} type veth peer name eth0 address {mac(number)} netns {self.port}",
+                f"link set {self.port} master {BRIDGE} addrgenmode none up",
+            ]
+        )
+        stack.callback(ip, [f"link delete {self.port}", f"netns delete {self.port}"])
+        setup = [f"address add {self.address}/24 dev eth0", "link set eth0 addrgenmode none"]
+        setup += ["link set eth0 up", "link set lo up"]
+        # All namespaces share the kernel's limit of 1,024 learned neighbours. Permanent ones do not count.
+        setup += [f"neighbor add {address(other)} lladdr {mac(other)} dev eth0" for other in range(1, size + 1)]
+        ip(setup, "-n", self.port)
+        data, socket = f"{DIRECTORY}/{self.port}", f"{DIRECTORY}/{self.port}.sock"
+        stack.callback(shutil.rmtree, data, ignore_errors=True)
+        words = ["nsenter", f"--net=/run/netns/{self.port}", f"{BINARIES}/hivemind", "daemon", "--data-dir", data]
+        words += ["--socket", socket, "--node-name", self.name, "--runtime", "simulated", "--min-healthy", "0s"]
+        # A real leader has its own CPUs. With an equal share of these, it would get a hundredth.
+        words = ["nice", "-n", "-10" if number <= MEMBERS else "0", *words]
+        super().__init__(socket, process=stack.enter_context(program(self.port, *words)))
+        if number <= MEMBERS:
+            self.prefer()
+
+    def prefer(self) -> None:
+        """Where the kernel shares CPUs among sessions, a session has a priority of its own."""
+        with contextlib.suppress(FileNotFoundError):
+            Path(f"/proc/{self.process.pid}/autogroup").write_text("-10")
+
+    def get(self, path: str) -> Any:
+        return self.call("GET", path)
+
+    def is_in(self, cluster: str) -> bool:
+        """The daemon restarts when it joins, so its socket may be closed."""
+        try:
+            return self.is_ready() and self.get("/v1/cluster")["id"] == cluster
+        except OSError:
+            return False
+
+    def usage(self) -> tuple[float, float]:
+        """Milliseconds of CPU time, and kilobytes sent and received, so far."""
+        lines = Path(f"/proc/{self.process.pid}/net/dev").read_text().splitlines()
+        counters = next(line.split() for line in lines if "eth0:" in line)
+        return 1000 * self.seconds(), (int(counters[1]) + int(counters[9])) / 1000
+
+    def connections(self) -> int:
+        return sum(line.split()[3] == "01" for line in Path(f"/proc/{self.process.pid}/net/tcp").open())
+
+    def log(self) -> str:
+        return Path(f"{DIRECTORY}/{self.port}.log").read_text()
+
+
+class Cluster:
+    def __init__(self, machines: list[Machine]) -> None:
+        self.size, self.machines = len(machines), machines
+        self.lost: list[Machine] = []
+        first = machines[0]
+        cluster = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
+        eventually("the first node leads", partial(first.is_in, cluster))
+        eventually("the cluster is open", lambda: first.get("/v1/authority")["authorities"])
+        token = first.call("POST", "/v1/cluster/tokens", {"uses": self.size})["token"]
+        for machine in machines[1:]:
+            machine.call("POST", "/v1/cluster/join", {"token": token, "advertise": machine.address})
+            eventually(f"{machine.name} has joined", partial(machine.is_in, cluster), PATIENCE)
+        # A node counts as silent until its first report.
+        eventually("all nodes report", lambda: {one["state"] for one in first.get("/v1/nodes")["items"]} == {"ready"})
+        self.log_starts = {machine: len(machine.log()) for machine in machines}
+        # Clients call a voter that is not measured.
+        self.client = machines[1]
+
+    def report(self, what: str, unit: str, values: list[float], aim: str = "") -> None:
+        row(f"{self.size} nodes: {what}", unit, values, aim=aim)
+
+    def leader(self) -> Machine:
+        name = eventually("a leader", lambda: self.client.get("/v1/cluster").get("leader"), PATIENCE)
+        return next(machine for machine in self.machines if machine.name == name)
+
+    def measured(self) -> dict[str, list[Machine]]:
+        """Clusters of more than seven nodes have observers, and most of their nodes are such."""
+        leader = self.leader()
+        others = [machine for machine in self.machines if machine not in (leader, self.client)]
+        return {"leader": [leader], "follower": others[MEMBERS - 2 :] or others}
+
+    def deploy(self, app: str, replicas: int, release: int = 0) -> float:
+        """Seconds until the operation has ended. It waits until every node serves the release."""
+        service = {"name": app, "image": IMAGE, "replicas": replicas, "hostname": f"release-{release}"}
+        start = time.monotonic()
+        reply = self.client.call("PUT", f"/v1/apps/{app}", {"services": [{**service, "update": {"parallelism": 0}}]})
+
+        def ended() -> Any:
+            operation = self.client.get(f"/v1/operations/{reply['rollout']['id']}")
+            return operation["rollout"]["state"] != "running" and operation
+
+        operation = eventually(f"{app} is deployed", ended, PATIENCE, pause=0.1)
+        if operation["rollout"]["state"] != "succeeded" or operation.get("failures") or operation.get("warnings"):
+            sys.exit(f"error: the deploy of {app} ended with {operation}")
+        return time.monotonic() - start
+
+    def is_complete(self, count: int) -> bool:
+        """Whether so many tasks run on the nodes that are left."""
+        lost = ", ".join(f"'{machine.name}'" for machine in self.lost)
+        query = f"""SELECT count(*) FROM tasks t JOIN nodes n ON n.id = t.node
+            WHERE t.state = 'running' AND t.goal = 'run' AND n.name NOT IN ({lost})"""
+        return bool(self.client.call("POST", "/v1/query", {"sql": query})["rows"] == [[count]])
+
+    def lose(self, machines: list[Machine]) -> None:
+        """As in a power cut, their connections fall silent and are not closed."""
+        ip([f"link set {machine.port} down" for machine in machines])
+        for machine in machines:
+            machine.process.kill()
+        self.lost += machines
+        self.machines = [machine for machine in self.machines if machine not in machines]
+
+
+@contextlib.contextmanager
+def cluster_of(size: int) -> Iterator[Cluster]:
+    with contextlib.ExitStack() as stack:
+        ip([f"link add {BRIDGE} type bridge mcast_snooping 0", f"link set {BRIDGE} addrgenmode none up"])
+        stack.callback(ip, [f"link delete {BRIDGE}"])
+        machines = []
+        for number in range(1, size + 1):
+            machines.append(Machine(number, size, stack))
+            eventually(f"node {number} has started", machines[-1].is_ready, PATIENCE)
+        start = time.monotonic()
+        cluster = Cluster(machines)
+        cluster.report("join one node after the other", "s", [time.monotonic() - start])
+        yield cluster
+
+
+class Costs:
+    """The CPU time and traffic of the leader and of the median follower, for each measured interval."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.values: dict[str, list[tuple[float, float]]] = {}
+
+    @contextlib.contextmanager
+    def interval(self) -> Iterator[None]:
+        roles = self.cluster.measured()
+        before = {machine: machine.usage() for machines in roles.values() for machine in machines}
+        yield
+        for role, machines in roles.items():
+            cpu, traffic = (statistics.median(one.usage()[i] - before[one][i] for one in machines) for i in (0, 1))
+            self.values.setdefault(role, []).append((cpu, traffic))
+
+    def report(self, when: str, per: str = "", seconds: float = 1) -> None:
+        for role, values in self.values.items():
+            self.cluster.report(f"{role}'s CPU {when}", f"ms{per}", [cpu / seconds for cpu, _ in values])
+            self.cluster.report(f"{role}'s traffic {when}", f"kB{per}", [traffic / seconds for _, traffic in values])
+
+
+def fill(cluster: Cluster) -> None:
+    """One app for each node."""
+    start = time.monotonic()
+    with ThreadPoolExecutor(4) as clients:
+        list(clients.map(lambda number: cluster.deploy(f"app-{number}", TASKS_PER_NODE), range(cluster.size)))
+    cluster.report(f"start {cluster.size * TASKS_PER_NODE:,} tasks", "s", [time.monotonic() - start])
+
+
+def report_memory(cluster: Cluster) -> None:
+    for role, machines in cluster.measured().items():
+        readings = []
+        for _ in range(5):
+            readings.append(statistics.median(machine.megabytes() for machine in machines))
+            time.sleep(0.2)
+        cluster.report(f"{role}'s memory (RSS)", "MB", readings, aim="< 100")
+
+
+def idle(cluster: Cluster) -> None:
+    costs = Costs(cluster)
+    with costs.interval():
+        time.sleep(IDLE_SECONDS)
+    costs.report("when idle", "/s", IDLE_SECONDS)
+    for role, machines in cluster.measured().items():
+        cluster.report(f"{role}'s connections", "", [machine.connections() for machine in machines])
+
+
+def updates(cluster: Cluster, app: str, replicas: int, what: str) -> None:
+    """Each update replaces all replicas at once. Its costs include the removal of the old tasks."""
+    cluster.deploy(app, replicas)
+    costs, times = Costs(cluster), []
+
+    def is_settled() -> bool:
+        tasks = cluster.client.get(f"/v1/tasks?app={app}")["items"]
+        return sum(task["state"] not in ("stopped", "failed") for task in tasks) == replicas
+
+    for release in range(1, DEPLOYS + 1):
+        with costs.interval():
+            times.append(cluster.deploy(app, replicas, release))
+            eventually("the old tasks have stopped", is_settled, PATIENCE, pause=0.2)
+    cluster.report(f"update of {what}, until it is in force on every node", "s", times)
+    costs.report(f"for an update of {what}")
+
+
+def lose_leader(cluster: Cluster, tasks: int) -> None:
+    leader = cluster.leader()
+    if cluster.client is leader:
+        cluster.client = cluster.machines[0]
+    cluster.lose([leader])
+    start = time.monotonic()
+    write = partial(cluster.client.exchange, "PUT", "/v1/configs/probe", {"data": "probe"})
+    eventually("a write succeeds", lambda: write()[0] < 300, PATIENCE)
+    cluster.report("loss of the leader, until a write succeeds", "s", [time.monotonic() - start])
+    eventually("all tasks run", partial(cluster.is_complete, tasks), PATIENCE, pause=0.25)
+    cluster.report("loss of the leader, until all tasks run again", "s", [time.monotonic() - start])
+
+
+def lose_many(cluster: Cluster, tasks: int) -> None:
+    """The nodes that joined last, and one voter if a majority remains."""
+    leader, count = cluster.leader(), cluster.size * 3 // 10
+    roles = {member["name"]: member["role"] for member in cluster.client.get("/v1/cluster")["members"]}
+    others = [machine for machine in reversed(cluster.machines) if machine not in (leader, cluster.client)]
+    voters = [machine for machine in others if roles[machine.name] == "voter"]
+    chosen = (voters[: len(voters) // 2] + [machine for machine in others if machine not in voters])[:count]
+    before = leader.usage()[0]
+    cluster.lose(chosen)
+    start, what = time.monotonic(), f"loss of {len(chosen)} nodes at once"
+    eventually("all tasks run", partial(cluster.is_complete, tasks), PATIENCE, pause=0.25)
+    cluster.report(f"{what}, until all tasks run again", "s", [time.monotonic() - start])
+    cluster.report(f"leader's CPU for the {what}", "ms", [leader.usage()[0] - before])
+
+
+def report_false_alarms(cluster: Cluster) -> None:
+    """If the daemons lacked CPU time, the times above include the repair of failures that did not happen."""
+    names = {f"node={machine.name}" for machine in cluster.machines}
+    lines = [line for machine, start in cluster.log_starts.items() for line in machine.log()[start:].splitlines()]
+    for state in ("suspect", "down"):
+        count = sum(f"node is {state}" in line and not names.isdisjoint(line.split()) for line in lines)
+        cluster.report(f"times that a running node was marked {state}", "", [count], aim="0")
+
+
+def measure(size: int) -> None:
+    with cluster_of(size) as cluster:
+        fill(cluster)
+        updates(cluster, "small", 3, "3 replicas")
+        updates(cluster, "wide", size, "one replica per node")
+        report_memory(cluster)
+        idle(cluster)
+        tasks = size * TASKS_PER_NODE + 3 + size
+        lose_leader(cluster, tasks)
+        lose_many(cluster, tasks)
+        report_false_alarms(cluster)
+
+
+if __name__ == "__main__":
+    if not all(5 <= size <= 250 for size in SIZES):
+        sys.exit("error: each number in SIZES must be from 5 to 250")
+    begin_table()
+    for size in SIZES:
+        measure(size)
