@@ -237,6 +237,28 @@ struct PeerTransportTests {
         }
     }
 
+    @Test func `an unused connection is closed without losing a request`() async throws {
+        try await withPeers { world in
+            var limits = PeerLimits()
+            (limits.ping, limits.silentPings, limits.unusedPings) = (.milliseconds(5), 10_000, 1)
+            let a = try await world.member(1, "a", limits: limits)
+            let b = try await world.member(2, "b", limits: PeerLimits()) { events in
+                events.request = { _, bytes in
+                    try? await Task.sleep(for: .milliseconds(Int(bytes[0])))
+                    return bytes
+                }
+            }
+            try world.introduce(a, b)
+            try await connected(a, b)
+            // The pauses make some requests meet a connection that is closing.
+            for milliseconds in UInt8(0)...30 {
+                #expect(try await a.transport.forward([milliseconds], to: 2, deadline: .seconds(60)) == [milliseconds])
+                try await Task.sleep(for: .milliseconds(Int(milliseconds) / 2))
+            }
+            try await eventually("only the Raft connection is left") { b.transport.acceptedCount == 1 }
+        }
+    }
+
     @Test func `a request ends by its deadline, by its caller, or with the connection`() async throws {
         try await withPeers { world in
             let begun = Mutex(0)

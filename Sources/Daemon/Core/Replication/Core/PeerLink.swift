@@ -25,5 +25,5 @@ extension PeerLink {
 }
 
 extension PeerTransport: PeerLink {
-    package var known: [MemberID] { peers.map(\.id) }
+    package var known: [MemberID] { peerIDs }
 }

@@ -8,7 +8,12 @@ final class ForwardLink: Sendable {
     let peer: Peer
     private static let deadlineMax = Duration.seconds(3_600)
 
-    private let limits: PeerLimits
+    /// Requests that expire within this time of each other are given up together.
+    private static let sweepPauseMin: TimeAmount = .milliseconds(20)
+    /// Bounds the number of timers that an earlier one has replaced.
+    private static let sweepPauseMax: TimeAmount = .seconds(1)
+
+    fileprivate let limits: PeerLimits
     private let state = Mutex(State())
     private let stream: ForwardLinkStream
     private let dialler: Dialer
@@ -29,7 +34,8 @@ final class ForwardLink: Sendable {
         var bytes = 0
         var nextID: UInt64 = 1
         var isScheduled = false
-        var isSweeping = false
+        /// The time of the next look for late requests; nil while none is planned.
+        var sweepAt: NIODeadline?
         var isStopped = false
 
         mutating func remove(_ ids: [UInt64]) -> [Pending] {
@@ -43,6 +49,15 @@ final class ForwardLink: Sendable {
             // Payloads nobody waits for must not pile up behind a peer that does not read.
             if isQueueTouched { queue.removeAll { pending[$0.id] == nil } }
             return gone
+        }
+
+        /// - Returns: the time for a new timer, or nil if the planned one is early enough.
+        mutating func planSweep(for deadline: NIODeadline) -> NIODeadline? {
+            let now: NIODeadline = .now()
+            let at: NIODeadline = min(max(deadline, now + ForwardLink.sweepPauseMin), now + ForwardLink.sweepPauseMax)
+            if let sweepAt, sweepAt <= at { return nil }
+            sweepAt = at
+            return at
         }
     }
 
@@ -91,7 +106,7 @@ final class ForwardLink: Sendable {
         return dialler.stop()
     }
 
-    private enum Start { case refused(PeerError), queued(drain: Bool, sweep: Bool) }
+    private enum Start { case refused(PeerError), queued(drain: Bool, sweep: NIODeadline?) }
 
     private func begin(_ id: UInt64, _ pending: Pending, _ payload: [UInt8]) {
         let start: Start = state.withLock { state in
@@ -104,8 +119,9 @@ final class ForwardLink: Sendable {
             state.pending[id] = pending
             state.bytes += pending.bytes
             state.queue.append((id, payload))
-            defer { (state.isScheduled, state.isSweeping) = (true, true) }
-            return .queued(drain: !state.isScheduled, sweep: !state.isSweeping)
+            defer { state.isScheduled = true }
+            let sweep: NIODeadline? = state.planSweep(for: pending.deadline)
+            return .queued(drain: !state.isScheduled, sweep: sweep)
         }
         switch start {
         case .refused(let error): pending.continuation.resume(returning: .failure(error))
@@ -115,7 +131,7 @@ final class ForwardLink: Sendable {
                 finish(id, .failure(PeerError(.cancelled, "the request to `\(peer.name)` was cancelled")))
             }
             if drain { stream.loop.execute { [stream] in stream.drain() } }
-            if sweep { stream.loop.scheduleTask(in: .milliseconds(20)) { self.sweep() } }
+            if let sweep { scheduleSweep(at: sweep) }
         }
     }
 
@@ -130,24 +146,32 @@ final class ForwardLink: Sendable {
         for pending in gone { pending.continuation.resume(returning: .failure(error(pending))) }
     }
 
+    private func scheduleSweep(at time: NIODeadline) {
+        stream.loop.scheduleTask(deadline: time) { [weak self] in self?.sweep(plannedFor: time) }
+    }
+
     /// Gives up what is late. Runs while anything is pending.
-    private func sweep() {
+    private func sweep(plannedFor time: NIODeadline) {
         let now = NIODeadline.now()
         finishAll(where: { $0.deadline <= now }) { pending in
             pending.isSent
                 ? PeerError(.timeout, "`\(peer.name)` did not respond in time")
                 : PeerError(.notConnected, "timed out connecting to `\(peer.name)`; nothing was sent")
         }
-        let goesOn = state.withLock { state in
-            state.isSweeping = !state.pending.isEmpty
-            return state.isSweeping
+        let next: NIODeadline? = state.withLock { state in
+            guard state.sweepAt == time else { return nil }
+            state.sweepAt = nil
+            guard let first = state.pending.values.lazy.map(\.deadline).min() else { return nil }
+            return state.planSweep(for: first)
         }
-        if goesOn { stream.loop.scheduleTask(in: .milliseconds(20)) { self.sweep() } }
+        if let next { scheduleSweep(at: next) }
     }
 
     // MARK: - For the stream, on its loop
 
     fileprivate func connect() { dialler.connect() }
+
+    fileprivate var hasRequests: Bool { state.withLock { !$0.pending.isEmpty } }
 
     /// There is no connection to be had now. Whoever waits is told at once: to try another member is better than to wait.
     fileprivate func attemptFailed(_ cause: PeerError) {
@@ -207,6 +231,10 @@ private final class ForwardLinkStream: PeerStream, @unchecked Sendable {
     /// Set once, before the first connection.
     weak var link: ForwardLink?
     private var connection: PeerConnection?
+    /// Since the last request.
+    private var pings: Int = 0
+    /// The unused connection is being closed. New requests stay queued, and `ForwardLink.closed` dials again for them.
+    private var isClosing: Bool = false
 
     init(loop: any EventLoop) {
         self.loop = loop
@@ -216,7 +244,16 @@ private final class ForwardLinkStream: PeerStream, @unchecked Sendable {
 
     func opened(_ connection: PeerConnection) {
         self.connection = connection
+        (pings, isClosing) = (0, false)
         drain()
+    }
+
+    func pinged(_ connection: PeerConnection) {
+        guard let link, self.connection === connection, !isClosing else { return }
+        pings = link.hasRequests ? 0 : pings + 1
+        guard pings > link.limits.unusedPings else { return }
+        isClosing = true
+        connection.close()
     }
 
     func received(_ frame: Frame, on connection: PeerConnection) throws(PeerError) {
@@ -238,7 +275,8 @@ private final class ForwardLinkStream: PeerStream, @unchecked Sendable {
         guard let link else { return }
         guard let connection else { return link.connect() }
         // Requests wait here, bounded and with their deadlines, while the peer does not read.
-        guard connection.isWritable else { return }
+        guard connection.isWritable, !isClosing else { return }
+        pings = 0
         var writer = ByteWriter()
         for (id, milliseconds, payload) in link.takeQueue() {
             writer.putFrame(.request, payloadBytes: ForwardedBody.headerBytes + payload.count)

@@ -13,7 +13,7 @@ package struct Members: Sendable {
 
     private var peers: [Peer] { (own.map { [$0] } ?? []) + (transport?.peers ?? []) }
 
-    package func peer(_ id: MemberID) -> Peer? { peers.first { $0.id == id } }
+    package func peer(_ id: MemberID) -> Peer? { own?.id == id ? own : transport?.peer(id) }
 
     /// By name, or by the number the peer list gives it.
     package func peer(named text: String) -> Peer? { peers.first { $0.name == text || "\($0.id)" == text } }

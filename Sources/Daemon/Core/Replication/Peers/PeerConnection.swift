@@ -17,6 +17,8 @@ package protocol PeerStream: AnyObject, Sendable {
     func writabilityChanged(_ connection: PeerConnection)
     /// A ping was answered.
     func measured(roundTripNanoseconds: Int64)
+    /// Called on the dialling side after each ping.
+    func pinged(_ connection: PeerConnection)
     /// The last call; only after `opened`.
     func closed(_ connection: PeerConnection, _ error: PeerError?)
 }
@@ -25,6 +27,7 @@ extension PeerStream {
     package func readCompleted(_ connection: PeerConnection) {}
     package func writabilityChanged(_ connection: PeerConnection) {}
     package func measured(roundTripNanoseconds: Int64) {}
+    package func pinged(_ connection: PeerConnection) {}
 }
 
 /// One connection between two members, from the TLS handshake to its end: who is there, may they, are they still there.
@@ -331,6 +334,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
             send(.ping) { $0.put(NIODeadline.now().uptimeNanoseconds) }
             flush()
         }
+        if case .open(let stream) = phase { stream.pinged(self) }
     }
 
     private static func text(_ address: SocketAddress) -> String {

@@ -9,6 +9,9 @@ package struct PeerLimits: Sendable {
     /// The dialling side asks this often whether the other is there; unanswered `silentPings` times, the connection is dead.
     package var ping = TimeAmount.seconds(1)
     var silentPings = 4
+    /// A connection for requests is closed after this many intervals of `ping` without one. Otherwise nodes that have
+    /// once asked all others, for example for an image, would all ping each other for ever.
+    package var unusedPings: Int = 60
     /// Waits between attempts to connect grow from the first to the second, each cut by up to half at random.
     var retryFirst = TimeAmount.milliseconds(50)
     var retryLast = TimeAmount.seconds(1)

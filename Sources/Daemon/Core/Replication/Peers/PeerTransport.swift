@@ -184,6 +184,9 @@ package final class PeerTransport: Service {
     /// The port listened on; nil while stopped.
     package var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
 
+    /// The connections that other nodes have open to this one.
+    var acceptedCount: Int { state.withLock { $0.accepted.count } }
+
     package var certificates: PeerCertificates { environment.certificates }
 
     /// End of the certificate in use.
@@ -268,6 +271,10 @@ package final class PeerTransport: Service {
 
     /// The others, as they are known now, by ascending id.
     var peers: [Peer] { environment.directory.peers.values.sorted { $0.id < $1.id } }
+
+    var peerIDs: [MemberID] { environment.directory.peers.keys.sorted() }
+
+    func peer(_ id: MemberID) -> Peer? { environment.directory.peers[id] }
 
     private func connectLinks() {
         let fresh = state.withLock { state -> [RaftLink] in
