@@ -216,12 +216,14 @@ extension NodeRow {
             let availability = Availability(rawValue: row.text("availability")),
             let liveness = Liveness(rawValue: row.text("liveness"))
         else { throw CorruptRow("nodes", row.text("id")) }
+        // Most nodes have neither, and a decoder costs more than the rest of the row.
+        let (labels, taints): (String, String) = (row.text("labels"), row.text("taints"))
         self.init(
             id: NodeID(row.text("id")), name: row.text("name"), member: row.index("member"),
             address: row.text("address"), peerAddress: row.text("peer_address"), apiAddress: row.text("api_address"),
             subnet: subnet, role: role, pin: pin, availability: availability, liveness: liveness,
-            labels: try JSON.decode([String: String].self, from: Data(row.text("labels").utf8)),
-            taints: try JSON.decode([String].self, from: Data(row.text("taints").utf8)),
+            labels: labels == "{}" ? [:] : try JSON.decode([String: String].self, from: Data(labels.utf8)),
+            taints: taints == "[]" ? [] : try JSON.decode([String].self, from: Data(taints.utf8)),
             cpuMillis: row.integer("cpu_millis"), memoryBytes: row["memory_bytes"], version: row.text("version"),
             joinedAt: row.time("joined_at"))
     }

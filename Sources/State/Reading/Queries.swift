@@ -27,6 +27,17 @@ public struct StateView {
         try withPlatforms(db.rows("SELECT * FROM nodes WHERE id = ?", [id.raw]).map(NodeRow.init)).first
     }
 
+    /// The member ids of the nodes that are down.
+    public func downMembers() throws -> [UInt64] {
+        try db.rows("SELECT member FROM nodes WHERE liveness = 'down' ORDER BY member").map { $0.index("member") }
+    }
+
+    /// The apps that have a task on this node, including tasks that have ended.
+    public func appKeys(on node: NodeID) throws -> [ObjectKey] {
+        try db.rows("SELECT DISTINCT namespace, app FROM tasks WHERE node = ? ORDER BY namespace, app", [node.raw])
+            .map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("app")) }
+    }
+
     /// Longest gone first.
     public func removedNodes() throws -> [RemovedNodeRow] {
         try db.rows("SELECT * FROM removed_nodes ORDER BY removed_at, member").map(RemovedNodeRow.init)

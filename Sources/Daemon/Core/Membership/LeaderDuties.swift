@@ -31,6 +31,8 @@ package final class LeaderDuties: Service {
     private let changes: AsyncStream<Void>
     private let changesInput: AsyncStream<Void>.Continuation
     private let watch = Mutex<Watch?>(nil)
+    /// Rises when the rows of nodes may have changed.
+    private let nodesVersion: Atomic<UInt64> = Atomic(1)
     /// For each node that announced a restart, the monotonic time until which it is not marked down.
     private let restarts = Mutex<[NodeID: Int64]>([:])
 
@@ -45,7 +47,10 @@ package final class LeaderDuties: Service {
     }
 
     /// Nodes or votes changed.
-    package func nodesChanged() { changesInput.yield() }
+    package func nodesChanged() {
+        nodesVersion.add(1, ordering: .sequentiallyConsistent)
+        changesInput.yield()
+    }
 
     // MARK: - Calls
 
@@ -106,8 +111,8 @@ package final class LeaderDuties: Service {
             heard(of: report)
             if let certificate = report.certificate { await record(certificate, of: report.node, member) }
             guard report.hasIPv6 == true else { return LeaderAnswer() }
-            return LeaderAnswer(isIPv6Shared: try await isIPv6Shared())
-        case .isReleased(let index): return LeaderAnswer(isReleased: try await isReleased(index))
+            return try await tallied { LeaderAnswer(isIPv6Shared: $0.isIPv6Shared) }
+        case .isReleased(let index): return try await tallied { LeaderAnswer(isReleased: $0.isReleased(index)) }
         case .rotateAuthority:
             try await addAuthority()
             return LeaderAnswer()
@@ -340,10 +345,9 @@ package final class LeaderDuties: Service {
         var detector: FailureDetector
         /// What is in the state for certain.
         var recorded: [NodeID: NodeCertificate] = [:]
-        /// How far the names and rules of each node are, as it said last.
-        var inForce: [NodeID: UInt64] = [:]
-        /// Whether the containers of each have IPv6.
-        var hasIPv6: [NodeID: Bool] = [:]
+        var tally: ReportTally = ReportTally()
+        /// The `nodesVersion` of the nodes in `tally`.
+        var tallyVersion: UInt64 = 0
         var clocks = ClockDifferences()
     }
 
@@ -359,6 +363,8 @@ package final class LeaderDuties: Service {
             var known =
                 watch.flatMap { $0.term == status.term ? $0 : nil }
                 ?? Watch(term: status.term, detector: FailureDetector(since: Clock.monotonic()))
+            // With a second reference, each report would copy the tables of all nodes.
+            watch = nil
             defer { watch = known }
             return body(&known)
         }
@@ -371,8 +377,7 @@ package final class LeaderDuties: Service {
     private func heard(of report: NodeReport) {
         watched { watch in
             watch.detector.heard(of: report.node, at: Clock.monotonic())
-            watch.inForce[report.node] = report.inForce ?? .max
-            watch.hasIPv6[report.node] = report.hasIPv6 == true
+            watch.tally.heard(of: report.node, inForce: report.inForce ?? .max, hasIPv6: report.hasIPv6 == true)
             if let time = report.now, let roundTrip = report.roundTrip {
                 watch.clocks.heard(
                     of: report.node, time: time, roundTrip: roundTrip, now: Clock.now(), at: Clock.monotonic())
@@ -383,19 +388,21 @@ package final class LeaderDuties: Service {
     /// How the clocks of nodes differ from this one; nil while this member does not lead.
     package var clocks: ClockDifferences? { watched { $0.clocks } }
 
-    /// - Returns: nil while a node that may serve has said nothing to this leader.
-    private func isIPv6Shared() async throws -> Bool? {
-        let nodes = try await state.read { try $0.nodes() }.filter { $0.liveness != .down }
-        guard let known = watched({ $0.hasIPv6 }) else { throw CoreOwner.noLeader }
-        if nodes.contains(where: { known[$0.id] == false }) { return false }
-        return nodes.allSatisfy { known[$0.id] == true } ? true : nil
-    }
-
-    /// A node that is down serves nobody; one that is only suspect may still do.
-    private func isReleased(_ index: UInt64) async throws -> Bool {
-        let nodes = try await state.read { try $0.nodes() }.filter { $0.liveness != .down }
-        guard let inForce = watched({ $0.inForce }) else { throw CoreOwner.noLeader }
-        return nodes.allSatisfy { inForce[$0.id, default: 0] >= index }
+    /// Answers a question about the current nodes. Every node asks, so their rows are read only after a change.
+    private func tallied(_ question: (ReportTally) -> LeaderAnswer) async throws -> LeaderAnswer {
+        let version: UInt64 = nodesVersion.load(ordering: .sequentiallyConsistent)
+        let known: LeaderAnswer?? = watched { $0.tallyVersion >= version ? question($0.tally) : nil }
+        if case let answer?? = known { return answer }
+        let serving: [NodeID] = try await state.read { try $0.nodes() }.filter { $0.liveness != .down }.map(\.id)
+        let answer: LeaderAnswer? = watched { watch in
+            if watch.tallyVersion < version {
+                watch.tally.setServing(serving)
+                watch.tallyVersion = version
+            }
+            return question(watch.tally)
+        }
+        guard let answer else { throw CoreOwner.noLeader }
+        return answer
     }
 
     /// Keeps the node from being marked down for this long, so that its tasks stay. It can still become suspect.

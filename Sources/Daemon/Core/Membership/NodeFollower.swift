@@ -3,6 +3,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 package import Logging
 package import Model
+internal import Orchestrator
 internal import Raft
 package import Replication
 internal import ServiceLifecycle
@@ -15,8 +16,6 @@ package final class NodeFollower: Service {
     /// Between two looks at what somebody else may have changed in the kernel, and at the certificate.
     static let lookInterval = Duration.seconds(30)
     static let reportInterval = Duration.milliseconds(500)
-    /// Between two reports that have something new to say.
-    static let reportPause = Duration.milliseconds(5)
     /// Between two attempts at another certificate.
     package static let retryInterval = Duration.seconds(1)
     /// After the first attempt at the cluster's key, twice as long after each other one.
@@ -47,6 +46,7 @@ package final class NodeFollower: Service {
     private let news: AsyncStream<Void>
     private let newsInput: AsyncStream<Void>.Continuation
     private let inForce = Atomic<UInt64>(0)
+    private let nodeCount: Atomic<Int> = Atomic(1)
     private let sharedIPv6 = Mutex<(isShared: Bool, changed: @Sendable () -> Void)>((false, {}))
 
     package init(
@@ -165,6 +165,7 @@ package final class NodeFollower: Service {
                 let known = try await read()
                 let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
                 ProxyExceptions.keep(nodes: nodes)
+                nodeCount.store(nodes.count, ordering: .relaxed)
                 // Before its first entry of a cluster a node knows only what it was told when it came.
                 if !known.isSucceeding, nodes.contains(where: { $0.id == own }) {
                     let now = Set(nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) })
@@ -301,7 +302,8 @@ package final class NodeFollower: Service {
             } catch {
                 log.debug("cannot report this node's status to the leader", metadata: ["error": "\(error)"])
             }
-            try? await Task.sleep(for: Self.reportPause)
+            let pause: Int = ReportTally.pauseMilliseconds(nodes: nodeCount.load(ordering: .relaxed))
+            try? await Task.sleep(for: .milliseconds(pause))
         }
     }
 

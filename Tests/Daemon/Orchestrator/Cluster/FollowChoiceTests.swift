@@ -42,6 +42,19 @@ import Testing
         #expect(next(&choice, [1, 2], at: 20_000) == first)
     }
 
+    @Test func `the leader serves observers only when few other members can`() {
+        let members: [MemberID] = [1, 2, 3, 4, 5]
+        var choice = FollowChoice(node: NodeID("a"))
+        let first = choice.next(members, at: 0) ?? 0
+        let others = members.filter { $0 != first }
+        let chosen = [
+            choice.next(members, leader: first, at: 0),
+            choice.next(members, down: Set(others), leader: first, at: 0),
+            choice.next([first] + others.prefix(2), leader: first, at: 0),
+        ]
+        #expect(others.contains(chosen[0] ?? 0) && chosen[1] == first && chosen[2] == first)
+    }
+
     @Test func `one that is called down is asked last`() {
         var choice = FollowChoice(node: NodeID("a"))
         let first = choice.next([1, 2, 3], at: 0) ?? 0

@@ -11,6 +11,9 @@ public struct FollowChoice: Sendable {
     /// Above the time after which a node that does not answer is called down.
     public static let pauseLast: Int64 = 8_000
 
+    /// With this many members, the others serve the observers, so that the leader's traffic does not grow with them.
+    private static let sparingMembers: Int = 5
+
     private struct Fault {
         var count: Int
         var until: Int64
@@ -26,12 +29,17 @@ public struct FollowChoice: Sendable {
     /// - Parameters:
     ///   - members: all that could be followed; others are forgotten.
     ///   - down: of them, those that probably do not answer.
+    ///   - leader: asked after the other members that are up, if there are enough members.
     /// - Returns: nil when each of them was tried just now.
-    public mutating func next(_ members: [MemberID], down: Set<MemberID> = [], at now: Int64) -> MemberID? {
+    public mutating func next(
+        _ members: [MemberID], down: Set<MemberID> = [], leader: MemberID? = nil, at now: Int64
+    ) -> MemberID? {
+        let spared: MemberID? = members.count >= Self.sparingMembers ? leader : nil
+        func rank(_ member: MemberID) -> Int { down.contains(member) ? 2 : member == spared ? 1 : 0 }
         let known = Set(members)
         faults = faults.filter { known.contains($0.key) }
         return members.filter { (faults[$0]?.until ?? now) <= now }
-            .min { (down.contains($0) ? 1 : 0, order($0), $0) < (down.contains($1) ? 1 : 0, order($1), $1) }
+            .min { (rank($0), order($0), $0) < (rank($1), order($1), $1) }
     }
 
     public mutating func failed(_ member: MemberID, at now: Int64) {

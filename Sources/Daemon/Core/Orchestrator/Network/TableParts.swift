@@ -47,10 +47,11 @@ struct TableParts: Sendable {
         var touched = apps
         if nodes {
             let silent = try Self.silent(state)
-            if silent != self.silent {
-                self.silent = silent
-                touched.formUnion(parts.map(\.app))
+            // A node's liveness matters only to the apps that have tasks on it.
+            for id in Set(silent.keys).union(self.silent.keys) where silent[id] != self.silent[id] {
+                touched.formUnion(try state.appKeys(on: id))
             }
+            self.silent = silent
         }
         var isChanged = false
         if policies {

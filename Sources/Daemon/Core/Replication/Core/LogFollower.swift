@@ -114,15 +114,16 @@ package final class LogFollower: Sendable {
         var isTold = members.isEmpty
         var down: Set<MemberID> = []
         do {
-            let (nodes, meta) = try await state.read { (try $0.nodes(), try $0.meta()) }
+            let (downMembers, meta) = try await state.read { (try $0.downMembers(), try $0.meta()) }
             isTold = isTold || meta.isSucceeding
-            down = Set(nodes.filter { $0.liveness == .down }.map(\.member))
+            down = Set(downMembers)
         } catch {
             log.warning("cannot read the cluster state", metadata: ["error": "\(error)"])
         }
         // A state that names nobody is a new node's, one of another cluster names others: it was told who is there.
         return choice.next(
-            link.known.filter { isTold || members.contains($0) }, down: isTold ? [] : down, at: Clock.monotonic())
+            link.known.filter { isTold || members.contains($0) }, down: isTold ? [] : down,
+            leader: consensus.status.leader, at: Clock.monotonic())
     }
 
     private func ask(

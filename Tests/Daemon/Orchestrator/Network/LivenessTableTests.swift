@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+import Model
+import Store
+import Testing
+
+@testable import Orchestrator
+
+@Suite struct LivenessTableTests {
+    @Test func `after each change of liveness, the kept tables equal new ones`() throws {
+        var ground = try Ground(nodes: 3), parts = TableParts(node: "n1")
+        for (name, replicas) in [("one", 1), ("all", 3)] {
+            try ground.deploy(ObjectKey(name: name), [ServiceSpec(name: "web", image: "x:1", replicas: replicas)])
+            _ = try ground.settle(ObjectKey(name: name))
+        }
+        try ground.state.read { try parts.read($0) }
+        for node: NodeID in ["n1", "n2", "n3"] {
+            for liveness: NodeRow.Liveness in [.suspect, .down, .ready] {
+                try ground.apply(.setLiveness(SetLiveness(items: [SetLiveness.Item(node: node, liveness: liveness)])))
+                let isChanged = try ground.state.read { try parts.update($0, apps: [], nodes: true) }
+                let fresh = try ground.state.read { try Tables.make($0, index: 1, node: "n1") }
+                let kept = parts.joined(index: 1)
+                #expect(isChanged && kept.names == fresh.names && kept.balancing == fresh.balancing)
+            }
+        }
+    }
+}
