@@ -79,7 +79,7 @@ class Machine(Node):
     def is_in(self, cluster: str) -> bool:
         """The daemon restarts when it joins, so its socket may be closed."""
         try:
-            return self.is_ready() and self.get("/v1/cluster")["id"] == cluster
+            return bool(self.is_ready() and self.get("/v1/cluster")["id"] == cluster)
         except OSError:
             return False
 
@@ -209,7 +209,7 @@ def report_memory(cluster: Cluster) -> None:
         for _ in range(5):
             readings.append(statistics.median(machine.megabytes() for machine in machines))
             time.sleep(0.2)
-        cluster.report(f"{role}'s memory (RSS)", "MB", readings, aim="< 100")
+        cluster.report(f"{role}'s memory (RSS)", "MB", readings, aim="≤ 100")
 
 
 def idle(cluster: Cluster) -> None:
@@ -272,7 +272,7 @@ def report_false_alarms(cluster: Cluster) -> None:
     lines = [line for machine, start in cluster.log_starts.items() for line in machine.log()[start:].splitlines()]
     for state in ("suspect", "down"):
         count = sum(f"node is {state}" in line and not names.isdisjoint(line.split()) for line in lines)
-        cluster.report(f"times that a running node was marked {state}", "", [count], aim="0")
+        cluster.report(f"times that a running node was marked {state}", "", [count], aim="≤ 0")
 
 
 def measure(size: int) -> None:
