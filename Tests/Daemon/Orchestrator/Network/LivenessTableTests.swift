@@ -20,7 +20,21 @@ import Testing
                 let fresh = try ground.state.read { try Tables.make($0, index: 1, node: "n1") }
                 let kept = parts.joined(index: 1)
                 #expect(isChanged && kept.names == fresh.names && kept.balancing == fresh.balancing)
+                if liveness != .down { #expect(parts.isUrgent == (liveness == .suspect), "only a loss is urgent") }
             }
         }
+    }
+
+    @Test func `new endpoints wait only in a burst of changes among a thousand tasks or more`() {
+        let now = Timestamp(milliseconds: 1_000_000)
+        var small = TablePace(), large = TablePace()
+        large.count(services: 100, tasks: 5_000, now: now)
+        #expect(large.delaysTasks && large.nextTurn(after: now) == nil)
+        for _ in 0..<20 {
+            small.count(services: 100, tasks: 999, now: now)
+            large.count(services: 100, tasks: 5_000, now: now)
+        }
+        #expect(!small.delaysTasks && small.nextTurn(after: now) == nil)
+        #expect(large.nextTurn(after: now) == now + 200)
     }
 }

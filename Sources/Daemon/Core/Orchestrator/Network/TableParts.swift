@@ -15,6 +15,10 @@ struct TableParts: Sendable {
         init(app: ObjectKey, names: NameTable, balancing: BalancingTable, members: [Reachability.Member]) {
             (self.app, self.names, self.balancing, self.members) = (app, names, balancing, members)
         }
+
+        var endpoints: Set<IPv4Address> {
+            Set(names.services.flatMap(\.endpoints) + balancing.services.flatMap(\.endpoints))
+        }
     }
 
     private let node: NodeID
@@ -25,6 +29,8 @@ struct TableParts: Sendable {
     private var externals: [ExternalName] = []
     private var tenants: [String]?
     private var ranges: AddressRanges?
+    /// With the tables from before the last `update`, requests would go to a lost endpoint or could meet a wrong policy.
+    private(set) var isUrgent: Bool = true
 
     /// - Parameter node: the one the tables are for.
     init(node: NodeID) { self.node = node }
@@ -67,11 +73,13 @@ struct TableParts: Sendable {
             if current != ranges { isChanged = true }
             ranges = current
         }
+        isUrgent = rules != Reachability.Rules()
         for key in touched {
             let position: Int = position(of: key)
             let old: Part? = position < parts.count && parts[position].app == key ? parts[position] : nil
             let new: Part? = try part(state, key)
             if new?.names == old?.names, new?.balancing == old?.balancing, new?.members == old?.members { continue }
+            if !isUrgent, let old { isUrgent = !old.endpoints.isSubset(of: new?.endpoints ?? []) }
             parts.replaceSubrange(position..<position + (old == nil ? 0 : 1), with: new.map { [$0] } ?? [])
             isChanged = true
         }

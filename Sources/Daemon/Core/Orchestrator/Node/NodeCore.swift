@@ -345,6 +345,7 @@ public struct NodeCore {
     private mutating func follow(_ touched: Touched, now: Timestamp, _ effects: inout [Effect]) throws {
         // A deploy's operation waits until every node confirms the index of the app's last event.
         guard touched.hasCoreObjects || touched.events.contains(where: { $0.kind == .app }) else { return }
+        var hasOwnTasks: Bool = false
         if !touched.tasks.isEmpty {
             var desired: [TaskID: TaskRow?] = [:]
             var ended: [TaskID] = []
@@ -356,6 +357,7 @@ public struct NodeCore {
                     if found == nil || found?.node == node { desired[id] = .some(try state.task(id)) }
                 }
             }
+            hasOwnTasks = !desired.isEmpty
             for id in ended { reported[id] = nil }
             if !ended.isEmpty { try planner.tasksEnded() }
             perform(reconciler.update(desired, now: now), &effects)
@@ -366,12 +368,14 @@ public struct NodeCore {
                 deleting: rows.filter { $0.1?.deleting == true && ($0.1?.node ?? node) == node }.map(\.0),
                 gone: rows.filter { $0.1 == nil }.map(\.0))
         }
-        try publish(touched, now: now, &effects)
+        try publish(touched, hasOwnTasks: hasOwnTasks, now: now, &effects)
     }
 
     /// Hands out new tables only when something in them changed.
     /// - Parameter touched: nil for everything.
-    private mutating func publish(_ touched: Touched?, now: Timestamp, _ effects: inout [Effect]) throws {
+    private mutating func publish(
+        _ touched: Touched?, hasOwnTasks: Bool = false, now: Timestamp, _ effects: inout [Effect]
+    ) throws {
         let state: StateMachine = self.state
         let isChanged: Bool = try state.read { view in
             if let touched {
@@ -388,7 +392,9 @@ public struct NodeCore {
             return
         }
         // A container starts without waiting for its names and rules, and a failure must not wait either.
-        let mayWait: Bool = touched.map { $0.tasks.isEmpty && !$0.nodes && !$0.policies && !$0.jobs } ?? false
+        let tasksMayWait: Bool = pace.delaysTasks && !hasOwnTasks && !tables.isUrgent
+        let mayWait: Bool =
+            touched.map { ($0.tasks.isEmpty || tasksMayWait) && !$0.nodes && !$0.policies && !$0.jobs } ?? false
         publishWake = mayWait ? pace.nextTurn(after: now) : nil
         if publishWake == nil { handOutTables(now: now, &effects) }
     }
@@ -397,7 +403,7 @@ public struct NodeCore {
         let made = tables.joined(index: appliedIndex)
         publishedIndex = appliedIndex
         publishWake = nil
-        pace.count(services: made.names.services.count, now: now)
+        pace.count(services: made.names.services.count, tasks: made.names.clients.count, now: now)
         effects.append(.publish(made.names, made.balancing))
     }
 
