@@ -308,13 +308,14 @@ package final class Agent: Service {
         let isStored: Bool = held?.digest == digest && held?.arrival == nil
         // The registry decides how long a download takes, so it holds no slot.
         if !isStored { try await effects.runtime.pull(image: image, digest: digest) }
-        let slot: FairSlots.Slot = try await slot(for: request)
-        defer { slot.release() }
-        return try await start(request, checkingImage: isStored)
+        // The wait for the container's ports needs no CPU, so it holds no slot either.
+        return await listening(try await start(request, checkingImage: isStored), request)
     }
 
     /// - Parameter checkingImage: completes the stored image, if necessary, while the network is set up.
     private func start(_ request: StartRequest, checkingImage: Bool) async throws -> StartedContainer {
+        let slot: FairSlots.Slot = try await slot(for: request)
+        defer { slot.release() }
         let (image, digest): (String, String) = (request.service.storedImage, request.service.imageDigest ?? "")
         async let attachment = attach(request)
         // The first instruction of a container may look up its own name.
@@ -341,7 +342,7 @@ package final class Agent: Service {
         (container.networkOf, container.hostContainer) = (request.networkOf, request.hostContainer)
         let started = try await effects.runtime.start(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }
-        return await listening(started, request)
+        return started
     }
 
     /// As in Docker, a container in the node's network has the node's host name.
