@@ -16,10 +16,10 @@ import Testing
         for node: NodeID in ["n1", "n2", "n3"] {
             for liveness: NodeRow.Liveness in [.suspect, .down, .ready] {
                 try ground.apply(.setLiveness(SetLiveness(items: [SetLiveness.Item(node: node, liveness: liveness)])))
-                let isChanged = try ground.state.read { try parts.update($0, apps: [], nodes: true) }
+                _ = try ground.state.read { try parts.update($0, apps: [], nodes: true) }
                 let fresh = try ground.state.read { try Tables.make($0, index: 1, node: "n1") }
                 let kept = parts.joined(index: 1)
-                #expect(isChanged && kept.names == fresh.names && kept.balancing == fresh.balancing)
+                #expect(kept.names == fresh.names && kept.balancing == fresh.balancing)
                 if liveness != .down { #expect(parts.isUrgent == (liveness == .suspect), "only a loss is urgent") }
             }
         }

@@ -29,7 +29,7 @@ struct TableParts: Sendable {
     private var externals: [ExternalName] = []
     private var tenants: [String]?
     private var ranges: AddressRanges?
-    /// With the tables from before the last `update`, requests would go to a lost endpoint or could meet a wrong policy.
+    /// The last `update` removed an endpoint, to which the earlier tables still send requests.
     private(set) var isUrgent: Bool = true
 
     /// - Parameter node: the one the tables are for.
@@ -73,7 +73,7 @@ struct TableParts: Sendable {
             if current != ranges { isChanged = true }
             ranges = current
         }
-        isUrgent = rules != Reachability.Rules()
+        isUrgent = false
         for key in touched {
             let position: Int = position(of: key)
             let old: Part? = position < parts.count && parts[position].app == key ? parts[position] : nil

@@ -403,7 +403,9 @@ public struct NodeCore {
         let made = tables.joined(index: appliedIndex)
         publishedIndex = appliedIndex
         publishWake = nil
-        pace.count(services: made.names.services.count, tasks: made.names.clients.count, now: now)
+        // Where the firewall restricts callers, it must know a new task before that task's first request.
+        let tasks: Int = made.balancing.guards == nil ? made.names.clients.count : 0
+        pace.count(services: made.names.services.count, tasks: tasks, now: now)
         effects.append(.publish(made.names, made.balancing))
     }
 
