@@ -41,6 +41,7 @@ class InstallTest(PackageTest):
         self.use(prefix / "bin/hivemind-hops")
         manual = gzip.decompress((prefix / "share/man/man1/hivemind-hops.1.gz").read_bytes())
         self.assertIn(b".SS hops model register", manual)
+        self.assertNotIn(b"session", b"".join(line for line in manual.splitlines() if line.startswith(b".SS ")))
 
         link = prefix / "lib/hivemind-hops/link"
         self.sh('"$1" remove "$2"', link, prefix / "bin")
