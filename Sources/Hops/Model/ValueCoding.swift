@@ -3,7 +3,10 @@
 extension Value: Codable {
     public init<T: Encodable>(encoding item: T) throws {
         switch item {
-        case let value as Value where T.self == Value.self: self = value
+        // A cast that fails is slow, so the types of online reads are compared first.
+        case _ where T.self == Value.self: self = unsafeBitCast(item, to: Value.self)
+        case _ where T.self == [Value].self: self = .list(unsafeBitCast(item, to: [Value].self))
+        case _ where T.self == [Int].self: self = .list(unsafeBitCast(item, to: [Int].self).map { Value($0) })
         case let text as String: self = .text(text)
         case let flag as Bool: self = .bool(flag)
         case let number as Double: self = Value(number)
@@ -103,6 +106,9 @@ private struct ValueDecoder: Decoder, SingleValueDecodingContainer {
     func decodeNil() -> Bool { value.isNull }
 
     func decode<T: Decodable>(_ type: T.Type) throws -> T {
+        // The cast to a protocol below is slow, so the types of online reads come first.
+        if type == [Value].self { return unsafeBitCast(value.list ?? [value], to: type) }
+        if type == Int.self { return unsafeBitCast(try require(Int(value.plainText), "an integer in range"), to: type) }
         if type == String.self { return try require(value.scalarText as? T, "text") }
         if type == Bool.self { return try require(Bool(value.plainText) as? T, "true or false") }
         if type == Double.self { return try require(value.double as? T, "a number") }

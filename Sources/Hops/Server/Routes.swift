@@ -53,11 +53,8 @@ struct Route: Sendable {
     }
 
     fileprivate func matches(_ path: [String]) -> Bool {
-        var index = 0
-        while index < segments.count, index < path.count, parameters[index] != nil || segments[index] == path[index] {
-            index += 1
-        }
-        return index == segments.count && index == path.count
+        segments.count == path.count
+            && path.indices.reversed().allSatisfy { parameters[$0] != nil || segments[$0] == path[$0] }
     }
 }
 

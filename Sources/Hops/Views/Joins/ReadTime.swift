@@ -38,7 +38,7 @@ struct ReadTime: Sendable {
 
     func value(at time: Timestamp, stored: Value = .null) -> Value {
         guard field.type.isInteger else {
-            return .text(String(time.engineText.prefix(field.type == .date ? 10 : .max)))
+            return .text(field.type == .date ? String(time.engineText.prefix(10)) : time.engineText)
         }
         let unit = unit ?? stored.double.flatMap { number in Self.unitsBySize.first { abs(number) < $0.limit }?.unit }
         return unit.map { Value($0.number(for: time)) } ?? .null
@@ -48,8 +48,8 @@ struct ReadTime: Sendable {
 extension Timestamp {
     /// As DuckDB prints it.
     var engineText: String {
-        var spelled = description.dropLast().map { $0 == "T" ? " " : $0 }
-        while spelled.count > 19, spelled.last == "0" { spelled.removeLast() }
-        return String(spelled)
+        var spelled = description.utf8.dropLast().map { $0 == UInt8(ascii: "T") ? UInt8(ascii: " ") : $0 }
+        while spelled.count > 19, spelled.last == UInt8(ascii: "0") { spelled.removeLast() }
+        return String(decoding: spelled, as: UTF8.self)
     }
 }
