@@ -192,7 +192,9 @@ public struct Deployments {
 
     /// Explains an app whose model is not that of its record: during a rollout, and after a restore of the store.
     private func message(of record: Deployment, _ state: LiveState) -> String? {
-        guard let model = state.model, model != record.spec.model else { return state.message }
+        guard let model = state.model, model != record.spec.model else {
+            return state.message ?? movedAlias(of: record)
+        }
         do { _ = try client.call(ModelOperations.get, model) } catch {
             guard HopsError(wrapping: error).code == .notFound else { return state.message }
             return "the store no longer has model \(model), so new instances cannot start; "
@@ -200,6 +202,15 @@ public struct Deployments {
         }
         guard state.status == .updating else { return state.message }
         return "rolling out model \(model)" + (state.message.map { "; \($0)" } ?? "")
+    }
+
+    private func movedAlias(of record: Deployment) -> String? {
+        guard let alias = record.spec.modelAlias,
+            let model = try? client.call(ModelOperations.get, Reference("\(record.spec.modelName)@\(alias)")),
+            model.version != record.spec.modelVersion
+        else { return nil }
+        return
+            "the alias `\(alias)` now names version \(model.version); `hops deployment update \(record.name)` rolls it out"
     }
 
     private func view(_ records: [Deployment]) -> DeploymentView {

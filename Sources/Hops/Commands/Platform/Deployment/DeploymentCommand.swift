@@ -92,6 +92,7 @@ struct DeploymentDelete: ParsableCommand {
 }
 
 struct DeploymentPredict: ParsableCommand {
+    private static let tooLarge = HopsError(.invalid, "the request is larger than 16 MiB")
     static let configuration = CommandConfiguration(
         commandName: "predict", abstract: "Send a prediction request, and print the reply as JSON.",
         discussion: """
@@ -106,9 +107,11 @@ struct DeploymentPredict: ParsableCommand {
     @Argument(help: "The request, instead of --data.") var request: String?
     @Option(help: .init("The request: JSON, @FILE, or - for standard input.", valueName: "json")) var data: String?
     @Option(help: .init("File whose first line is a key of the deployment.", valueName: "file")) var keyFile: String?
+    @Flag(help: .private) var clientSession = false
     @OptionGroup var global: GlobalOptions
 
     func run() throws {
+        guard !clientSession else { return try answerLines() }
         guard let text = data ?? request, data == nil || request == nil else {
             throw HopsError(.invalid, "give the request once", hint: "for example --data '{\"instances\": [[1, 2]]}'")
         }
@@ -117,11 +120,29 @@ struct DeploymentPredict: ParsableCommand {
             body = []
             try Files.read(text == "-" ? nil : String(text.dropFirst())) { chunk in
                 body += chunk
-                guard body.count <= 16 << 20 else { throw HopsError(.invalid, "the request is larger than 16 MiB") }
+                guard body.count <= 16 << 20 else { throw Self.tooLarge }
             }
         }
         _ = try Value(json: body)
         try global.output.json(Deployments(global).predict(name, request: body, key: keyFile.map(readKeys)?.first))
+    }
+
+    /// Saves the Python client the start of a process for each prediction. Each line of standard input is a request.
+    /// Each line of standard output is an object with its `reply` or its `error`.
+    private func answerLines() throws {
+        let (deployments, output) = (try Deployments(global), global.output)
+        var splitter = LineSplitter()
+        try Files.read(nil) { chunk in
+            try splitter.feed(chunk) { request in
+                let answer: Value.Member
+                do {
+                    guard request.count <= 16 << 20 else { throw Self.tooLarge }
+                    let key = try keyFile.map(readKeys)?.first
+                    answer = .init("reply", try deployments.predict(name, request: request, key: key))
+                } catch { answer = .init("error", try Value(encoding: HopsError(wrapping: error))) }
+                try output.line(Value.object([answer]).json)
+            }
+        }
     }
 }
 
