@@ -82,6 +82,8 @@ class Definitions(HopsTest):
             with self.subTest(new):
                 file = self.write("features.yaml", more.replace(old, new))
                 self.assertIn(cause, self.fails("apply", "-f", file.name, code=code))
+        file = self.write("features.yaml", FILE.replace("age: int", "age: bigint").replace("(9,2)", "(9,3)"))
+        self.assertRegex(self.fails("plan", "-f", file.name, code=7), "users:1 exists.*orders:1 exists")
         self.assertEqual(self.json("fg", "list"), before)
 
     def test_update_adds_features_and_turns_on_the_online_store(self):

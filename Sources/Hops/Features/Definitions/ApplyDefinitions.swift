@@ -9,9 +9,21 @@ func applyDefinitions(_ definitions: Definitions, isDryRun: Bool, in context: St
 {
     for _ in 0..<10 {
         var planner = try Planner(in: context)
-        for group in definitions.groups ?? [] { try planner.plan(group) }
-        for functions in definitions.functions ?? [] { try planner.plan(functions) }
-        for view in definitions.views ?? [] { try planner.plan(view) }
+        var conflicts: [HopsError] = []
+        // One run reports all conflicts. Other errors after a conflict may only follow from it.
+        func collecting(_ step: () throws -> Void) throws {
+            do { try step() } catch let error as HopsError where error.code == .conflict || !conflicts.isEmpty {
+                if error.code == .conflict { conflicts.append(error) }
+            }
+        }
+        for group in definitions.groups ?? [] { try collecting { try planner.plan(group) } }
+        for functions in definitions.functions ?? [] { try collecting { try planner.plan(functions) } }
+        for view in definitions.views ?? [] { try collecting { try planner.plan(view) } }
+        guard conflicts.isEmpty else {
+            throw HopsError(
+                .conflict, conflicts.prefix(20).map(\.message).joined(separator: "; "),
+                hint: conflicts.prefix(20).compactMap(\.hint).withoutDuplicates.joined(separator: "; "))
+        }
         var result = planner.result
         if isDryRun { return result }
         guard try result.changes.allSatisfy({ $0.action == .unchanged }) || planner.draft.publish() else { continue }
