@@ -42,7 +42,8 @@ extension FeatureStore {
                     run = try json.map { try Value(json: $0).decode() } ?? run
                     if run.state == .running {
                         (run.state, run.finalStatus, run.message) = (
-                            .failed, .failed, "the process of the job ended unexpectedly"
+                            .failed, .failed,
+                            "the process of the job ended unexpectedly; a change that it had committed is kept (see `hops fg commits`)"
                         )
                     }
                 }

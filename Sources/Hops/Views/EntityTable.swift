@@ -53,9 +53,37 @@ public struct EntityTable: Codable, Sendable {
                     : "add a column named " + timeNames.map { "`\($0)`" }.joined(separator: " or ")
                         + ", or choose a column with --time-column")
         }
+        if let time { try checkTimes(in: table, column: time, of: file, isChosen: timeColumn != nil, in: context) }
         return (
             EntityTable(columns: table.fields, timeColumn: time, timeUnit: options?.timeUnit, numRows: table.rows),
             table.path
         )
+    }
+
+    /// A table that is cut from events often has the time of the prediction and the later time of the outcome.
+    /// Reading the features at the wrong one would leak.
+    private static func checkTimes(
+        in table: InputTable, column: String, of file: FileReference, isChosen: Bool, in context: StoreContext
+    ) throws {
+        let both = table.fields.filter { !isChosen && [column, "event_timestamp"].contains($0.name) }
+        let texts = both.map { $0.name.sqlName + ($0.type.isInteger ? "" : "::TIMESTAMP") + "::VARCHAR" }
+        let differs = both.count == 2 ? texts.joined(separator: " IS DISTINCT FROM ") : "false"
+        let counts = try context.engine.run(
+            """
+            SELECT count(*) FILTER (\(differs)) AS different, count(*) - count(\(column.sqlName)) AS missing
+            FROM \(Engine.parquet([table.path]))
+            """
+        ).first
+        guard counts?["different"]?.integer == 0 else {
+            throw HopsError(
+                .invalid,
+                "`\(file.name)` has two columns of times that differ: `\(both[0].name)` and `\(both[1].name)`",
+                hint: "keep only the time of the prediction, or choose it with --time-column")
+        }
+        if let missing = counts?["missing"]?.integer, missing > 0 {
+            context.warn(
+                "`\(column)` is null in \(missing) of \(table.rows) rows of `\(file.name)`; they match no row with an "
+                    + "event time, their windows are empty, and a split by time leaves them out")
+        }
     }
 }

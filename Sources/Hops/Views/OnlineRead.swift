@@ -7,7 +7,8 @@ let entriesMax = 10000
 
 /// Reads feature vectors from the online store. Plans stay in memory until the catalog changes.
 func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> VectorsReply {
-    guard (1...entriesMax).contains(request.entries.count) else {
+    // A client needs the columns of an empty table too.
+    guard ((request.withColumns == true ? 0 : 1)...entriesMax).contains(request.entries.count) else {
         throw HopsError(.invalid, "give between 1 and \(entriesMax) entries", hint: "add --entry KEY=VALUE")
     }
     guard request.replacements?.count ?? request.entries.count == request.entries.count else {
@@ -18,6 +19,11 @@ func readVectors(_ request: VectorsRequest, _ context: StoreContext) throws -> V
     for (index, entry) in request.entries.enumerated() {
         guard let members = entry.members else { throw HopsError(.invalid, "each entry must be an object") }
         batches[members.map(\.name), default: []].append((index, members.map(\.value)))
+    }
+    if batches.isEmpty {
+        let view = try context.store.oldest(FeatureView.self, Reference(request.name, version: request.version))
+        let keys = try context.store.plan(of: view, withLabels: false).servingKeys.map(\.field)
+        batches[(keys + (view.requestValues ?? [])).map(\.name).withoutDuplicates] = []
     }
     let time = Timestamp.now
     var rows = [Value](repeating: .null, count: request.entries.count)

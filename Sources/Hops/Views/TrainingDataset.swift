@@ -55,7 +55,7 @@ public struct TrainingDataset: StoredRecord {
     public var filter: String?
     public var startTime: Timestamp?
     public var endTime: Timestamp?
-    /// The labels of the view, by their names before the transformations.
+    /// The labels of the view, by their names before the transformations, and those that the request added.
     public var label: [String]
     /// Nil until the dataset is computed.
     public var numRows: Int64?

@@ -95,6 +95,14 @@ private func create(_ request: DatasetRequest, computingWith runner: JoinRunner?
         dataset.commits.append(source)
     }
     if let runner { try computation.write(&dataset, sources: directory, to: directory, with: runner, in: context) }
+    let known = ((entities?.table.columns ?? []) + plan.columns.map(\.field) + dataset.columns).map(\.name)
+        .withoutDuplicates
+    dataset.label = (dataset.label + (request.labels ?? []).map(Name.folded)).withoutDuplicates
+    if let unknown = dataset.label.first(where: { !known.contains($0) }) {
+        throw HopsError(
+            .invalid, "the label `\(unknown)` is not a column of the dataset",
+            hint: HopsError.hint(for: unknown, among: known))
+    }
     return try reply(
         context.store.create(dataset, parents: [view.id], owner: view.id, files: directory), of: view, context)
 }
@@ -118,7 +126,7 @@ private func compute(_ request: DatasetRequest, with runner: JoinRunner, in cont
     guard let version = request.tdVersion else { return try create(request, computingWith: runner, in: context) }
     var dataset = try context.store.dataset(of: view, version: version)
     guard request.entities == nil, request.timeColumn == nil, request.splits ?? [] == [], request.seed == nil,
-        request.filter == nil, request.startTime == nil,
+        request.labels == nil, request.filter == nil, request.startTime == nil,
         request.endTime == nil, request.dataFormat == nil, request.description == nil
     else {
         throw HopsError(

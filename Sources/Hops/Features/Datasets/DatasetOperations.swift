@@ -39,6 +39,8 @@ public struct DatasetRequest: Codable, Sendable {
     public var entities: FileReference?
     public var inputOptions: InputOptions?
     public var timeColumn: String?
+    /// Columns of the dataset that are labels, beside those of the view.
+    public var labels: [String]?
     /// As `--split` takes them.
     public var splits: [String]?
     public var seed: Int64?

@@ -34,7 +34,7 @@ extension JoinPlan {
     public enum Selection: Sendable {
         /// Exactly the named columns.
         case exactly
-        /// If all names belong to the first group, the joined groups add all their columns.
+        /// The joined groups add all their columns unless a name belongs to one of them, and so do the windows.
         case withJoinedGroups
     }
 
@@ -57,8 +57,9 @@ extension JoinPlan {
         var selected = features.isEmpty ? columns : []
         let unstored = Set(requested).subtracting(knownColumns.map(\.name))
         for name in features where !unstored.contains(name) { selected.append(try find(name)) }
-        if selection == .withJoinedGroups, selected.allSatisfy({ $0.source.table == 0 }) {
-            selected += columns.filter { $0.source.table > 0 }
+        for added in [1..<1 + joins.count, 1 + joins.count..<tables.count]
+        where selection == .withJoinedGroups && !selected.contains(where: { added.contains($0.source.table) }) {
+            selected += columns.filter { added.contains($0.source.table) }
         }
         for name in required + requested
         where !unstored.contains(name) && !selected.contains(where: { $0.name == name }) {

@@ -43,7 +43,9 @@ struct GroupDeleteRows: ParsableCommand {
             reply, "\(erase ? "Erased" : "Deleted") \(counted(reply.rows, "row")) from \(reply.featureGroup)")
         guard let datasets = reply.datasets, !output.isJSON else { return }
         guard !datasets.isEmpty else { return try output.line("No training dataset holds the keys") }
-        try output.line("These training datasets still hold the keys. Remove them with `hops td delete`.")
+        try output.line(
+            "These training datasets still hold the keys. Remove them with `hops td delete`.\n"
+                + "If a model uses one, first replace it with a model that is trained on a new dataset.")
         try output.table(
             ["VIEW", "VERSION", "DATASET", "HOLDS THE KEYS"],
             datasets.map {
