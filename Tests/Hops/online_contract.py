@@ -4,6 +4,8 @@
 import random
 import time
 
+from support import wait_until
+
 
 class OnlineContract:
     def create(self, *options, features="id:string,at:bigint,v:string"):
@@ -21,11 +23,11 @@ class OnlineContract:
         generator, newest = random.Random(7), {}
         keys = ["commit", "loading", "ü\r\n", *(f"k{n}" for n in range(600))]
         for batch, options in enumerate([[], ["--online-only"], []]):
-            times = [-5, 0, 9, 10, 2**53, 2**53 + 1]
+            times = [-(2**53) - 1, -(2**53), -5, 0, 9, 10]
             rows = [{"id": key, "at": generator.choice(times), "v": f"{batch}"} for key in generator.sample(keys, 500)]
             self.insert("g", rows, *options)
             for row in rows:
-                newest[row["id"]] = max(newest.get(row["id"], (-9, "")), (row["at"], row["v"]))
+                newest[row["id"]] = max(newest.get(row["id"], (-(2**60), "")), (row["at"], row["v"]))
         asked = [key for key in keys if key.isascii()]
         expected = [newest.get(key, (0, None))[1] for key in asked]
         self.assertEqual(self.get(*asked), expected)
@@ -55,6 +57,24 @@ class OnlineContract:
         now = int(time.time())
         self.insert("g", [{"id": "new", "at": now - 3600, "v": "a"}, {"id": "old", "at": now - 86401, "v": "b"}])
         self.assertEqual(self.get("new", "old"), ["a", None])
+
+    def test_a_future_row_is_served_from_its_time(self):
+        self.create("--ttl=1d")
+        now = int(time.time())
+
+        def insert(*rows):
+            self.insert("g", [{"id": key, "at": now + offset, "v": f"{offset}"} for key, offset in rows])
+
+        insert(("a", 10**6), ("b", 10**6), ("b", -9), ("b", -8), ("c", 10**6), ("c", -86401))
+        self.assertEqual(self.get(*"abc"), [None, "-8", None])
+        insert(("a", -5))
+        self.hops("fg", "delete-rows", "g", f"--entry=id=b,at={now - 8}", "--yes")
+        self.assertEqual(self.get(*"abc"), ["-5", "-9", None])
+        # The online store lists 256 rows before the last one, so `c` needs another load.
+        now = int(time.time()) + 2
+        insert(("a", 0), ("b", 0))
+        self.insert("g", [{"id": "c", "at": now * 10**6 + n, "v": f"{n}"} for n in range(300)])
+        wait_until(lambda: self.get(*"abc") == ["0", "0", "299"], "the rows are valid", pause=0.5)
 
     def test_a_new_copy_of_a_source_replaces_all_rows(self):
         path = self.offered_folder() / "t.csv"

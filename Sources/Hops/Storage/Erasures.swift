@@ -116,7 +116,7 @@ extension StoreContext {
         var files: [(id: Int64, path: String)] = rows.map { ($0[0], store.commitPath(group.id, $0[0])) }
         for row in rows where row[1] as Bool { files.append((row[0], store.snapshotPath(group.id, row[0]))) }
         let directory = store.directory(of: group)
-        let kept = Set(files.map(\.path) + [directory + "/online-only"])
+        let kept = Set(files.map(\.path) + [directory + "/online-only", futureRowsPath(of: group)])
         for path in Files.list(directory).map({ "\(directory)/\($0)" })
         where Files.isRegular(path) && !kept.contains(path) {
             Files.remove(path)

@@ -21,9 +21,11 @@ public struct OnlineRow: Sendable {
     public var isRemoval: Bool { json.isEmpty }
 
     /// Canonical values, in the order of the features.
-    public func values(in group: FeatureGroup) throws -> [Value] {
+    public func values(in group: FeatureGroup) throws -> [Value] { try Self.values(of: Value(json: json), in: group) }
+
+    fileprivate static func values(of object: Value, in group: FeatureGroup) -> [Value] {
         var members: [String: Value] = [:]
-        for member in try Value(json: json).members ?? [] { members[member.name] = member.value }
+        for member in object.members ?? [] { members[member.name] = member.value }
         return group.features.map { $0.type.canonical(members[$0.name] ?? .null) }
     }
 }
@@ -70,15 +72,19 @@ extension FeatureGroup {
 }
 
 extension StoreContext {
-    /// Reads the newest rows. It starts the engine only if a crash left the online store behind.
-    /// - Parameter keys: from `FeatureGroup.onlineKey`.
+    /// Reads the rows that are valid at a time. It starts the engine only if the online store is behind.
+    /// - Parameters:
+    ///   - keys: from `FeatureGroup.onlineKey`.
+    ///   - includesFuture: reads the row with the greatest event time, even if that is after `time`.
     /// - Returns: for each key the values of all features, or nil if the key is unknown or its row is older than the TTL.
-    public func onlineRows(of group: FeatureGroup, keys: [String], at time: Timestamp? = nil) throws -> [[Value]?] {
+    public func onlineRows(of group: FeatureGroup, keys: [String], at time: Timestamp, includesFuture: Bool) throws
+        -> [[Value]?]
+    {
         try syncOnline(group, waits: false)
-        let oldest = group.ttlSeconds.map { (time ?? .now).microseconds - $0 * 1_000_000 } ?? .min
-        return try store.online.read(group, keys: keys).map { row in
-            guard let row, row.eventTime >= oldest else { return nil }
-            return try row.values(in: group)
+        let oldest = group.ttlSeconds.map { time.microseconds - $0 * 1_000_000 } ?? .min
+        return try onlineVersions(of: group, keys: keys, at: includesFuture ? .max : time.microseconds).map { version in
+            guard case .row(let eventTime, let object) = version, eventTime >= oldest else { return nil }
+            return OnlineRow.values(of: object, in: group)
         }
     }
 
@@ -86,17 +92,19 @@ extension StoreContext {
     /// - Parameters:
     ///   - waits: false returns immediately if another operation is updating this group, unless it has no rows yet.
     ///   - fromStart: loads all rows again.
-    public func syncOnline(_ group: FeatureGroup, waits: Bool = true, fromStart: Bool = false) throws {
+    /// - Returns: the number of keys that were written.
+    @discardableResult
+    public func syncOnline(_ group: FeatureGroup, waits: Bool = true, fromStart: Bool = false) throws -> Int64 {
         guard group.onlineEnabled else {
             throw HopsError(.invalid, "feature group `\(group.name)` is not online", hint: "create it with --online")
         }
         let loaded = try store.online.lastCommit(of: group)
         guard try fromStart || loaded != store.head(of: group), try ensureReaderLock(waits: waits || loaded == 0),
             let lock = try FileLock(store.directory(of: group), waits: waits || loaded == 0)
-        else { return }
+        else { return 0 }
         defer { withExtendedLifetime(lock) {} }
         let (last, head) = try (store.online.lastCommit(of: group), store.head(of: group))
-        guard fromStart || last != head else { return }
+        guard fromStart || last != head else { return 0 }
         // The newest commits can have features that were added after the caller read the group.
         let group = try store.current(group)
         // The online store is ahead if the catalog was restored from a backup.
@@ -110,8 +118,12 @@ extension StoreContext {
                 SEMI JOIN (\(removals)) USING (\(group.primaryKey.sqlNames))
                 """
         }
-        try load(rows, removing: removals, into: group, commit: head, after: files.isComplete ? nil : last)
+        let now = Timestamp.now.microseconds
+        if !files.isComplete { rows = try addingHistory(to: rows, of: group, at: head, now: now) }
+        let count = try load(
+            rows, removing: removals, into: group, commit: head, after: files.isComplete ? nil : last, now: now)
         try store.extensions.syncWindows?(group, fromStart, self)
+        return count
     }
 
     /// A query for the online-only rows, with the types of the features. Nil if there are none.
@@ -146,7 +158,7 @@ extension StoreContext {
         let rows =
             "SELECT *, \(try store.head(of: group))::BIGINT AS \(commitColumn) FROM \(Engine.parquet([batch.path]))"
         if !hasOnlineOnlyRows(group) { try Files.write(store.directory(of: group) + "/online-only") { _ in } }
-        try load(rows, removing: nil, into: group, commit: nil, after: nil)
+        _ = try load(rows, removing: nil, into: group, commit: nil, after: nil, now: .max)
     }
 
     /// Whether rows were ever written to the online store alone. If not, callers need not scan it for such rows.
@@ -165,9 +177,12 @@ extension StoreContext {
     /// - Parameters:
     ///   - removals: a query for the identities of deleted rows, with `commitColumn`.
     ///   - base: the commit that the rows continue. Without one, committed rows replace all earlier ones.
+    ///   - now: rows after this time are future rows.
+    /// - Returns: the number of keys.
     private func load(
-        _ rows: String, removing removals: String?, into group: FeatureGroup, commit: Int64?, after base: Int64?
-    ) throws {
+        _ rows: String, removing removals: String?, into group: FeatureGroup, commit: Int64?, after base: Int64?,
+        now: Int64
+    ) throws -> Int64 {
         let keys = group.features.filter(\.primary)
         let cells = (keys + group.features.filter { !$0.primary }).map {
             "\($0.name.sqlName)::\(Self.withTextDecimals($0.type).sql) AS \($0.name.sqlName)"
@@ -175,18 +190,22 @@ extension StoreContext {
         let columns = cells.joined(separator: ", ")
         let time = group.eventMicrosecondsSQL() ?? "0"
         var query = "SELECT * FROM (\(rows))"
+        var order = "\(keys[0].name.sqlName)::VARCHAR"
         if group.identity != group.primaryKey {
+            var key = group.primaryKey.sqlNames
             if group.eventTime != nil {
+                // Each key keeps its newest past row and one row for each future time.
                 // The window function is several times faster if it only has to break ties.
-                let key = group.primaryKey.sqlNames
                 query = """
                     SELECT * FROM (SELECT *, \(time) AS _hops_latest FROM (\(rows)))
-                    SEMI JOIN (SELECT \(key), max(\(time)) AS _hops_latest FROM (\(rows)) GROUP BY \(key))
+                    SEMI JOIN (SELECT \(key), max(\(time)) AS _hops_latest FROM (\(rows))
+                        GROUP BY \(key), greatest(\(time), \(now)))
                     USING (\(key), _hops_latest)
                     """
+                key += ", _hops_latest"
+                order += ", " + key
             }
-            query +=
-                " QUALIFY row_number() OVER (PARTITION BY \(group.primaryKey.sqlNames) ORDER BY \(group.newestFirstSQL)) = 1"
+            query += " QUALIFY row_number() OVER (PARTITION BY \(key) ORDER BY \(group.newestFirstSQL)) = 1"
         }
         // The rows go through a file, so that the online store is not locked while the engine works.
         // Only the first members of a line are parsed. They are sorted because SQLite appends faster than it inserts.
@@ -194,7 +213,7 @@ extension StoreContext {
         try engine.run(
             """
             COPY (SELECT \(time) AS _hops_time, \(commitColumn) * 2 + \(commit == nil ? 1 : 0) AS _hops_sequence,
-                \(columns) FROM (\(query)) ORDER BY \(keys[0].name.sqlName)::VARCHAR) TO \(path.sqlText) (FORMAT json)
+                \(columns) FROM (\(query)) ORDER BY \(order)) TO \(path.sqlText) (FORMAT json)
             """)
         let removalsPath = try removals.map { removals in
             let path = try scratchPath(".json")
@@ -205,9 +224,16 @@ extension StoreContext {
                 """)
             return path
         }
+        var count: Int64 = 0
         try store.online.load(group, commit: commit, replacing: commit != nil && base == nil) { put in
             if let base, try store.online.lastCommit(of: group) != base {
                 throw HopsError(.failed, "the online store lost rows of `\(group.name)`", hint: "try again")
+            }
+            var merger = FutureRowMerger(now: now)
+            func add(_ row: OnlineRow?) throws {
+                guard let merged = merger.next(row) else { return }
+                count += 1
+                try put(merged)
             }
             for file in [removalsPath, path].compactMap({ $0 }) {
                 var splitter = LineSplitter()
@@ -215,12 +241,18 @@ extension StoreContext {
                 try Files.read(file, removing: true) { chunk in
                     try splitter.feed(chunk) { line in
                         var row = try Self.onlineRow(line, keys: keys)
-                        if isRemoval { row.json = [] }
+                        guard isRemoval else { return try add(row) }
+                        row.json = []
                         try put(row)
                     }
                 }
             }
+            try add(nil)
+            if merger.hasFutureRows, !Files.exists(futureRowsPath(of: group)) {
+                try Files.write(futureRowsPath(of: group)) { _ in }
+            }
         }
+        return count
     }
 
     /// DuckDB writes a decimal to a JSON file as a double, which loses digits.

@@ -6,7 +6,7 @@ extension StoreContext {
     /// Applies the group's checks to new rows, and looks for event times that are probably misread.
     /// - Parameter path: a Parquet file with the features, in the order of the input.
     /// - Throws: if a check with the action `reject` fails. Other findings become warnings.
-    public func check(rows path: String, for group: FeatureGroup) throws {
+    public func check(rows path: String, for group: FeatureGroup, isOnlineOnly: Bool = false) throws {
         let table = Engine.parquet([path])
         if group.hasIntegerEventTime, group.timeUnit == nil { try checkUnit(in: table, of: group) }
         let checks = group.checks ?? []
@@ -16,8 +16,9 @@ extension StoreContext {
             rules.append((rule.failureSQL, rule.feature.name, "the check `\(check.rule)` fails", check.action))
         }
         if group.onlineEnabled, let name = group.eventTime, let time = group.eventMicrosecondsSQL() {
-            let problem = "an event time in the future hides the current row of its key online"
-            rules.append(("\(time) > \(Timestamp.now.microseconds + 3_600_000_000)", name, problem, .warn))
+            let effect = isOnlineOnly ? "hides the current row of its key online" : "delays the row online until then"
+            let problem = "an event time in the future (UTC) \(effect)"
+            rules.append(("\(time) > \(Timestamp.now.microseconds + 60_000_000)", name, problem, .warn))
         }
         guard !rules.isEmpty else { return }
         let counters = rules.map { "count(*) FILTER (\($0.failure))" }.joined(separator: ", ")

@@ -25,6 +25,8 @@ struct OnlineLookup: Sendable {
     private struct Step {
         var table: Int
         var isInner: Bool
+        /// Whether the keys name one row by its event time, which may then be in the future.
+        var includesFuture = false
         var window: WindowTable?
         /// For each feature of the primary key, or of the window's key, the cell with its value.
         var key: [(cell: Cell, type: FeatureType)] = []
@@ -45,6 +47,7 @@ struct OnlineLookup: Sendable {
     private let readsFirstGroup: Bool
     private let cells: [Cell]
     private let clock: ReadTime?
+    private let showsReadTime: Bool
     /// The place in `inputs` of the event time, if transformations get the time of the read for it.
     private let timeInput: Int?
     private let transformer: OnlineTransformer
@@ -67,6 +70,8 @@ struct OnlineLookup: Sendable {
             try Self.requireOnline(plan, step: index)
             let (step, group) = (plan.steps[index], plan.tables[index + 1])
             var result = Step(table: index + 1, isInner: step.kind == .inner)
+            result.includesFuture =
+                index < offset ? group.entityKey != group.primaryKey : step.match == .all && group.ttlSeconds == nil
             if step.match == .window { result.window = try WindowTable(view, step: index - offset, source: group) }
             for (place, feature) in (result.window?.table ?? group).features.enumerated() {
                 guard let left = step.keys.first(where: { $0.right == feature.name }).map({ cell($0.left) }) else {
@@ -97,6 +102,7 @@ struct OnlineLookup: Sendable {
         (self.steps, tables, cells) = (steps, plan.tables, columns.map { cell($0.source) })
         (keys, inputs) = (fields.map { ($0, !requested.contains($0)) }, columns.map(\.field))
         clock = ReadTime(viewPlan.tables[0])
+        showsReadTime = plan.carried(afterSteps: 0).contains(ColumnSource(0, ReadTime.column))
         let timeName = view.transformedTime(of: viewPlan.tables[0])?.field.name
         timeInput = fields.contains { $0.name == timeName } ? nil : columns.firstIndex { $0.name == timeName }
         let statistics = try store.statistics(of: view, datasetVersion: tdVersion)
@@ -107,7 +113,7 @@ struct OnlineLookup: Sendable {
 
     /// - Returns: the values of `inputs`.
     func read(_ entries: [[Value]], at time: Timestamp, in context: StoreContext) throws -> [Vector] {
-        let readTime = clock.map { [$0.value(at: time)] } ?? []
+        let readTime = showsReadTime ? clock.map { [$0.value(at: time)] } ?? [] : []
         // For each entry and table, the values of the row that was found.
         var found: [[[Value]?]] = try entries.map { entry in
             let given: [Value] = try zip(keys, entry).map { try $0.field.entryValue($1, isKey: $0.isKey) }
@@ -123,7 +129,7 @@ struct OnlineLookup: Sendable {
             let keys = try indexes.map { entry in try group.onlineKey(step.key.map { value($0.cell, entry) }) }
             let rows =
                 try step.window?.read(keys: keys, at: time, in: context)
-                ?? context.onlineRows(of: group, keys: keys, at: time)
+                ?? context.onlineRows(of: group, keys: keys, at: time, includesFuture: step.includesFuture)
             for case (let entry, let row?) in zip(indexes, rows) {
                 let isEqual = step.checks.allSatisfy { check in
                     let left = check.type.keyText(value(check.cell, entry))

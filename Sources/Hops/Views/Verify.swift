@@ -109,6 +109,13 @@ private struct Verification {
             WHERE \(conditions.joined(separator: " AND ")) ORDER BY ALL LIMIT \(limit)
             """
         if given == nil, let online = try onlineKeys(fields) { sql = "(\(sql)) UNION (\(online)) ORDER BY ALL" }
+        // An entry that names a future row gets it online, but no training row at the present time has it.
+        let base = plan.tables[0]
+        if base.entityKey != base.primaryKey, fields.contains(where: { $0.name == base.eventTime }),
+            let time = base.eventMicrosecondsSQL()
+        {
+            sql = "SELECT * FROM (\(sql)) WHERE \(time) <= \(Timestamp.now.microseconds) ORDER BY ALL"
+        }
         return (fields, sql)
     }
 

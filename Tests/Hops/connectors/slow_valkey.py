@@ -3,7 +3,9 @@
 
 import json
 import shutil
+import sqlite3
 import time
+from contextlib import closing
 
 import online_contract
 import servers
@@ -49,6 +51,26 @@ class Valkey(online_contract.OnlineContract, HopsTest):
         self.valkey.start()
         self.hops(*erase)
         self.assertEqual(self.get(*"abc"), [None, None, "1"])
+
+    def test_an_erasure_clears_the_rows_and_windows_of_the_earlier_sqlite_store(self):
+        valkey, secret = self.env.pop("HOPS_ONLINE_STORE"), "secret-key-4711"
+        self.create()
+        self.hops("fv", "create", "counts", "--feature-group=g", "--window=g id 1d count")
+        self.insert("g", [{"id": key, "at": int(time.time()) - 60, "v": "1"} for key in (secret, "b")])
+
+        def holders():
+            with closing(sqlite3.connect(self.store / "online.sqlite")) as online:
+                tables = online.execute("SELECT name FROM sqlite_master WHERE name LIKE 'group%'").fetchall()
+                return sum(secret in str(online.execute(f"SELECT * FROM {name}").fetchall()) for (name,) in tables)
+
+        self.assertEqual(holders(), 2)
+        self.env["HOPS_ONLINE_STORE"] = valkey
+        self.hops("fg", "delete-rows", "g", f"--entry=id={secret}", "--erase", "--yes")
+        for path in self.store.glob("online.sqlite*"):
+            self.assertNotIn(secret.encode(), path.read_bytes(), path.name)
+        for self.env["HOPS_ONLINE_STORE"] in (valkey, "sqlite"):
+            rows = self.json("fv", "get", "counts", f"--entry=id={secret}", "--entry=id=b")
+            self.assertEqual([row["g_count_1d"] for row in rows], [0, 1])
 
     def test_writes_while_valkey_is_down(self):
         self.create()

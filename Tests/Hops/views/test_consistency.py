@@ -122,7 +122,7 @@ class Consistency(HopsTest):
         payments |= {"items:int": range(-2, 9), "price:decimal(6,2)": [0.5, -0.25, 10, 9.75]}
         self.payments = Group(self, "payments", "id", payments, choose([*TIME_TYPES]), choose([None, 1]))
         for group, count in [(self.labels, 60), (self.profiles, 25), (self.shops, 8), (self.payments, 150)]:
-            group.insert(count, range(60))
+            group.insert(count, range(0 if group is self.labels else -6, 60))
 
     def create_view(self):
         self.kind, self.periods = self.random.choice(["LEFT", "INNER"]), self.random.sample([1, 5, 24, 48], 2)
@@ -138,14 +138,14 @@ class Consistency(HopsTest):
         self.hops("td", "compute", "v", 1, "--split=train:0.7,test:0.3", "--seed=1")
 
     def change(self):
-        # Some payments are dated in the future.
+        # Some rows are dated in the future.
         self.payments.insert(self.random.choice([2, 30]), range(-3, 60))
         group = self.random.choice([self.profiles, self.shops, self.payments, self.payments])
         action = self.random.choice(["insert", "delete", "delete", "erase", "compact"])
         if action == "compact":
             self.hops("fg", "compact", group.name)
         elif action == "insert" or len({row[group.key] for row in group.rows.values()}) < 3:
-            group.insert(6, range(60))
+            group.insert(6, range(-6, 60))
         else:
             group.delete(*["--erase"] * (action == "erase"))
 

@@ -138,6 +138,34 @@ class SkewTest(HopsTest):
             catalog.execute("UPDATE records SET json = json_remove(json, '$.rules')")
         self.assertEqual(self.column("id", "td", "read", "v", 1), [7, 7, 8, 8])
 
+    @local_only
+    def test_a_future_row_counts_only_for_an_entry_that_names_it(self):
+        rows = [(1, ago(days=1), 5), (1, ago(days=-1), 6)]
+        self.group("prices", "item:int,at:timestamp,price:int", rows, "--online")
+        self.group("items", "item:int", [(1,)], "--online")
+        self.hops("fv", "create", "v", "--feature-group=items", "--join=prices LEFT item")
+        self.assertEqual(self.column("price", "fv", "read", "v"), [5])
+        # Version 0.3.0 stored only the last row.
+        with closing(sqlite3.connect(self.store / "online.sqlite")) as online, online:
+            online.execute("UPDATE group_1 SET json = json_remove(CAST(json AS TEXT), '$._hops_earlier')")
+        self.assertEqual(self.json("fv", "get", "v", "--entry=item=1")["price"], 5)
+
+        self.group("plan", "item:int,at:timestamp,price:int", rows, "--online", "--primary-key=item,at")
+        self.hops("fv", "create", "plan", "--feature-group=plan")
+        self.assertEqual(self.json("fv", "get", "plan", f"--entry=item=1,at={rows[1][1]}")["price"], 6)
+        self.assertEqual(self.json("fv", "verify", "plan")["numFound"], 1)
+
+    def test_the_time_of_a_label_must_be_clear(self):
+        self.group("g", "id:int,at:timestamp,x:int", [(1, "2024-01-01", 1), (1, "2024-01-03", 3)])
+        self.hops("fv", "create", "v", "--feature-group=g", "--features=x")
+
+        def read(rows):
+            return "fv", "read", "v", "--entities", self.write("e.csv", "id,event_timestamp,at\n" + rows)
+
+        self.assertIn("--time-column", self.fails(*read("1,2024-01-02,2024-01-04\n"), code=2))
+        self.assertEqual(self.column("x", *read("1,2024-01-02,2024-01-04\n"), "--time-column=event_timestamp"), [1])
+        self.assertIn("null in 1 of 2 rows", self.run_hops(*read("1,2024-01-02,2024-01-02\n1,,\n")).stderr)
+
     def test_a_python_function_gives_a_row_the_same_value_in_any_batch(self):
         rows = [(1, 150, True, True, 2.675), (2, None, False, None, 10), (3, 151, True, False, -8)]
         self.group("g", "id:int,zip:int,a:boolean,b:boolean,x:double", rows, "--online")

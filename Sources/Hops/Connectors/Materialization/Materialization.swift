@@ -26,10 +26,14 @@ public let materializeHandlers: [Handler] = [
         try context.syncOnline(group)
         let commit = try copySource(group, context)
         context.progress(0.8, "loading the online store")
-        try context.syncOnline(group, fromStart: commit == nil)
+        var count = try context.syncOnline(group, fromStart: commit == nil)
         let head = try context.store.head(of: group)
-        let keys = "SELECT DISTINCT \(group.primaryKey.sqlNames) FROM (\(try context.relation(of: group, asOf: head)))"
-        let count = try context.engine.run("SELECT count(*) AS n FROM (\(keys))").first?["n"]?.integer ?? 0
+        if commit != nil {
+            // The commit has loaded its rows already.
+            let keys =
+                "SELECT DISTINCT \(group.primaryKey.sqlNames) FROM (\(try context.relation(of: group, asOf: head)))"
+            count = try context.engine.run("SELECT count(*) AS n FROM (\(keys))").first?["n"]?.integer ?? 0
+        }
         return WriteReply(group, rows: count, commit: head == 0 ? nil : head, in: context)
     },
 ]

@@ -131,12 +131,14 @@ private func preview(_ request: PreviewRequest, _ context: StoreContext) throws 
 }
 
 /// Warns about rows that replace others of the same file, because a wrong primary key loses rows in this way.
-private func readBatch(_ file: FileReference, for group: FeatureGroup, options: InputOptions?, in context: StoreContext)
+private func readBatch(
+    _ file: FileReference, for group: FeatureGroup, _ request: InsertRequest, in context: StoreContext
+)
     throws -> Batch
 {
-    let path = try readInput(file, for: group, options: options, in: context)
+    let path = try readInput(file, for: group, options: request.input, in: context)
     let batch = try context.prepare(parquet: path, for: group)
-    try context.check(rows: path, for: group)
+    try context.check(rows: path, for: group, isOnlineOnly: request.onlineOnly ?? false)
     if batch.path != path,
         let total = try context.engine.run("SELECT count(*) AS n FROM \(Engine.parquet([path]))").first?["n"]?.integer,
         total > batch.rows
@@ -173,7 +175,7 @@ private func insert(_ request: InsertRequest, _ context: StoreContext) throws ->
         context.progress(0.1, "reading the rows")
         let head = try context.store.head(of: group)
         let batch =
-            try file.map { try readBatch($0, for: group, options: request.input, in: context) }
+            try file.map { try readBatch($0, for: group, request, in: context) }
             ?? context.prepare(
                 query: sampleRows(request.generate ?? 0, for: group, asOf: head, in: context), for: group)
         guard batch.rows > 0 else { return WriteReply(group, rows: 0, commit: nil, in: context) }

@@ -2,6 +2,7 @@
 internal import HopsFiles
 internal import HopsModel
 internal import HopsStorage
+internal import HopsViews
 
 /// An exact search. It compares the vector with the rows that the online store would serve.
 func search(_ request: SearchRequest, in context: StoreContext) throws -> RowResult {
@@ -62,9 +63,12 @@ private func chooseEmbedding(_ name: String?, of group: FeatureGroup) throws -> 
     return embedding
 }
 
-/// A query for the newest row of each key, unless that is older than the TTL.
+/// A query for the newest row of each key that is not in the future, unless that is older than the TTL.
 private func currentRows(of group: FeatureGroup, in context: StoreContext) throws -> String {
     var rows = try context.relation(of: group, withCommit: true)
+    if let time = group.eventMicrosecondsSQL(), group.entityKey == group.primaryKey {
+        rows = "SELECT * FROM (\(rows)) WHERE \(time) <= \(Timestamp.now.microseconds)"
+    }
     let hasOnlineOnlyRows = context.hasOnlineOnlyRows(group)
     if hasOnlineOnlyRows {
         // The online store keeps such a row only while it is the newest of its key, so it wins each tie.

@@ -54,10 +54,10 @@ struct SparkQuery {
     }
 
     private func plainJoin(_ index: Int) -> String {
-        let (step, group) = (plan.steps[index], plan.tables[index + 1])
+        let step = plan.steps[index]
         var right = "SELECT * FROM table_\(index + 1)"
-        if step.match == .newest, let ttl = group.ttlSeconds {
-            right += " WHERE _hops_time >= \(task.time.microseconds - ttl * 1_000_000)L"
+        if let times = plan.validTimes(step: index, at: task.time) {
+            right += " WHERE _hops_time BETWEEN \(times.lowerBound)L AND \(times.upperBound)L"
         }
         if plan.hasTies(step: index) {
             right = firstOfEach(

@@ -39,7 +39,7 @@ public struct JoinStep: Codable, Hashable, Sendable {
     public enum Match: String, Codable, CaseIterable, Sendable {
         /// A plain join on all rows. Of rows that differ only in a partition key, the one written last counts.
         case all
-        /// A plain join on the newest row of each `entityKey`. The TTL counts back from the time of the run.
+        /// A plain join on the row of each `entityKey` that is valid at the time of the run.
         case newest
         /// The newest row with equal keys that is not later than the event time of the first table. The TTL counts
         /// back from that time. The kind is INNER or LEFT, and `keys` may be empty.
@@ -64,7 +64,7 @@ public struct JoinPlan: Hashable, Sendable {
     public var steps: [JoinStep]
     public var columns: [PlanColumn]
     /// Gives the rows of version 0.3.0, so that its datasets keep their values: a join finds a row in each partition,
-    /// and a filter takes NaN for the greatest number.
+    /// the newest row can be in the future, and a filter takes NaN for the greatest number.
     public var usesOldRules = false
 
     public init(tables: [FeatureGroup], steps: [JoinStep], columns: [PlanColumn]) {
@@ -84,6 +84,14 @@ public struct JoinPlan: Hashable, Sendable {
         if steps[step].match == .newest, group.eventTime != nil { return group.entityKey }
         let named = group.primaryKey + [group.eventTime].compactMap { $0 } + steps[step].keys.map(\.right)
         return group.identity.filter { usesOldRules || named.contains($0) }
+    }
+
+    /// The event times that a step can match, in microseconds. Nil if it has no fixed limits.
+    public func validTimes(step: Int, at time: Timestamp) -> ClosedRange<Int64>? {
+        let group = tables[step + 1]
+        guard steps[step].match == .newest, group.eventTime != nil else { return nil }
+        let oldest = group.ttlSeconds.map { time.microseconds - $0 * 1_000_000 } ?? -.max
+        return oldest...(usesOldRules ? .max : time.microseconds)
     }
 
     /// Whether a step can meet several right rows with equal keys and equal times.

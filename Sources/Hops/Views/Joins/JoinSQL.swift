@@ -48,8 +48,8 @@ extension JoinPlan {
     private func timedRows(_ index: Int, in relation: String, time: Timestamp) -> String {
         let group = tables[index + 1]
         let rows = "SELECT *, \(group.eventMicrosecondsSQL() ?? "0") AS _hops_time FROM (\(relation))"
-        guard steps[index].match == .newest, let ttl = group.ttlSeconds else { return rows }
-        return "SELECT * FROM (\(rows)) WHERE _hops_time >= \(time.microseconds - ttl * 1_000_000)"
+        guard let times = validTimes(step: index, at: time) else { return rows }
+        return "SELECT * FROM (\(rows)) WHERE _hops_time BETWEEN \(times.lowerBound) AND \(times.upperBound)"
     }
 
     /// Drops right rows that no left row can match, because a hash lookup costs much less than the sort of an ASOF

@@ -54,7 +54,7 @@ struct ViewVerify: ParsableCommand {
             Output.report(
                 HopsError(
                     .failed, "the online and offline values of \(counted(reply.numDifferent, "key")) differ",
-                    hint: "look for online-only rows, event times in the future, external groups that need "
+                    hint: "look for online-only rows, external groups that need "
                         + "`hops fg materialize-online`, and Python functions that read the clock"))
         }
         if reply.numDifferent > 0 || !reply.leaks.isEmpty { throw ExitCode(8) }
