@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # mypy: allow-untyped-calls
-"""Compares one node with Docker and Nomad. Start it as `Benchmarks/run aims` or `Benchmarks/run nomad`."""
+"""Compares one node with Docker and Nomad. Start it as `Benchmarks/run aims`, `deploy` or `nomad`."""
 
 import contextlib
 import os
@@ -51,9 +51,9 @@ def sweep() -> None:
 
 
 @contextlib.contextmanager
-def hivemind() -> Iterator[Hivemind]:
+def hivemind(*flags: str) -> Iterator[Hivemind]:
     try:
-        with single_node() as node:
+        with single_node(flags=flags) as node:
             node.import_image()
             yield Hivemind(node)
     finally:
@@ -103,10 +103,10 @@ def seconds_of(command: list[str]) -> float:
     return time.monotonic() - began
 
 
-def compare_command(what: str, ours: list[str], theirs: list[str]) -> None:
+def compare_command(what: str, ours: list[str], theirs: list[str], aim: str) -> None:
     seconds = in_turns({"ours": partial(seconds_of, ours), "theirs": partial(seconds_of, theirs)})
     ours_ms, theirs_ms = ([value * 1000 for value in seconds[side]] for side in ("ours", "theirs"))
-    row(what, "ms", ours_ms, ("Docker", theirs_ms), aim="<= 0.8 x")
+    row(what, "ms", ours_ms, ("Docker", theirs_ms), aim=aim)
 
 
 def measure_aims() -> None:
@@ -123,7 +123,7 @@ def measure_aims() -> None:
         time.sleep(SETTLE_SECONDS)
         their_pss = pss_by_program()
         what = f"all processes with {REPLICAS} containers, PSS"
-        row(what, "MB", megabytes(our_pss.total()), ("Docker", megabytes(their_pss.total())), aim="<= 0.8 x")
+        row(what, "MB", megabytes(our_pss.total()), ("Docker", megabytes(their_pss.total())), aim="≤ 0.8 x")
         for name, _ in (our_pss + their_pss).most_common():
             peer = ("Docker", megabytes(their_pss[name])) if their_pss[name] else None
             row(f"of that `{name}`", "MB", megabytes(our_pss[name]), peer)
@@ -131,9 +131,9 @@ def measure_aims() -> None:
             start_replicas(ours)
             ours.node.running("replica", REPLICAS)
             client, socket = f"{os.environ['BINARIES']}/hivemind", ["--socket", ours.node.socket]
-            compare_command(f"`ps` of {REPLICAS} containers", [client, "ps", *socket], docker.command("ps"))
+            compare_command(f"`ps` of {REPLICAS} containers", [client, "ps", *socket], docker.command("ps"), "≤ 0.7 x")
             ours_exec = [client, "exec", *socket, "replica.1", "--", "true"]
-            compare_command("`exec` of `true`", ours_exec, docker.command("exec", "replica-1", "true"))
+            compare_command("`exec` of `true`", ours_exec, docker.command("exec", "replica-1", "true"), "≤ 0.8 x")
 
 
 def measure_start() -> None:
@@ -150,8 +150,40 @@ def measure_start() -> None:
         row(f"{REPLICAS} replicas: create -> all processes run", "s", seconds["ours"], (peer, seconds[peer]))
 
 
+def measure_deploy() -> None:
+    """Times both commands until they return. Only `deploy` waits until the containers serve and stay up."""
+
+    def deploy(ours: Hivemind, counts: list[int]) -> float:
+        count = counts.pop(0)
+        run("sync", "--file-system", DIRECTORY)
+        seconds = float(ours.node.run("deploy", "replica", "--image", IMAGE, "--replicas", str(count)))
+        ours.node.running("replica", count)
+        ours.remove()
+        return seconds
+
+    def run_detached(docker: peers.Docker, counts: list[int]) -> float:
+        run("sync", "--file-system", DIRECTORY)
+        began = time.monotonic()
+        docker.start(counts.pop(0), None, [])
+        seconds = time.monotonic() - began
+        docker.remove()
+        return seconds
+
+    what, peer = f"`deploy` of {REPLICAS} replicas, until the command returns", "docker run -d, four at once"
+    # A few replicas are enough for the first round, which only warms up.
+    counts = [2] + [REPLICAS] * STARTS
+    with peers.docker() as docker:
+        with hivemind("--min-healthy", "0s") as ours:
+            ways = {"ours": partial(deploy, ours, counts[:]), peer: partial(run_detached, docker, counts[:])}
+            seconds = in_turns(ways, STARTS)
+        row(f"{what}, with `--min-healthy 0s`", "s", seconds["ours"], (peer, seconds[peer]), aim="≤ 0.4 x")
+        with hivemind() as ours:
+            row(f"{what}, with the default watch of 10 s", "s", [deploy(ours, [REPLICAS])], (peer, seconds[peer]))
+
+
 PARTS: dict[str, tuple[Callable[[], None], list[str]]] = {
     "aims": (measure_aims, ["dockerd"]),
+    "deploy": (measure_deploy, ["dockerd"]),
     "nomad": (measure_start, ["dockerd", "nomad"]),
 }
 

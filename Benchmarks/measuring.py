@@ -111,13 +111,13 @@ def program(name, *words, **options):
 
 
 @contextlib.contextmanager
-def single_node(is_simulated=False):
+def single_node(is_simulated=False, flags=()):
     """A new one in this network namespace. Containers that are simulated cost no processor time beside it."""
     data, path = f"{DIRECTORY}/d", f"{DIRECTORY}/s"
     # What was measured before may have left a node there.
     run("scripts/sweep", "--data-dir", data, "--delete-data", "--quiet")
     with program("daemon", f"{BINARIES}/hivemind", "daemon", "--data-dir", data, "--socket", path, "--node-name",
-                 "bench", *["--runtime", "simulated"] * is_simulated) as process:
+                 "bench", *["--runtime", "simulated"] * is_simulated, *flags) as process:
         node = Node(path, process=process)
         eventually("the node is ready", node.is_ready)
         yield node

@@ -89,9 +89,10 @@ class Docker:
     def containers(self) -> list[str]:
         return str(run(*self.command("ps", "-aq"))).split()
 
-    def start(self, count: int, volume: str, command: list[str]) -> None:
+    def start(self, count: int, volume: str | None, command: list[str]) -> None:
         """Runs four `docker run -d` at a time."""
-        one = self.command("run", "-d", "--pull=never", "--name", "replica-{}", "-v", volume, IMAGE, *command)
+        mount = ["-v", volume] if volume else []
+        one = self.command("run", "-d", "--pull=never", "--name", "replica-{}", *mount, IMAGE, *command)
         run("xargs", "-P", "4", "-I", "{}", *one, input="\n".join(map(str, range(1, count + 1))))
 
     def remove(self) -> None:
