@@ -47,7 +47,11 @@ public struct JoinRunner: Sendable {
             }
         }
         return try plan.sql(relations: relations, time: time) {
-            "SELECT * FROM \(Engine.parquet([try context.saveScratch($0).path]))"
+            // Compression takes longer than it saves in a file that only the next query reads.
+            let path = try context.scratchPath(".parquet")
+            try context.engine.copy(
+                $0, to: path, options: "FORMAT parquet, COMPRESSION uncompressed, DICTIONARY_SIZE_LIMIT 0")
+            return "SELECT * FROM \(Engine.parquet([path]))"
         }
     }
 

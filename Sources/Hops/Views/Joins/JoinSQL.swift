@@ -12,6 +12,9 @@ public struct JoinRelation: Sendable {
 }
 
 extension JoinPlan {
+    /// A join for more left rows than this runs in stages and parts.
+    private static let partRows: Int64 = 500_000
+
     /// A DuckDB query for the columns of the plan, in no particular row order.
     /// - Parameters:
     ///   - relations: one for each table.
@@ -24,16 +27,22 @@ extension JoinPlan {
         var cells = carried(afterSteps: 0).map { "\($0.feature.sqlName) AS \($0.sqlName)" }
         cells.append("\(tables[0].eventMicrosecondsSQL() ?? "0") AS _hops_time")
         var rows = "SELECT \(cells.joined(separator: ", ")) FROM (\(relations[0].sql))"
+        var hasSort = false
         for index in steps.indices {
-            let sorts = steps[...index].map { $0.match == .asOf || $0.match == .window }
-            if sorts[index], sorts[..<index].contains(true) {
-                rows = try materialize(rows)
-            }
+            let sorts = steps[index].match == .asOf || steps[index].match == .window
+            if sorts, hasSort { rows = try materialize(rows) }
+            hasSort = hasSort || sorts
             var right = timedRows(index, in: relations[index + 1].sql, time: time)
-            if sorts[index], tables[0].eventTime != nil, let few = relations[0].rows,
-                let many = relations[index + 1].rows
+            if sorts, tables[0].eventTime != nil, let few = relations[0].rows, let many = relations[index + 1].rows,
+                let fewer = reachable(index, in: right, from: rows, sizeRatio: many / max(few, 1))
             {
-                right = reachable(index, in: right, from: rows, sizeRatio: many / max(few, 1))
+                right = fewer
+                if steps[index].match == .asOf, few > Self.partRows {
+                    let count = min((few - 1) / Self.partRows + 1, 4)
+                    rows = try join(index, left: rows, right: withoutTies(index, in: right), parts: count, materialize)
+                    hasSort = false
+                    continue
+                }
             }
             rows =
                 steps[index].match == .window
@@ -56,13 +65,13 @@ extension JoinPlan {
     /// join. With time cut into periods of one TTL, a left row can match only in its own period and the one before.
     /// For a window, its longest period takes the place of the TTL.
     /// - Parameter sizeRatio: right rows for each left row. If it is small, too few rows are dropped to gain time.
-    private func reachable(_ index: Int, in right: String, from left: String, sizeRatio: Int64) -> String {
+    private func reachable(_ index: Int, in right: String, from left: String, sizeRatio: Int64) -> String? {
         var pairs = steps[index].keys.map { (left: $0.left.sqlName, right: $0.right.sqlName) }
         let ttl = (steps[index].aggregates?.map(\.seconds).max() ?? tables[index + 1].ttlSeconds).map { $0 * 1_000_000 }
         if let ttl {
             pairs.append(("unnest([_hops_time // \(ttl), (_hops_time - \(ttl)) // \(ttl)])", "_hops_time // \(ttl)"))
         }
-        guard !pairs.isEmpty, sizeRatio >= (ttl == nil ? 50 : 4) else { return right }
+        guard !pairs.isEmpty, sizeRatio >= (ttl == nil ? 50 : 4) else { return nil }
         let wanted = pairs.enumerated().map { "\($1.left) AS _hops_wanted_\($0)" }.joined(separator: ", ")
         let conditions = pairs.enumerated().map { "\($1.right) = _hops_wanted_\($0)" }.joined(separator: " AND ")
         return "SELECT * FROM (\(right)) SEMI JOIN (SELECT \(wanted) FROM (\(left))) ON \(conditions)"
@@ -76,6 +85,27 @@ extension JoinPlan {
         let order = (["_hops_time"] + tieBreakers(step: index)).map { $0.sqlName + " DESC NULLS LAST" }
         let window = (partition.isEmpty ? "" : "PARTITION BY \(partition.sqlNames) ") + "ORDER BY "
         return "SELECT * FROM (\(rows)) QUALIFY row_number() OVER (\(window)\(order.joined(separator: ", "))) = 1"
+    }
+
+    /// Selects the right rows, and then joins some of the keys at a time. One query would hold the hash table of the
+    /// selection, both sorted inputs and the sorted result in memory together.
+    private func join(_ index: Int, left: String, right: String, parts: Int64, _ materialize: (String) throws -> String)
+        rethrows -> String
+    {
+        let keys = steps[index].keys
+        let used = carried(afterSteps: index + 1).filter { $0.table > index }.map(\.feature) + keys.map(\.right)
+        let saved = try materialize("SELECT \((used + ["_hops_time"]).withoutDuplicates.sqlNames) FROM (\(right))")
+        // Equal values of different types can have different hashes.
+        guard let key = keys.first(where: { column($0.left).type == column(ColumnSource(index + 1, $0.right)).type })
+        else { return try materialize(join(index, left: left, right: saved)) }
+        let type = column(key.left).type.sql
+        return try (0..<parts).map { part in
+            func some(_ rows: String, _ name: String) -> String {
+                "SELECT * FROM (\(rows)) WHERE hash(\(name)::\(type)) % \(parts) = \(part)"
+            }
+            return try materialize(
+                join(index, left: some(left, key.left.sqlName), right: some(saved, key.right.sqlName)))
+        }.joined(separator: " UNION ALL ")
     }
 
     private func join(_ index: Int, left: String, right: String) -> String {
