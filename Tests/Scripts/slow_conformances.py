@@ -20,6 +20,9 @@ struct Always<Value>: Marked {}
 struct Sometimes<Value> {}
 extension Sometimes: Marked where Value: Marked {}
 extension Optional: Marked where Wrapped: Marked {}
+struct Unique: ~Copyable {}
+struct Pointer<Key: Hashable, Value: ~Copyable> {}
+extension Pointer: Marked where Value: Copyable {}
 extension Int: Marked {}
 extension timespec: Marked {}
 class Parent: Marked {}
@@ -38,7 +41,8 @@ struct Isolated: @MainActor Marked { @MainActor static var mark: String { "isola
     let types: [Any.Type] = [
         Plain.self, Unmarked.self, Choice.self, Always<Int>.self, Sometimes<Plain>.self, Sometimes<Unmarked>.self,
         Plain?.self, Unmarked?.self, Int.self, String.self, [Plain].self, [Unmarked].self, timespec.self, timeval.self,
-        Parent.self, Child.self, Isolated.self, (Int, Int).self, (any Marked).self,
+        Parent.self, Child.self, Isolated.self, (Int, Int).self, (any Marked).self, Pointer<Int, Int>.self,
+        Pointer<Int, Unique>.self, UnsafePointer<Unique>.self, Range<Int>.self, [String: Plain].self,
     ]
     for type in types { print(describe(type)) }
     // The runtime looks up the conformances that a generic type requires when it reads the type's name.
@@ -68,4 +72,5 @@ class ConformanceIndexTests(unittest.TestCase):
         expected = run("./plain")
         self.assertIn("Sometimes<Plain> Sometimes<Plain> [", expected)
         self.assertIn("Sometimes<Unmarked> - [", expected)
+        self.assertIn("Pointer<Int, Unique> - [", expected)
         self.assertEqual(run("./indexed"), expected)

@@ -17,14 +17,23 @@ typedef struct {
     uint32_t flags;
 } Conformance;
 
-/// Only structs and enums have a descriptor in this place. Its first word holds its flags.
+/// Describes a struct or an enum. Only a generic type has the fields from `parameter_count` on.
+typedef struct {
+    uint32_t flags, unused[8];
+    uint16_t parameter_count, requirement_count, key_argument_count, generic_flags;
+    /// A byte for each parameter, padded to a word, then three words for each requirement.
+    uint32_t words[];
+} Descriptor;
+
+/// Only structs and enums have a descriptor in this place.
 typedef struct {
     uintptr_t kind;
-    const uint32_t *descriptor;
+    const Descriptor *descriptor;
 } Metadata;
 
 enum { kind_struct = 0x200, kind_optional = 0x202 };
 enum { type_is_unique = 0x40, type_is_generic = 0x80 };
+enum { requirement_kind_mask = 0x1f, requirement_inverted = 5 };
 /// The other flags of a conformance mean conditions, isolation to an actor, or something that a later Swift has added.
 enum { type_is_indirect = 1 << 3, is_retroactive = 1 << 6, has_resilient_witnesses = 1 << 16, has_generic_table = 1 << 17 };
 enum { simple_flags = type_is_indirect | is_retroactive | has_resilient_witnesses | has_generic_table };
@@ -66,10 +75,20 @@ static void make_index(void) {
     }
 }
 
+/// Whether a parameter is `~Copyable` or `~Escapable`. A conformance of such a type depends on its arguments without naming a condition.
+static bool has_inverted_parameter(const Descriptor *type) {
+    if (!(type->flags & type_is_generic)) return false;
+    const uint32_t *requirements = type->words + (type->parameter_count + 3) / 4;
+    for (int index = 0; index < type->requirement_count; index++) {
+        if ((requirements[3 * index] & requirement_kind_mask) == requirement_inverted) return true;
+    }
+    return false;
+}
+
 /// Returns false if the runtime must decide. Otherwise `table` is the witness table, or null if the type does not conform.
 static bool look_up(const Metadata *type, const void *protocol, const void **table) {
     // A class inherits conformances, and a type that is imported from C may have several descriptors.
-    if (type->kind < kind_struct || type->kind > kind_optional || !(*type->descriptor & type_is_unique)) return false;
+    if (type->kind < kind_struct || type->kind > kind_optional || !(type->descriptor->flags & type_is_unique)) return false;
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, make_index);
     if (!next) return false;
@@ -77,8 +96,7 @@ static bool look_up(const Metadata *type, const void *protocol, const void **tab
     for (uint32_t number = *bucket_of(type->descriptor); number; number = next[number]) {
         const Conformance *one = conformance(number);
         if (type_of(one) != type->descriptor || protocol_of(one) != protocol) continue;
-        // The runtime checks the arguments of a generic type, even if the conformance names no condition.
-        if (found || (one->flags & ~simple_flags) || (*type->descriptor & type_is_generic)) return false;
+        if (found || (one->flags & ~simple_flags) || has_inverted_parameter(type->descriptor)) return false;
         found = one;
     }
     *table = found ? swift_getWitnessTable(found, type, NULL) : NULL;
