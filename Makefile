@@ -59,13 +59,10 @@ fuzz: ## Fuzz each parser for FUZZ_SECONDS=600, which takes hours (PARSERS="yaml
 	@scripts/setup build
 	@scripts/fuzz $(PARSERS)
 
-# All parts together take hours; `Benchmarks/run` without arguments runs them.
-PARTS ?= start daemon pull logs run network writes loss routes aims nomad
-
-bench: ## Run the benchmarks for docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
+bench: ## Measure and write the table of docs/explanation/performance.md (as root; PARTS="..." chooses other benchmarks)
 	@scripts/setup bench $(if $(filter hops%,$(PARTS)),hops-slow)
 	@scripts/build tests
-	@Benchmarks/run $(PARTS)
+	@PYTHONDONTWRITEBYTECODE=1 Benchmarks/publish $(PARTS)
 
 fmt: ## Format the Swift sources and the Python scripts
 	@$(SWIFT_FILES) | xargs -0 swift format format --in-place --parallel
@@ -76,7 +73,7 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 	@scripts/setup check
 	@scripts/check
 
-docs: ## Regenerate the CLI reference and the table of modules
+docs: ## Regenerate the CLI reference, the table of modules and the README's figures
 	@scripts/check --write docs
 
 coverage: ## Run the unit tests in an instrumented build; print coverage by module and write out/coverage.lcov

@@ -21,8 +21,7 @@ from measuring import DIRECTORY, IMAGE, Node, begin_table, eventually, in_turns,
 
 REPLICAS = int(os.environ.get("REPLICAS", "50"))
 STARTS = int(os.environ.get("STARTS", "3"))
-# The daemon checks every 5 s whether it was idle, and then returns the memory that only its work needed.
-SETTLE_SECONDS = 12
+READINGS = 5
 # Each container writes a line into a FIFO when it runs: the same proof for every product.
 GATE = f"{DIRECTORY}/compare-gate"
 COMMAND = ["/bin/sh", "-c", "echo >/gate/fifo; exec sleep 100000"]
@@ -97,6 +96,16 @@ def megabytes(kibibytes: int) -> list[float]:
     return [kibibytes * 1024 / 1e6]
 
 
+def read_pss() -> tuple[list[float], Counter[str]]:
+    """Reads once a second. Returns the totals in MB, and the reading with the median total."""
+    readings = []
+    for _ in range(READINGS):
+        readings.append(pss_by_program())
+        time.sleep(1)
+    readings.sort(key=Counter.total)
+    return [megabytes(reading.total())[0] for reading in readings], readings[READINGS // 2]
+
+
 def seconds_of(command: list[str]) -> float:
     began = time.monotonic()
     run(*command)
@@ -111,19 +120,13 @@ def compare_command(what: str, ours: list[str], theirs: list[str], aim: str) -> 
 
 def measure_aims() -> None:
     with hivemind() as ours:
-        time.sleep(SETTLE_SECONDS)
-        row("daemon idle after an import, RSS", "MB", [ours.node.megabytes()], aim="<= 35")
         start_replicas(ours)
         ours.node.running("replica", REPLICAS)
-        time.sleep(SETTLE_SECONDS)
-        row(f"daemon with {REPLICAS} containers, RSS", "MB", [ours.node.megabytes()], aim="<= 50")
-        our_pss = pss_by_program()
+        our_totals, our_pss = read_pss()
     with peers.docker() as docker:
         start_replicas(docker)
-        time.sleep(SETTLE_SECONDS)
-        their_pss = pss_by_program()
-        what = f"all processes with {REPLICAS} containers, PSS"
-        row(what, "MB", megabytes(our_pss.total()), ("Docker", megabytes(their_pss.total())), aim="≤ 0.8 x")
+        their_totals, their_pss = read_pss()
+        row(f"all processes with {REPLICAS} containers, PSS", "MB", our_totals, ("Docker", their_totals), aim="≤ 0.8 x")
         for name, _ in (our_pss + their_pss).most_common():
             peer = ("Docker", megabytes(their_pss[name])) if their_pss[name] else None
             row(f"of that `{name}`", "MB", megabytes(our_pss[name]), peer)

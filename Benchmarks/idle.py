@@ -15,7 +15,7 @@ CONTAINERS = int(os.environ.get("CONTAINERS", "50"))
 # The slowest periodic checks of the network and of the services run every 30 s.
 SECONDS_EACH = int(os.environ.get("SECONDS_EACH", "30"))
 READINGS = 5
-CPU_READINGS = 3
+CPU_READINGS = int(os.environ.get("CPU_READINGS", "3"))
 # The daemon returns unused memory within this time.
 SETTLE_SECONDS = 10
 

@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-ROUNDS = max(10, int(os.environ.get("ROUNDS", "15")))
+ROUNDS = max(3, int(os.environ.get("ROUNDS", "15")))
 DIRECTORY, BINARIES = os.environ["DIRECTORY"], os.environ["BINARIES"]
 IMAGE = "hivemind/hello:1.0"
 

@@ -59,17 +59,16 @@ struct ClusterBench {
         try cluster.cli(first, "app", "deploy", Self.app, "--image", Self.image, "--replicas", "3")
         var noticed = Samples()
         var replaced = Samples()
-        for round in 0...min(rounds, 10) {
+        // Timeouts dominate these figures, so they need no round to warm up.
+        for _ in 0..<min(rounds, 10) {
             try cluster.waitRunning(Self.app, 3, seenBy: first) { $0.contains(lost.name) }
             let began = now()
             try cluster.unplug(lost, true)
             try cluster.waitStates(seenBy: first) { $0[lost.name] == "down" }
             let down = now()
             try cluster.waitRunning(Self.app, 3, seenBy: first) { !$0.contains(lost.name) }
-            if round > 0 {
-                noticed.add((down - began) / 1000)
-                replaced.add((now() - began) / 1000)
-            }
+            noticed.add((down - began) / 1000)
+            replaced.add((now() - began) / 1000)
             try cluster.unplug(lost, false)
             try cluster.waitStates(seenBy: first) { $0.values.allSatisfy { $0 == "ready" } }
             // New tasks go where there are fewest.
@@ -77,10 +76,8 @@ struct ClusterBench {
             try cluster.cli(first, "app", "scale", Self.app, "3")
             if let swarm {
                 let took = try loss(swarm)
-                if round > 0 {
-                    theirs.noticed.add(took.noticed)
-                    theirs.replaced.add(took.replaced)
-                }
+                theirs.noticed.add(took.noticed)
+                theirs.replaced.add(took.replaced)
             }
         }
         report.row(

@@ -45,7 +45,7 @@ enum Main {
         guard let directory = environment["DIRECTORY"], let binaries = environment["BINARIES"] else {
             throw BenchError("DIRECTORY and BINARIES are not set\nhint: start it as Benchmarks/run")
         }
-        let rounds = max(10, environment["ROUNDS"].flatMap { Int($0) } ?? 15)
+        let rounds = max(3, environment["ROUNDS"].flatMap { Int($0) } ?? 15)
         let report = Report()
         if !wanted.isSubset(of: alone) {
             try measureNode(wanted, kinds, Node(directory: directory, binaries: binaries), report, rounds: rounds)
@@ -96,7 +96,7 @@ enum Main {
         part("daemon") { try DaemonBench(node: node, report: report, rounds: rounds).measureStart() }
         part("idle") { try DaemonBench(node: node, report: report, rounds: rounds).measureIdle() }
         part("start") { try StartBench(node: node, report: report, rounds: rounds).run() }
-        part("pull") { try PullBench(node: node, report: report).run() }
+        part("pull") { try PullBench(node: node, report: report, rounds: min(rounds, 10)).run() }
         part("memory", "names") {
             try FiftyBench(node: node, report: report, rounds: rounds)
                 .run(memory: wanted.contains("memory"), names: wanted.contains("names"))

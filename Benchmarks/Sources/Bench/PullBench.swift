@@ -6,10 +6,10 @@ struct PullBench {
     private static let port: UInt16 = 5000
     private static let address = "127.0.0.1:\(port)"
     private static let image = "\(address)/bench/layers:1.0"
-    private static let rounds = 10
 
     let node: Node
     let report: Report
+    let rounds: Int
 
     func run() throws {
         let registry = try startRegistry()
@@ -21,7 +21,7 @@ struct PullBench {
         let digests = listed.split(separator: "\n").map { String($0) }
         let ctr = ["ctr", "--address", node.containerdSocket, "--namespace", "hivemind-bench", "image"]
         var turns = Turns()
-        for round in 0...Self.rounds {
+        for round in 0...rounds {
             for side in Turns.order(in: round) {
                 let pull: [String], remove: [String]
                 switch side {

@@ -1,0 +1,123 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Turns the rows that the benchmarks print into the tables of docs/explanation/performance.md. It has no effects."""
+
+import operator
+import re
+from dataclasses import dataclass
+
+Cells = list[str]
+
+
+@dataclass(frozen=True)
+class Row:
+    """`printed` is a pattern for the benchmark's own title, if that differs. `peer` is the start of the peer's name."""
+
+    title: str
+    aim: str = ""
+    printed: str = ""
+    peer: str = ""
+    is_optional: bool = False
+
+    def find(self, rows: list[Cells], prefix: str = "") -> Cells | None:
+        pattern = re.escape(prefix) + (self.printed or re.escape(self.title))
+        found = [row for row in rows if re.fullmatch(pattern, row[0]) and row[4].startswith(self.peer)]
+        if not found and not self.is_optional:
+            raise LookupError(f"no benchmark printed the row `{prefix}{self.printed or self.title}`")
+        return found[0] if found else None
+
+
+ROUTE, PUT = "requests through a route, .*", "put of 256 bytes"
+DEPLOY = "`deploy` of 50 replicas, until the command returns,"
+RESULTS = [
+    Row("Start a container, image present", "≤ 1.0 ×", "create -> process runs, image present"),
+    Row("`run --rm` of `true`, with a network", "≤ 0.7 ×", "`run --rm` .*"),
+    Row("`deploy` of 50 replicas with `--min-healthy 0s`", "≤ 0.4 ×", f"{DEPLOY} with `--min-healthy 0s`"),
+    Row("The same with the default watch of 10 s", "", f"{DEPLOY} with the default .*"),
+    Row("Start 50 replicas, until all processes run", "", "50 replicas: .*", "Nomad", is_optional=True),
+    Row("Replace a killed container", "< 150", "kill -9 of a container's .*"),
+    Row("Pull an image of 60 MB in 5 layers", "≤ 0.8 ×", "`image pull` .*"),
+    Row("`ps` of 50 containers", "≤ 0.7 ×"),
+    Row("`exec` of `true`", "≤ 0.8 ×"),
+    Row("`logs` of 100,000 lines", "≤ 1.0 ×", "`logs` of 100000 lines"),
+    Row("Node failure, until its task runs on another node", "< 8", "node unplugged -> its task .*", "Docker"),
+    Row("New connection and request to a virtual IP", "≤ 1.05 ×", "connect, request, close: .*"),
+    Row("Requests through a route, 32 connections", "≥ 0.95 ×", ROUTE, "HAProxy with"),
+    Row("The same", "", ROUTE, "plain HAProxy"),
+    Row("The same", "", ROUTE, "Caddy"),
+    Row("Write latency, 1 client, p50", "≤ 1.0 ×", f"{PUT}, 1 client: p50"),
+    Row("Write latency, 64 clients, p99", "≤ 1.0 ×", f"{PUT}, 64 clients: p99"),
+    Row("Write throughput, 64 clients", "≥ 1.2 ×", f"{PUT}, 64 clients"),
+    Row("Create 10,000 apps, until all names resolve", "≤ 30", "create 10,000 apps, .*"),
+    Row("List 2,000 apps, CPU time of the daemon", "≤ 50", "list 2,000 apps, .*"),
+    Row("Daemon restart after `kill -9`", "< 150", "daemon after kill -9, .*"),
+    Row("Daemon's RSS after an image import", "≤ 40"),
+    Row("Daemon's RSS with 50 containers", "≤ 55"),
+    Row("Daemon's RSS with 2,000 apps", "< 100"),
+    Row("PSS of all processes with 50 containers", "≤ 0.8 ×", "all processes with 50 containers, PSS"),
+    Row("CPU of an idle daemon", "≤ 0.2", "CPU of an idle daemon after an image import"),
+    Row("CPU of an idle daemon with 2,000 apps", "≤ 0.3"),
+]
+GROWTH = [
+    Row("Start 50 tasks for each node", printed=r"start [\d,]+ tasks"),
+    Row("Leader's RSS", printed=r"leader's memory \(RSS\)"),
+    Row("Leader's CPU when idle", printed="leader's CPU when idle"),
+    Row("Leader's traffic when idle", printed="leader's traffic when idle"),
+    Row("Update of 3 replicas, until every node serves it", printed="update of 3 replicas, .*"),
+    Row("Leader's CPU for that", printed="leader's CPU for an update of 3 replicas"),
+    Row("Leader's traffic for that", printed="leader's traffic for an update of 3 replicas"),
+    Row("Update of one replica on each node", printed="update of one replica per node, .*"),
+    Row("Loss of the leader, until a write succeeds", printed="loss of the leader, until a write succeeds"),
+    Row("Loss of 30% of the nodes, until all tasks run", printed=r"loss of \d+ nodes at once, .*"),
+    Row("Running nodes that were marked down", printed="times that a running node was marked down"),
+]
+COMPARISONS = {"<": operator.lt, "≤": operator.le, "≥": operator.ge}
+
+
+def tidy(cell: str) -> str:
+    """Rounds to three digits, groups thousands, and drops the range of a single value."""
+
+    def number(text: str) -> str:
+        return f"{float(text):,.0f}" if float(text) >= 99.95 else f"{float(text):.3g}"
+
+    if not (match := re.fullmatch(r"(.*: )?(\S+)(?: \((\S+) - (\S+)\))?", cell)) or cell == "-":
+        return ""
+    name, median, low, high = match.groups()
+    return f"{name or ''}{number(median)}" + (f" ({number(low)}–{number(high)})" if low != high else "")
+
+
+def verdict(aim: str, median: str, ratio: str) -> str:
+    """An aim that ends with × is for the ratio to the peer."""
+    if not aim:
+        return ""
+    sign, bound, *is_ratio = aim.split()
+    if is_ratio and ratio == "-":
+        raise LookupError(f"the peer for the aim {aim} did not run")
+    is_met = COMPARISONS[sign](float(ratio if is_ratio else median.split()[0]), float(bound))
+    return f"{aim}: {'met' if is_met else '**missed**'}"
+
+
+def markdown(rows: list[Cells]) -> str:
+    lines = [f"| {' | '.join(row)} |".replace("|  ", "| ") for row in rows]
+    return "\n".join([lines[0], "|---" * len(rows[0]) + "|", *lines[1:]])
+
+
+def results(printed: list[Cells], wanted: list[Row] = RESULTS) -> str:
+    rows = [["Benchmark", "Unit", "n", "Hivemind: median (range)", "Peer: median (range)", "Ratio", "Aim"]]
+    for row in wanted:
+        if found := row.find(printed):
+            _, unit, count, ours, peer, ratio, _ = found
+            figures = [tidy(ours), tidy(peer), "" if ratio == "-" else f"{float(ratio):.2f}"]
+            rows.append([row.title, {"us": "µs"}.get(unit, unit), count, *figures, verdict(row.aim, ours, ratio)])
+    return markdown(rows)
+
+
+def growth(printed: list[Cells], wanted: list[Row] = GROWTH) -> str:
+    """One column of medians for each size of the cluster."""
+    sizes = list(dict.fromkeys(match[1] for row in printed if (match := re.match(r"(\d+ nodes): ", row[0]))))
+    if not sizes:
+        raise LookupError("no benchmark printed a row for a number of nodes")
+    rows = [["Benchmark", "Unit", *sizes]]
+    for row in wanted:
+        found = [cells for size in sizes if (cells := row.find(printed, f"{size}: "))]
+        rows.append([row.title, found[0][1], *(tidy(cells[3]).split()[0] for cells in found)])
+    return markdown(rows)
