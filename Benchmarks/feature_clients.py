@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """One measurement through the Python client of hops or of Feast, for features.py. It prints seconds, as a JSON list.
 
-    feature_clients.py hops|feast train|load|vectors
+    feature_clients.py hops|feast train|load|vectors [URL]
 
+With the URL of a server, the client uses that instead of the local store.
 It runs in the directory of the tables, and saves its result there as CLIENT-WORK.parquet. Imports and logins are not timed.
 """
 
@@ -10,18 +11,20 @@ import importlib
 import json
 import os
 import random
+import re
 import sys
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 Work = dict[str, Callable[[Any], Any]]
 pandas = importlib.import_module("pandas")
 
 
-def hops() -> Work:
-    store = importlib.import_module("hivemind_hops").login(store="store").get_feature_store()
+def hops(url: str | None = None) -> Work:
+    store = importlib.import_module("hivemind_hops").login(url, store=None if url else "store").get_feature_store()
     views = {view.name: view for view in store.get_feature_views()}
     return {
         "train": lambda labels: views["history"].get_batch_data(spine=labels),
@@ -30,8 +33,12 @@ def hops() -> Work:
     }
 
 
-def feast() -> Work:
-    store = importlib.import_module("feast").FeatureStore(".")
+def feast(url: str | None = None) -> Work:
+    settings = Path("feature_store.yaml")
+    if url:
+        text = re.sub(r"online_store: .*", f"online_store: {{type: remote, path: '{url}'}}", settings.read_text())
+        (settings := Path("remote.yaml")).write_text(text)
+    store = importlib.import_module("feast").FeatureStore(".", fs_yaml_file=settings)
     features = [f"history:{feature.name}" for feature in store.get_feature_view("history").features]
 
     def vector(key: int) -> dict[str, Any]:
@@ -46,11 +53,13 @@ def feast() -> Work:
     }
 
 
-def main(client: str, name: str) -> None:
-    work = {"hops": hops, "feast": feast}[client]()[name]
+def main(client: str, name: str, url: str | None = None) -> None:
+    work = {"hops": hops, "feast": feast}[client](url)[name]
     inputs: list[Any] = [None]
     if name == "train":
         inputs = [pandas.read_parquet("events.parquet").rename(columns={"ts": "event_timestamp"})]
+        # The buffers of that read belong to neither client.
+        importlib.import_module("pyarrow").default_memory_pool().release_unused()
     elif name == "vectors":
         inputs = random.Random(0).choices(range(int(os.environ["KEYS"])), k=int(os.environ["REQUESTS"]))
         for key in inputs[:100]:

@@ -118,11 +118,11 @@ class Tables:
             )
             self.is_live = True
 
-    def through_client(self, client: str, work: str) -> tuple[float, float]:
+    def through_client(self, client: str, work: str, *url: str) -> tuple[float, float]:
         """The p99 of the seconds of the calls, and the peak megabytes of the Python process and its children."""
         settings = {"KEYS": str(self.keys), "REQUESTS": str(REQUESTS), "HOPS_PROGRAM": self.command[0]}
         environment = os.environ | settings | {"PYTHONPATH": str(CLIENTS.parents[1] / "Sources/Python")}
-        command, peak = [str(FEAST_TOOLS / "python3"), str(CLIENTS), client, work], 0.0
+        command, peak = [str(FEAST_TOOLS / "python3"), str(CLIENTS), client, work, *url], 0.0
         with program("client", *command, cwd=self.directory, env=environment) as process:
             while process.poll() is None:
                 # Sampling would add to the latency of online reads.
@@ -240,17 +240,24 @@ def latencies(port: int, path: str, bodies: list[dict[str, Any]]) -> tuple[list[
     return times, replies
 
 
-def online_reads(tables: Tables) -> None:
+@contextlib.contextmanager
+def both_servers(tables: Tables) -> Iterator[tuple[int, int]]:
+    """Yields the ports of `hops serve` and of Feast's feature server."""
     ours = [*tables.command, "serve", "--listen"]
     # By default Feast restarts its worker after 1,000 requests, which drops the connection.
     options = ["--host", "127.0.0.1", "--no-access-log", "--max-requests", "0", "--max-requests-jitter", "0"]
     theirs = [str(FEAST_TOOLS / "feast"), "serve", *options, "--port"]
-    references = [f"history:{name}" for name in FEATURES]
-    cuts: dict[str, list[list[float]]] = {"hops": [], "Feast": []}
     with (
         server("hops", lambda port: [*ours, f"127.0.0.1:{port}"], tables.directory) as our_port,
         server("feast", lambda port: [*theirs, str(port)], tables.directory) as their_port,
     ):
+        yield our_port, their_port
+
+
+def online_reads(tables: Tables) -> None:
+    references = [f"history:{name}" for name in FEATURES]
+    cuts: dict[str, list[list[float]]] = {"hops": [], "Feast": []}
+    with both_servers(tables) as (our_port, their_port):
         for turn in range(TURNS + 1):
             keys = random.Random(turn).choices(range(tables.keys), k=REQUESTS if turn else 100)
             times, vectors = latencies(our_port, "/v1/views/live/vectors", [{"entries": [{"key": k}]} for k in keys])
@@ -281,6 +288,12 @@ def online(tables: Tables) -> None:
     online_reads(tables)
 
 
+def require_same_vectors(tables: Tables) -> None:
+    query = f"SELECT key, {', '.join(FEATURES)} FROM '%s-vectors.parquet'"
+    if tables.duckdb(query % "hops") != tables.duckdb(query % "feast"):
+        sys.exit("error: the online features of the two clients differ")
+
+
 def python_clients(tables: Tables) -> None:
     small = Tables(tables.rows // 10)
     wide = Tables(small.rows, [f"f{number}" for number in range(10 * len(FEATURES))])
@@ -290,7 +303,7 @@ def python_clients(tables: Tables) -> None:
     for work, what, unit, factor, aim in [
         ("train", f"training data for {tables.rows // 10:,} labels over {tables.rows:,} rows", "s", 1, "≤ 0.2"),
         ("load", f"{tables.keys:,} keys into the online store", "s", 1, "≤ 0.2"),
-        ("vectors", "one online vector, p99", "ms", 1000, "≤ 0.5"),
+        ("vectors", "one online vector from a local store, p99", "ms", 1000, "≤ 0.5"),
     ]:
         results: list[list[tuple[float, float]]] = [[] for _ in ways]
         for turn in range(TURNS):
@@ -305,12 +318,17 @@ def python_clients(tables: Tables) -> None:
             row("its peak memory", "MB", ours, ("Feast", theirs), "≤ 0.5")
             row("with ten times the rows", "MB", ours, ("a tenth", tenth), "≤ 12")
             row("with ten times the columns", "MB", widened, ("a tenth", tenth), "≤ 12")
+    require_same_vectors(tables)
+    with both_servers(tables) as ports:
+        served: list[list[float]] = [[], []]
+        for _ in range(TURNS):
+            for times, client, port in zip(served, ("hops", "feast"), ports, strict=True):
+                times.append(tables.through_client(client, "vectors", f"http://127.0.0.1:{port}")[0] * 1000)
+    row("Python: one online vector from a server, p99", "ms", served[0], ("Feast", served[1]), "≤ 0.5")
+    require_same_vectors(tables)
     tables.join_bare()
     for client in ("hops", "feast"):
         tables.require_same(f"{client}-train")
-    query = f"SELECT key, {', '.join(FEATURES)} FROM '%s-vectors.parquet'"
-    if tables.duckdb(query % "hops") != tables.duckdb(query % "feast"):
-        sys.exit("error: the online features of the two clients differ")
     for some in (small, wide):
         shutil.rmtree(some.directory)
 
