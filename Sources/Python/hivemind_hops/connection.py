@@ -1,20 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The HTTP connection to a store. Threads and forked processes can share it."""
 
-import contextlib
-import http.client
 import json
-import os
-import select
-import socket
-import time
 import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any
 from urllib.parse import quote, urlencode, urlsplit
 
-from .errors import HopsError, warn
+from .errors import HopsError, store_arguments, warn, with_arguments
+from .link import Link
 from .program import Program
 from .values import to_json
 
@@ -23,9 +18,9 @@ Record = dict[str, Any]
 
 # Shorter than the time after which proxies usually close a quiet connection.
 WAIT_SECONDS = 20
-SILENCE_SECONDS_MAX = 120
 IDLE_CONNECTIONS_MAX = 32
-CHUNK_BYTES = 1 << 20
+JSON_HEADERS = f"Prefer: respond-async, wait={WAIT_SECONDS}\r\nContent-Type: application/json\r\n"
+DECODER = json.JSONDecoder()
 
 
 def route(*segments: object) -> str:
@@ -41,119 +36,112 @@ class Connection:
             address, self._stop = program.start_session(self)
             if not address["isPrivate"]:
                 self._stop()
-        self._url = urlsplit(address["url"])
+        try:
+            self._url = urlsplit(address["url"])
+            if not self._url.hostname or self._url.port == 0:
+                raise ValueError
+        except ValueError:
+            raise HopsError("invalid", "invalid host", "write it as http://127.0.0.1:8080") from None
+        self._prefix: str = self._url.path.rstrip("/")
         self._socket_path: str | None = address.get("socket")
         self._name: str = "the session of `hops`" if address.get("isPrivate") else f"`{address['url']}`"
-        self._headers: dict[str, str] = {"Hops-User": quote(program.environment.get("USER") or "local")}
+        headers = {"Host": self._url.netloc, "Hops-User": quote(program.environment.get("USER") or "local")}
         if key := address.get("apiKey"):
             if not all("!" <= character <= "~" for character in key):
                 raise HopsError("invalid", "the API key must consist of visible ASCII characters")
-            self._headers["Authorization"] = f"Bearer {key}"
+            headers["Authorization"] = f"Bearer {key}"
         if project := address.get("project"):
-            self._headers["Hops-Project"] = quote(project)
-        self._idle: list[tuple[http.client.HTTPConnection, int, float]] = []
+            headers["Hops-Project"] = quote(project)
+        self._headers: str = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+        self._idle: list[Link] = []
         self._close_idle = weakref.finalize(self, close_all, self._idle)
 
     def close(self) -> None:
         self._close_idle()
         self._stop()
+        self.program.close()
 
-    def call(
-        self, method: str, path: str, /, *, parse_float: Callable[[str], Any] | None = None, **request: Any
-    ) -> Any:
+    def call(self, method: str, path: str, /, *, decoder: json.JSONDecoder = DECODER, **request: Any) -> Any:
         """Runs an operation to its end, and passes on its warnings. Members that are None are left out."""
         request = {name: value for name, value in request.items() if value is not None}
-        headers = {"Prefer": f"respond-async, wait={WAIT_SECONDS}", "Content-Type": "application/json"}
-        body = to_json(request) if method in ("POST", "PUT") else None
-        if body is None and request:
-            path += "?" + urlencode(request, doseq=True, quote_via=quote)
-        while True:
-            with self._exchange(method, path, body, headers) as response:
-                reply = self._decode(response, parse_float)
-            if response.status != 202:
-                break
-            method, path, body = "GET", f"{route('runs', reply['id'])}?wait={WAIT_SECONDS}", None
-        if isinstance(reply, dict):
-            warn(reply.get("warnings") or ())
+        body = to_json(request) if method in ("POST", "PUT") else b""
+        query = "?" + urlencode(request, doseq=True, quote_via=quote) if request and not body else ""
+        link, status = self._send(method, path + query, JSON_HEADERS, body)
+        reply = self._decode(link, status, path, decoder)
+        while status == 202:
+            link, status = self._send("GET", f"{route('runs', reply['id'])}?wait={WAIT_SECONDS}", JSON_HEADERS, b"")
+            reply = self._decode(link, status, path, decoder)
+        if isinstance(reply, dict) and reply.get("warnings"):
+            warn(with_arguments(text, store_arguments(path)) for text in reply["warnings"])
         return reply
 
     def upload(self, file: IO[bytes], name: str) -> Record:
         """Makes the file available to one operation."""
-        headers = {"Content-Type": "application/octet-stream", "Content-Length": str(file.seek(0, os.SEEK_END))}
-        file.seek(0)
-        with self._exchange("POST", f"/v1/files?name={quote(name, safe='')}", file, headers) as response:
-            reference: Record = self._decode(response)
-        return reference
+        path = f"/v1/files?name={quote(name, safe='')}"
+        link, status = self._send("POST", path, "Content-Type: application/octet-stream\r\n", file)
+        return dict(self._decode(link, status, path))
 
     def download(self, reference: Record) -> Iterator[bytes]:
-        with self._exchange("GET", route("files", reference["id"]), None, {}) as response:
-            if response.status != 200:
-                self._decode(response)
-            while chunk := response.read(CHUNK_BYTES):
-                yield chunk
+        path = route("files", reference["id"])
+        link, status = self._send("GET", path, "", b"")
+        if status != 200:
+            self._decode(link, status, path)
+        yield from self._body(link)
 
-    def _decode(self, response: http.client.HTTPResponse, parse_float: Callable[[str], Any] | None = None) -> Any:
-        with contextlib.suppress(ValueError, KeyError, TypeError):
-            reply = json.loads(response.read(), parse_float=parse_float)
-            if response.status in (200, 201, 202):
+    def _decode(self, link: Link, status: int, path: str, decoder: json.JSONDecoder = DECODER) -> Any:
+        body = b"".join(self._body(link))
+        try:
+            reply = decoder.decode(body.decode())
+            if status in (200, 201, 202):
                 return reply
-            raise HopsError(reply["code"], reply["message"], reply.get("hint"))
-        code = "unreachable" if 502 <= response.status <= 504 else "failed"
-        message = f"{self._name} did not respond like a hops server (HTTP status {response.status})"
-        raise HopsError(code, message, "check the host")
+            raise HopsError(reply["code"], reply["message"], reply.get("hint")).naming(store_arguments(path))
+        except (ValueError, KeyError, TypeError):
+            code = "unreachable" if 502 <= status <= 504 else "failed"
+            message = f"{self._name} did not respond like a hops server (HTTP status {status})"
+            raise HopsError(code, message, "check the host") from None
 
-    @contextlib.contextmanager
-    def _exchange(
-        self, method: str, path: str, body: bytes | IO[bytes] | None, headers: dict[str, str]
-    ) -> Iterator[http.client.HTTPResponse]:
+    def _send(self, method: str, path: str, headers: str, body: bytes | IO[bytes]) -> tuple[Link, int]:
         """A request is never sent twice, because the store may have applied it."""
         if not self._close_idle.alive:
             raise HopsError("invalid", "the project is closed", "call login() again")
-        link, is_reusable = None, False
+        link = None
         try:
-            link = self._take_idle() or self._connect()
-            # A server that rejects a request early closes the connection, and its reply has the reason.
-            with contextlib.suppress(BrokenPipeError, ConnectionResetError):
-                link.request(method, self._url.path.rstrip("/") + path, body, self._headers | headers)
-            with link.getresponse() as response:
-                yield response
-                is_reusable = response.isclosed() and len(self._idle) < IDLE_CONNECTIONS_MAX
-        except (OSError, http.client.HTTPException) as error:
-            raise HopsError(
-                "timedOut" if isinstance(error, TimeoutError) else "unreachable",
-                f"cannot reach the feature store at {self._name}: {error}",
-                "check the store with `hops status`, and call login() again; `hops job list` shows the jobs that began",
-            ) from error
+            link = self._take_idle() or Link(self._url, self._socket_path)
+            return link, link.request(f"{method} {self._prefix}{path} HTTP/1.1\r\n{self._headers}{headers}", body)
+        except BaseException as error:
+            if link:
+                link.close()
+            if isinstance(error, OSError):
+                raise self._unreachable(error) from error
+            raise
+
+    def _body(self, link: Link) -> Iterator[bytes]:
+        try:
+            yield from link.body()
+        except OSError as error:
+            raise self._unreachable(error) from error
         finally:
-            if link and is_reusable:
-                self._idle.append((link, os.getpid(), time.monotonic()))
-            elif link:
+            if link.idle_since is not None and len(self._idle) < IDLE_CONNECTIONS_MAX:
+                self._idle.append(link)
+            else:
                 link.close()
 
-    def _take_idle(self) -> http.client.HTTPConnection | None:
+    def _unreachable(self, error: OSError) -> HopsError:
+        return HopsError(
+            "timedOut" if isinstance(error, TimeoutError) else "unreachable",
+            f"cannot reach the feature store at {self._name}: {error}",
+            "check the store with `hops status`, and call login() again; `hops job list` shows the jobs that began",
+        )
+
+    def _take_idle(self) -> Link | None:
         while True:
             try:
-                link, owner, since = self._idle.pop()
+                link = self._idle.pop()
             except IndexError:
                 return None
-            if link.sock and owner == os.getpid() and time.monotonic() - since < WAIT_SECONDS:
-                # An idle connection is readable only if the server has closed it.
-                events = select.poll()
-                events.register(link.sock, select.POLLIN)
-                if not events.poll(0):
-                    return link
+            if link.is_usable(WAIT_SECONDS):
+                return link
             link.close()
-
-    def _connect(self) -> http.client.HTTPConnection:
-        kind = http.client.HTTPSConnection if self._url.scheme == "https" else http.client.HTTPConnection
-        link = kind(self._url.netloc, timeout=SILENCE_SECONDS_MAX, blocksize=CHUNK_BYTES)
-        if self._socket_path:
-            link.sock = socket.socket(socket.AF_UNIX)
-            link.sock.settimeout(SILENCE_SECONDS_MAX)
-            link.sock.connect(self._socket_path)
-        else:
-            link.connect()
-        return link
 
 
 def direct_address(program: Program) -> Record | None:
@@ -168,6 +156,6 @@ def direct_address(program: Program) -> Record | None:
     return {"url": host, "apiKey": environment.get("HOPS_API_KEY"), "project": environment.get("HOPS_PROJECT")}
 
 
-def close_all(idle: list[tuple[http.client.HTTPConnection, int, float]]) -> None:
+def close_all(idle: list[Link]) -> None:
     while idle:
-        idle.pop()[0].close()
+        idle.pop().close()

@@ -6,6 +6,7 @@ from typing import Any
 
 from . import tables
 from .connection import Record
+from .errors import DEPLOYMENT_ARGUMENTS, HopsError
 from .program import Program
 from .values import to_json
 
@@ -38,7 +39,11 @@ class Deployment:
         if inputs is not None:
             is_table = hasattr(inputs, "columns")
             data = {"instances": tables.to_arrow(inputs).to_pylist() if is_table else inputs}
-        return dict(self._run("predict", options | {"data": "-"}, to_json(data)))
+        words = ["deployment", "predict", self.name, "--client-session", *flags(options)]
+        try:
+            return dict(self._program.ask(*words, request=to_json(data)))
+        except HopsError as error:
+            raise error.naming(DEPLOYMENT_ARGUMENTS) from None
 
     def get_state(self) -> Record:
         return dict(self._run("status", {}))
@@ -59,8 +64,8 @@ class Deployment:
     def delete(self) -> None:
         self._run("delete", {})
 
-    def _run(self, verb: str, options: Mapping[str, object], stdin: bytes = b"") -> Any:
-        return self._program.run("deployment", verb, self.name, *flags(options), stdin=stdin)
+    def _run(self, verb: str, options: Mapping[str, object]) -> Any:
+        return self._program.run("deployment", verb, self.name, *flags(options), arguments=DEPLOYMENT_ARGUMENTS)
 
 
 class ModelServing:
@@ -69,7 +74,8 @@ class ModelServing:
 
     def create_deployment(self, model: str, **options: object) -> Deployment:
         """Serves `NAME` or `NAME@ALIAS`. `options` are flags of `hops deployment create`."""
-        return Deployment(self._program, self._program.run("deployment", "create", model, *flags(options))["name"])
+        info = self._program.run("deployment", "create", model, *flags(options), arguments=DEPLOYMENT_ARGUMENTS)
+        return Deployment(self._program, info["name"])
 
     def get_deployment(self, name: str) -> Deployment:
         return Deployment(self._program, self._program.run("deployment", "info", name)["name"])

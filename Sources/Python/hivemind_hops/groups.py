@@ -74,10 +74,12 @@ class FeatureGroup:
     def show(self, n: int = 10) -> Frame:
         return self.read(limit=n)
 
-    def delete_rows(self, keys: Source, *, erase: bool = False, partial_key: bool = False) -> Record:
+    def delete_rows(
+        self, keys: Source, write_options: InputOptions | None = None, *, erase: bool = False, partial_key: bool = False
+    ) -> Record:
         """Deletes offline and online. `erase` also removes the history, and lists the `datasets` that hold the keys."""
-        file = tables.upload(self._connection, keys)
-        return self._call("POST", "delete-rows", file=file, erase=erase, partialKey=partial_key)
+        options, file = tables.input_options(write_options), tables.upload(self._connection, keys)
+        return self._call("POST", "delete-rows", file=file, input=options, erase=erase, partialKey=partial_key)
 
     def append_features(self, features: Mapping[str, str]) -> None:
         """Existing rows get nulls."""

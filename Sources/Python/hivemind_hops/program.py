@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs the program `hops`."""
 
+import contextlib
 import json
 import os
 import select
@@ -9,9 +10,10 @@ import subprocess
 import sys
 import tempfile
 import weakref
+from collections.abc import Mapping
 from typing import IO, Any
 
-from .errors import HopsError, warn
+from .errors import HopsError, warn, with_arguments
 
 ERROR_CODES = {
     2: "invalid",
@@ -23,7 +25,36 @@ ERROR_CODES = {
     10: "timedOut",
 }
 START_SECONDS = 300
+IDLE_WORKERS_MAX = 8
 INSTALL_HINT = "install the package hivemind-hops of the same version as this client, or set HOPS_PROGRAM to its path"
+
+
+class Worker:
+    """A process that answers each line of JSON with one. It ends with this object."""
+
+    def __init__(self, process: "subprocess.Popen[bytes]", log: IO[bytes]) -> None:
+        self._process, self._log, self._owner = process, log, os.getpid()
+        weakref.finalize(self, log.close)
+        self._stop = weakref.finalize(self, stop_session, process, self._owner)
+
+    def is_usable(self) -> bool:
+        return self._owner == os.getpid() and self._process.poll() is None
+
+    def ask(self, request: bytes) -> dict[str, Any]:
+        assert self._process.stdin and self._process.stdout
+        try:
+            with contextlib.suppress(BrokenPipeError):
+                self._process.stdin.write(request + b"\n")
+                self._process.stdin.flush()
+            line = self._process.stdout.readline()
+            if not line.endswith(b"\n"):
+                self._process.wait()
+                self._log.seek(0)
+                raise failure(self._process.returncode, self._log.read())
+        except BaseException:
+            self._stop()
+            raise
+        return dict(json.loads(line))
 
 
 class Program:
@@ -41,15 +72,37 @@ class Program:
             store = os.path.abspath(os.path.expanduser(store))
         given = {"HOPS_STORE": store, "HOPS_HOST": host, "HOPS_PROJECT": project, "HOPS_API_KEY": api_key}
         self.environment |= {name: value for name, value in given.items() if value}
+        self._idle: dict[tuple[str, ...], list[Worker]] = {}
 
-    def run(self, *words: str, stdin: bytes = b"") -> Any:
-        """Returns the command's JSON. Each command of `hops` has its own deadlines."""
+    def close(self) -> None:
+        self._idle.clear()
+
+    def ask(self, *words: str, request: bytes) -> Any:
+        """Sends a line to a command that answers each line. Its process stays for the next call."""
+        idle, worker = self._idle.setdefault(words, []), None
+        with contextlib.suppress(IndexError):
+            while not (worker := idle.pop()).is_usable():
+                worker = None
+        if not worker:
+            log = tempfile.TemporaryFile()
+            worker = Worker(self._start(list(words), log, is_detached=True), log)
+        answer = worker.ask(request)
+        if len(idle) < IDLE_WORKERS_MAX:
+            idle.append(worker)
+        if error := answer.get("error"):
+            raise HopsError(error["code"], error["message"], error.get("hint"))
+        return answer["reply"]
+
+    def run(self, *words: str, arguments: Mapping[str, str] | None = None) -> Any:
+        """Returns the command's JSON. Each command of `hops` has its own deadlines. `arguments` rename its flags."""
         with self._start([*words, "--json"], subprocess.PIPE, is_detached=False) as process:
-            output, errors = process.communicate(stdin)
+            output, errors = process.communicate()
         lines = errors.decode(errors="replace").splitlines()
-        warn(line.removeprefix("warning: ") for line in lines if line.startswith("warning: "))
+        warnings = [line.removeprefix("warning: ") for line in lines if line.startswith("warning: ")]
+        warn(with_arguments(text, arguments) if arguments else text for text in warnings)
         if process.returncode:
-            raise failure(process.returncode, errors)
+            error = failure(process.returncode, errors)
+            raise error.naming(arguments) if arguments else error
         return json.loads(output)
 
     def start_session(self, owner: object) -> tuple[dict[str, Any], "weakref.finalize[Any, Any]"]:
@@ -90,7 +143,7 @@ class Program:
 def stop_session(process: "subprocess.Popen[bytes]", parent: int) -> None:
     # A forked worker shares the session of its parent.
     if os.getpid() == parent:
-        with process:
+        with contextlib.suppress(BrokenPipeError), process:
             process.terminate()
             try:
                 process.wait(10)

@@ -4,13 +4,14 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any
 
 from .connection import Connection, Record, route
 from .deployments import ModelServing
-from .errors import HopsError
+from .errors import HopsError, warn
 from .groups import FeatureGroup, Query, fields, rules
 from .models import ModelRegistry
 from .program import Program
@@ -36,6 +37,17 @@ def login(
         connection.close()
         raise
     return Project(connection)
+
+
+def seconds(ttl: timedelta | str | int) -> int:
+    if isinstance(ttl, timedelta):
+        return int(ttl.total_seconds())
+    if isinstance(ttl, int):
+        return ttl
+    if not re.fullmatch(r"([0-9]+[smhdw])+", str(ttl)):
+        raise HopsError("invalid", f"invalid `ttl`: {ttl}", 'give a timedelta, whole seconds, or a text such as "2h"')
+    units = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
+    return sum(int(count) * units[unit] for count, unit in re.findall(r"([0-9]+)(.)", ttl))
 
 
 class Project:
@@ -64,6 +76,8 @@ class Project:
 
     def call(self, method: str, path: str, /, **request: Any) -> Any:
         """Runs any operation of the HTTP API, such as `call("GET", "/v1/jobs")`."""
+        if not re.fullmatch(r"[A-Z]+ /[!-~]*", f"{method} {path}"):
+            raise HopsError("invalid", "invalid method or path", 'write them as "GET", "/v1/jobs", and encode the path')
         return self._connection.call(method, path, **request)
 
 
@@ -81,7 +95,7 @@ class FeatureStore:
         features: Mapping[str, str] | None = None,
         online_enabled: bool = False,
         partition_key: Sequence[str] | None = None,
-        ttl: timedelta | int | None = None,
+        ttl: timedelta | str | int | None = None,
         time_unit: str | None = None,
         checks: Sequence[str] = (),
         warn: Sequence[str] = (),
@@ -95,7 +109,7 @@ class FeatureStore:
             "eventTime": event_time,
             "onlineEnabled": online_enabled,
             "partitionKey": names(partition_key),
-            "ttlSeconds": int(ttl.total_seconds()) if isinstance(ttl, timedelta) else ttl,
+            "ttlSeconds": None if ttl is None else seconds(ttl),
             "timeUnit": time_unit,
             "checks": rules(checks, warn),
             "description": description,
@@ -111,7 +125,14 @@ class FeatureStore:
     def get_or_create_feature_group(self, name: str, version: int = 1, **definition: Any) -> FeatureGroup:
         """Takes the arguments of `create_feature_group`. An existing group stays as it is."""
         info = self._find("groups", name, version)
-        return FeatureGroup(self._connection, info) if info else self.create_feature_group(name, version, **definition)
+        if not info:
+            return self.create_feature_group(name, version, **definition)
+        key = [feature["name"] for feature in info["features"] if feature["primary"]]
+        for argument, stored in {"primary_key": key, "event_time": names(info.get("eventTime")) or []}.items():
+            given = names(definition.get(argument))
+            if given and {item.lower().replace(" ", "_") for item in given} != set(stored):
+                warn([f"feature group `{name}` exists with another `{argument}`: {', '.join(stored) or 'none'}"])
+        return FeatureGroup(self._connection, info)
 
     def get_feature_groups(self) -> list[FeatureGroup]:
         return [FeatureGroup(self._connection, info) for info in self._connection.call("GET", "/v1/groups")]
@@ -130,12 +151,6 @@ class FeatureStore:
         description: str | None = None,
     ) -> FeatureView:
         """The strings are those of `hops fv create`. `features` replaces the selection of `query`."""
-        if windows and not features and any(join.query.selected for join in query.joins):
-            raise HopsError(
-                "invalid",
-                "a query that selects features of a joined group would leave out the windows",
-                "join with select_all(), or list all columns in `features`",
-            )
         info = self._connection.call(
             "POST",
             "/v1/views",

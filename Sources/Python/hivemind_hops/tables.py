@@ -136,7 +136,9 @@ def upload(connection: Connection, source: Source | None) -> Record | None:
     with tempfile.TemporaryFile() as scratch:
         # Dictionaries take longer to build than they save in a file that is read once.
         parquet.write_table(to_arrow(source), scratch, use_dictionary=False, store_schema=False)
-        return connection.upload(scratch, "table.parquet")
+        # The store needs the memory next.
+        pa.default_memory_pool().release_unused()
+        return connection.upload(scratch, type(source).__name__)
 
 
 def download(connection: Connection, result: Record) -> Any:

@@ -15,22 +15,23 @@ from .errors import HopsError
 
 Time = str | datetime.date
 """A time without a time zone is in UTC."""
+ENCODER = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 
 
 def to_json(value: Any) -> bytes:
-    return json.dumps(plain(value), separators=(",", ":")).encode()
+    return ENCODER.encode(plain(value)).encode()
 
 
 def plain(value: Any) -> Any:
     """NaN, NaT and NA are null, as they are in an insert of a pandas table."""
-    if value is None or isinstance(value, str | int):
+    if value is None or isinstance(value, (str, int)):
         return value
     if isinstance(value, float):
         return value if math.isfinite(value) else None if math.isnan(value) else str(float(value))
-    if isinstance(value, Mapping):
-        return {name: plain(member) for name, member in value.items()}
-    if isinstance(value, list | tuple):
+    if isinstance(value, (list, tuple)):
         return [plain(element) for element in value]
+    if isinstance(value, (dict, Mapping)):
+        return {name: plain(member) for name, member in value.items()}
     if type(value).__name__ in ("NAType", "NaTType"):
         return None
     if isinstance(value, datetime.date):

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal, overload
 
@@ -16,6 +17,8 @@ from .values import Time, plain, typed
 
 # The server's limit for one request.
 ENTRIES_MAX = 10000
+# Fractions stay text until their type is known, so decimals stay exact.
+EXACT_DECODER = json.JSONDecoder(parse_float=str)
 
 
 class FeatureView:
@@ -31,6 +34,9 @@ class FeatureView:
         self.version: int = info["version"]
         self._serving_dataset: int | None = None
         self._last_dataset: int | None = None
+        self._vectors_path: str = route("views", self.name, "vectors")
+        # The types of online vectors, by the names of their columns. Another dataset can give other columns.
+        self._types: dict[tuple[str, ...], list[str]] = {}
 
     def __repr__(self) -> str:
         return f"FeatureView({self.name!r}, {self.version})"
@@ -77,32 +83,40 @@ class FeatureView:
         self, entry: Rows, *, return_type: Literal["list", "dict"] | FrameType = "list", allow_missing: bool = True
     ) -> Any:
         """One vector for each row of keys and request values, as a list of vectors or as a table."""
-        entries = list(entry) if isinstance(entry, list | tuple) else tables.to_arrow(entry).to_pylist()
+        entries = entry if isinstance(entry, (list, tuple)) else tables.to_arrow(entry).to_pylist()
         rows: list[list[Any]] = []
-        columns: list[Record] = []
-        for start in range(0, len(entries), ENTRIES_MAX):
-            reply = self._connection.call(
-                "POST",
-                route("views", self.name, "vectors"),
-                parse_float=str,
-                version=self.version,
-                tdVersion=self._serving_dataset,
-                entries=entries[start : start + ENTRIES_MAX],
-                withColumns=True,
-            )
+        for start in range(0, len(entries) or 1, ENTRIES_MAX):
+            reply, columns = self._read_online(entries[start : start + ENTRIES_MAX])
             if reply["missing"] and not allow_missing:
                 raise HopsError("notFound", f"no features found for {entries[start + reply['missing'][0]]}")
-            columns = reply["columns"]
-            rows += ([typed(row[column["name"]], column["type"]) for column in columns] for row in reply["rows"])
+            rows += [list(map(typed, row.values(), self._types[columns])) for row in reply["rows"]]
         if return_type == "list":
             return rows
         if return_type == "dict":
-            return [{column["name"]: value for column, value in zip(columns, row, strict=True)} for row in rows]
+            return [dict(zip(columns, row, strict=True)) for row in rows]
         arrays = {
-            column["name"]: pa.array([row[index] for row in rows], tables.arrow_type(column["type"]))
-            for index, column in enumerate(columns)
+            name: pa.array([row[index] for row in rows], tables.arrow_type(kind))
+            for index, (name, kind) in enumerate(zip(columns, self._types[columns], strict=True))
         }
         return tables.to_frame(pa.table(arrays), return_type)
+
+    def _read_online(self, entries: Sequence[Any], with_types: bool = False) -> tuple[Record, tuple[str, ...]]:
+        """The reply and the names of its columns. It asks for their types only if they are not known yet."""
+        reply = self._connection.call(
+            "POST",
+            self._vectors_path,
+            decoder=EXACT_DECODER,
+            version=self.version,
+            tdVersion=self._serving_dataset,
+            entries=entries,
+            withColumns=with_types or not self._types or not entries or None,
+        )
+        if "columns" not in reply:
+            columns = tuple(reply["rows"][0])
+            return (reply, columns) if columns in self._types else self._read_online(entries, with_types=True)
+        columns = tuple(column["name"] for column in reply["columns"])
+        self._types[columns] = [column["type"] for column in reply["columns"]]
+        return reply, columns
 
     def get_batch_data(
         self,
@@ -142,6 +156,7 @@ class FeatureView:
         spine: Source | None = None,
         time_column: str | None = None,
         read_options: InputOptions | None = None,
+        labels: Sequence[str] | None = None,
         splits: Mapping[str, float | tuple[Time | None, Time | None]] | None = None,
         seed: int | None = None,
         extra_filter: str | None = None,
@@ -159,6 +174,7 @@ class FeatureView:
             **self._spine(spine, time_column, read_options),
             startTime=start_time,
             endTime=end_time,
+            labels=names(labels),
             splits=parts or None,
             seed=seed,
             filter=extra_filter,
@@ -169,10 +185,16 @@ class FeatureView:
         return TrainingDataset(self, info)
 
     def training_data(
-        self, *, spine: Source | None = None, labels: Sequence[str] | None = None, dataframe_type: FrameType = "pandas"
+        self,
+        *,
+        spine: Source | None = None,
+        labels: Sequence[str] | None = None,
+        dataframe_type: FrameType = "pandas",
+        **options: Any,
     ) -> tuple[Frame, Frame]:
-        """Computes a dataset, and returns X and y."""
-        return self.create_training_data(spine=spine).get_split(labels=labels, dataframe_type=dataframe_type)
+        """Computes a dataset, and returns X and y. `options` are those of `create_training_data`."""
+        dataset = self.create_training_data(spine=spine, labels=labels, **options)
+        return dataset.get_split(labels=labels, dataframe_type=dataframe_type)
 
     def train_test_split(
         self,
@@ -183,13 +205,14 @@ class FeatureView:
         labels: Sequence[str] | None = None,
         seed: int | None = None,
         dataframe_type: FrameType = "pandas",
+        **options: Any,
     ) -> tuple[Frame, Frame, Frame, Frame]:
         """Computes a dataset that is split at random or at a time, and returns X_train, X_test, y_train and y_test."""
         if (test_size is None) == (test_start is None):
             raise HopsError("invalid", "give either `test_size` or `test_start`")
         by_time = {"train": (None, test_start), "test": (test_start, None)}
         splits = by_time if test_size is None else {"train": round(1 - test_size, 12), "test": test_size}
-        dataset = self.create_training_data(spine=spine, splits=splits, seed=seed)
+        dataset = self.create_training_data(spine=spine, labels=labels, splits=splits, seed=seed, **options)
         return self.get_train_test_split(dataset.version, labels=labels, dataframe_type=dataframe_type)
 
     def get_training_data(

@@ -111,7 +111,7 @@ class Cases:
             ],
         )
         fine = pd.DataFrame({"id": [5], "kind": "b", "n": 1, "x": 1, "at": pd.Timestamp(1)}, index=[7])
-        self.raises("invalid", "truncate-times", group.insert, fine)
+        self.raises("invalid", r'add `write_options\["truncate_times"\]`', group.insert, fine)
         self.assertEqual(group.insert(fine, {"truncate_times": True})["rows"], 1)
         self.assertEqual(group.insert(self.write("more.csv", "id,kind,n,x,at\n9,c,1,1,2024-01-01\n"))["rows"], 1)
         self.assertEqual(len(group.read()), 4)
@@ -169,6 +169,21 @@ class Cases:
 
         model = self.registry.python.create_model("m", feature_view=view).save({})
         self.assertEqual(model.get_feature_view().get_feature_vectors([{"order": 1, "sum": 3}]), vector.values.tolist())
+
+    def test_a_selection_keeps_its_windows_and_a_dataset_its_labels(self):
+        users, shops = self.users(ttl="1000w"), self.group("shops", [{"id": 1, "rent": 5, "size": 6}])
+        self.assertEqual(users.info["ttlSeconds"], 1000 * 7 * 86400)
+        query = users.select("age").join(shops.select("rent"))
+        view = self.fs.create_feature_view("v", query, windows="users id 1d count")
+        spine = pd.DataFrame({"id": [1, 2], "event_timestamp": START + 2 * DAY, "late": [0, 1]})
+        self.raises("invalid", "`DataFrame` has no time.*\n.*`time_column`", view.get_batch_data, spine=spine[["id"]])
+        self.raises("invalid", "did you mean `late`", view.training_data, spine=spine, labels="lat")
+        view.training_data(spine=spine, labels="late")
+        x, y = self.fs.get_feature_view("v").get_training_data(1)
+        self.assertEqual(([*x], y.late.tolist()), (["age", "rent", "users_count_1d"], [0, 1]))
+        self.assertEqual([*view.get_feature_vectors([], return_type="pandas")], [*x])
+        with self.assertWarnsRegex(HopsWarning, "another `primary_key`: id"):
+            self.fs.get_or_create_feature_group("shops", primary_key="rent")
 
     def test_models_keep_their_files_and_aliases(self):
         (self.directory / "m/a b").mkdir(parents=True)
@@ -229,6 +244,30 @@ class LocalTest(Cases, ClientTest):
             self.fails("fg", "list", "--host", url, code=4)
             client.kill()
         wait_until(lambda: self.run_hops("fg", "list", "--host", url).returncode == 3, "the session has ended")
+
+    def test_predictions_share_a_process_and_follow_the_deployment(self):
+        script = self.write("p.py", "class Predictor:\n    def predict(self, rows): return [sum(row) for row in rows]")
+        for _ in range(2):
+            model = self.registry.python.create_model("m").save({})
+        model.set_alias("live")
+        key = self.write("key", "k" * 20)
+        deployment = self.registry.get_model("m@live").deploy(script=script, key_file=key)
+        self.addCleanup(deployment.delete)
+        self.raises("unauthenticated", "with `key_file`", deployment.predict, inputs=[[1]])
+        self.raises("invalid", "colour", deployment.predict, inputs=[[1]], colour="red")
+
+        def predict(n):
+            return deployment.predict(inputs=[[n, 1]], key_file=key)["predictions"][0]
+
+        with mock.patch("subprocess.Popen", wraps=subprocess.Popen) as started, ThreadPoolExecutor(2) as pool:
+            self.assertEqual(list(pool.map(predict, range(20))), list(range(1, 21)))
+        self.assertLessEqual(started.call_count, 2)
+        self.registry.get_model("m", 1).set_alias("live")
+        self.assertIn("now names version 1", deployment.get_state()["message"])
+        deployment.stop()
+        self.raises("conflict", "not running", predict, 1)
+        deployment.start()
+        self.assertEqual(predict(1), 2)
 
     def test_login_reports_what_is_wrong(self):
         self.raises("invalid", "project", hivemind_hops.login, project="../x")
