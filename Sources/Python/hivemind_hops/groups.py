@@ -11,7 +11,7 @@ from typing import Any, Literal
 from . import tables
 from .connection import Connection, Record, route
 from .errors import HopsError
-from .tables import Frame, FrameType, InputOptions, Source, names
+from .tables import Frame, FrameType, InputOptions, Source, folded, names
 
 
 def fields(features: Mapping[str, str]) -> list[Record]:
@@ -112,10 +112,10 @@ class FeatureGroup:
         return Query(self)
 
     def select(self, features: Sequence[str]) -> Query:
-        return Query(self, tuple(names(features) or ()))
+        return Query(self, tuple(folded(features)))
 
     def select_except(self, features: Sequence[str]) -> Query:
-        excluded = set(names(features) or ())
+        excluded = set(folded(features))
         if unknown := excluded - set(self.features):
             raise HopsError("invalid", f"there is no feature `{min(unknown)}` in `{self.name}`")
         return self.select([name for name in self.features if name not in excluded])
@@ -177,8 +177,8 @@ class Query:
             for item in info.get("features", [])
             if item["primary"] and item["name"] != info.get("eventTime")
         ]
-        right = names(on or right_on) or key
-        left = names(on or left_on) or right
+        right = folded(on or right_on) or key
+        left = folded(on or left_on) or right
         if not right or len(left) != len(right) or (on and (left_on or right_on)):
             raise HopsError("invalid", "give either `on`, or `left_on` and `right_on` with as many columns")
         join = Join(sub_query, join_type.upper(), tuple(zip(left, right, strict=True)), prefix)

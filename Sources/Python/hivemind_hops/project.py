@@ -15,7 +15,7 @@ from .errors import HopsError, warn
 from .groups import FeatureGroup, Query, fields, rules
 from .models import ModelRegistry
 from .program import Program
-from .tables import names
+from .tables import folded, names
 from .views import FeatureView
 
 
@@ -129,8 +129,7 @@ class FeatureStore:
             return self.create_feature_group(name, version, **definition)
         key = [feature["name"] for feature in info["features"] if feature["primary"]]
         for argument, stored in {"primary_key": key, "event_time": names(info.get("eventTime")) or []}.items():
-            given = names(definition.get(argument))
-            if given and {item.lower().replace(" ", "_") for item in given} != set(stored):
+            if set(folded(definition.get(argument)) or stored) != set(stored):
                 warn([f"feature group `{name}` exists with another `{argument}`: {', '.join(stored) or 'none'}"])
         return FeatureGroup(self._connection, info)
 

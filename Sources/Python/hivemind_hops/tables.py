@@ -2,6 +2,7 @@
 """Moves tables between Python and the store, as Parquet."""
 
 import importlib
+import io
 import os
 import sys
 import tempfile
@@ -75,6 +76,8 @@ def feature_type(kind: Any, column: str) -> str:
         return name
     if pa.types.is_timestamp(kind):
         return "timestamp"
+    if pa.types.is_fixed_size_binary(kind):
+        return "binary"
     if pa.types.is_decimal(kind):
         return f"decimal({kind.precision},{kind.scale})"
     if pa.types.is_dictionary(kind):
@@ -98,6 +101,22 @@ def arrow_type(kind: str) -> Any:
 
 
 def to_arrow(rows: Any) -> Any:
+    table = convert(rows)
+    for index, field in enumerate(table.schema):
+        if getattr(field.type, "extension_name", None) == "arrow.uuid":
+            texts = [value and str(value) for value in table.column(index).to_pylist()]
+            table = table.set_column(index, field.name, pa.array(texts, pa.string()))
+    return table
+
+
+def to_entries(rows: Any) -> list[dict[str, Any]]:
+    """Polars and Arrow tell NaN from null, so it must reach an online read as it reaches training data."""
+    return [
+        {name: "NaN" if value != value else value for name, value in row.items()} for row in to_arrow(rows).to_pylist()
+    ]
+
+
+def convert(rows: Any) -> Any:
     pandas, polars = sys.modules.get("pandas"), sys.modules.get("polars")
     try:
         if pandas and isinstance(rows, pandas.DataFrame):
@@ -108,7 +127,7 @@ def to_arrow(rows: Any) -> Any:
             return rows.lazy().collect().to_arrow()
         if isinstance(rows, list | tuple):
             names = list({name: None for row in rows for name in row.keys()})
-            return pa.table({name: [row.get(name) for row in rows] for name in names})
+            return pa.table({name: pa.array([row.get(name) for row in rows], from_pandas=True) for name in names})
         return pa.table(rows)
     except (pa.ArrowException, AttributeError, OverflowError, TypeError, ValueError) as error:
         hint = "give a pandas, Polars or Arrow table or a list of dictionaries, with one type in each column"
@@ -133,9 +152,14 @@ def upload(connection: Connection, source: Source | None) -> Record | None:
     if isinstance(source, str | os.PathLike):
         with open(source, "rb") as file:
             return connection.upload(file, os.path.basename(source))
+    table = to_arrow(source)
+    if not table.num_columns:
+        # Parquet needs a column.
+        return connection.upload(io.BytesIO(b"[]"), type(source).__name__)
     with tempfile.TemporaryFile() as scratch:
         # Dictionaries take longer to build than they save in a file that is read once.
-        parquet.write_table(to_arrow(source), scratch, use_dictionary=False, store_schema=False)
+        parquet.write_table(table, scratch, use_dictionary=False, store_schema=False)
+        del table
         # The store needs the memory next.
         pa.default_memory_pool().release_unused()
         return connection.upload(scratch, type(source).__name__)
@@ -154,6 +178,11 @@ def input_options(options: InputOptions | None) -> Record | None:
         hint = "choose one of: " + ", ".join(InputOptions.__annotations__)
         raise HopsError("invalid", f"unknown option `{min(unknown)}`", hint)
     return {name[0] + name.title().replace("_", "")[1:]: value for name, value in (options or {}).items()} or None
+
+
+def folded(given: str | Sequence[str] | None) -> list[str]:
+    """The names of features, as the store spells them."""
+    return [name.lower().replace(" ", "_") for name in names(given) or ()]
 
 
 def names(given: str | Sequence[str] | None) -> list[str] | None:

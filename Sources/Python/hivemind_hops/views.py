@@ -83,7 +83,7 @@ class FeatureView:
         self, entry: Rows, *, return_type: Literal["list", "dict"] | FrameType = "list", allow_missing: bool = True
     ) -> Any:
         """One vector for each row of keys and request values, as a list of vectors or as a table."""
-        entries = entry if isinstance(entry, (list, tuple)) else tables.to_arrow(entry).to_pylist()
+        entries = entry if isinstance(entry, (list, tuple)) else tables.to_entries(entry)
         rows: list[list[Any]] = []
         for start in range(0, len(entries) or 1, ENTRIES_MAX):
             reply, columns = self._read_online(entries[start : start + ENTRIES_MAX])
@@ -315,7 +315,7 @@ class TrainingDataset:
     ) -> tuple[Frame, Frame]:
         """X and y. X has the columns of an online vector, in their order. y has the view's labels or else `labels`."""
         table, view = self.read(split, dataframe_type="arrow"), self._view.info
-        targets = names(labels) or [name for name in self.info["label"] if name in table.column_names]
+        targets = tables.folded(labels) or [name for name in self.info["label"] if name in table.column_names]
         if unknown := set(targets) - set(table.column_names):
             raise HopsError("invalid", f"the dataset has no column `{min(unknown)}`")
         stored = [column["name"] for column in view["features"] + view.get("requestValues", [])]

@@ -8,6 +8,7 @@ import multiprocessing
 import os
 import subprocess
 import sys
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
@@ -115,6 +116,17 @@ class Cases:
         self.assertEqual(group.insert(fine, {"truncate_times": True})["rows"], 1)
         self.assertEqual(group.insert(self.write("more.csv", "id,kind,n,x,at\n9,c,1,1,2024-01-01\n"))["rows"], 1)
         self.assertEqual(len(group.read()), 4)
+
+    def test_empty_tables_uuids_and_nan_are_read_alike_offline_and_online(self):
+        key = uuid.UUID(int=7)
+        group = self.group("g", pd.DataFrame({"ID": [key], "My Value": [1], "x": [2]}))
+        self.assertEqual([group.insert(rows)["rows"] for rows in ([], pd.DataFrame(), group.read()[:0])], [0, 0, 0])
+        view = self.fs.create_feature_view("v", group.select_except(["My Value"]), request_values="r:double")
+        entries = [{"id": str(key), "r": math.nan}]
+        for rows, value in [(entries, "None"), (pd.DataFrame(entries), "None"), (pl.DataFrame(entries), "nan")]:
+            (offline,) = view.get_batch_data(spine=rows, dataframe_type="arrow").to_pylist()
+            self.assertEqual(repr(view.get_feature_vectors(rows, return_type="dict")), repr([offline]))
+            self.assertEqual((offline["x"], repr(offline["r"])), (2, value))
 
     def test_bad_input_changes_nothing(self):
         group = self.fs.get_or_create_feature_group("g", primary_key=["id"])
@@ -292,6 +304,11 @@ class ServerTest(Cases, ClientTest):
                 group = reader.get_feature_store().get_feature_group("users")
                 self.assertEqual(len(group.read()), 200)
                 self.raises("denied", "only read", group.delete_rows, [{"id": 1}])
+                self.fs.create_feature_view("v", users.select("age"))
+                view = reader.get_feature_store().get_feature_view("v")
+                self.assertEqual(view.get_batch_data(spine=[{"id": 1, "seen": START + DAY}]).age.tolist(), [1])
+                self.assertEqual((view.get_feature_vector({"id": 1}), view.verify()["ok"]), ([151], True))
+                self.raises("denied", "only read", view.training_data)
         (self.directory / ".hops").mkdir(exist_ok=True)
         self.write(".hops/config", f"host: {url}\napi_key: {KEYS['HOPS_READ_KEY']}\nproject: other\n")
         del os.environ["HOPS_STORE"]
