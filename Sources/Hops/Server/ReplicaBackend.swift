@@ -95,13 +95,13 @@ private struct SharedOnlineStore: OnlineStore {
     let base: any OnlineStore
 
     func lastCommit(of group: FeatureGroup) -> Int64 { 0 }
-    func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?] {
-        let rows = try base.read(group, keys: keys)
-        guard try !rows.contains(where: { $0 == nil }) || base.lastCommit(of: group) > 0 else {
+    func readWithCommit(_ group: FeatureGroup, keys: [String]) throws -> (commit: Int64?, rows: [OnlineRow?]) {
+        let (commit, rows) = try base.readWithCommit(group, keys: keys)
+        guard !rows.contains(where: { $0 == nil }) || commit ?? 0 > 0 else {
             // It may have lost its data. The other server loads it again when it receives the read.
             throw HopsError(.unreachable, "the online store has not loaded feature group `\(group.name)`")
         }
-        return rows
+        return (0, rows)
     }
     func scan(_ group: FeatureGroup, each receive: (OnlineRow) throws -> Void) throws {
         try base.scan(group, each: receive)

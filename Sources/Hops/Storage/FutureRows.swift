@@ -80,15 +80,18 @@ extension StoreContext {
         return "SELECT * FROM (\(all)) SEMI JOIN (\(changed)) USING (\(group.primaryKey.sqlNames))"
     }
 
-    /// The rows of some keys that are valid at a time.
-    func onlineVersions(of group: FeatureGroup, keys: [String], at time: Int64) throws -> [OnlineRow.Version] {
-        func read() throws -> [OnlineRow.Version] {
-            try store.online.read(group, keys: keys).map { try $0?.version(at: time) ?? .absent }
+    /// The rows that are valid at a time.
+    /// - Parameter stored: the online rows of `keys`.
+    func versions(of stored: [OnlineRow?], in group: FeatureGroup, keys: [String], at time: Int64) throws -> [OnlineRow
+        .Version]
+    {
+        func read(_ rows: [OnlineRow?]? = nil) throws -> [OnlineRow.Version] {
+            try (rows ?? store.online.read(group, keys: keys)).map { try $0?.version(at: time) ?? .absent }
         }
         func isComplete(_ versions: [OnlineRow.Version]) -> Bool {
             !versions.contains { if case .unknown = $0 { true } else { false } }
         }
-        var versions = try read()
+        var versions = try read(stored)
         if isComplete(versions) { return versions }
         // Only the first of several readers loads the group.
         try ensureReaderLock()

@@ -41,9 +41,16 @@ public protocol OnlineStore: Sendable {
     ///   - replacing: also removes the earlier rows, except for online-only ones.
     func load(_ group: FeatureGroup, commit: Int64?, replacing: Bool, rows: ((OnlineRow) throws -> Void) throws -> Void)
         throws
-    func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?]
+    /// Reads rows together with `lastCommit`, which is nil if nothing was loaded.
+    func readWithCommit(_ group: FeatureGroup, keys: [String]) throws -> (commit: Int64?, rows: [OnlineRow?])
     func scan(_ group: FeatureGroup, each receive: (OnlineRow) throws -> Void) throws
     func drop(_ group: FeatureGroup) throws
+}
+
+extension OnlineStore {
+    public func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?] {
+        try readWithCommit(group, keys: keys).rows
+    }
 }
 
 extension FeatureGroup {
@@ -75,14 +82,22 @@ extension StoreContext {
     /// Reads the rows that are valid at a time. It starts the engine only if the online store is behind.
     /// - Parameters:
     ///   - keys: from `FeatureGroup.onlineKey`.
+    ///   - head: the newest commit of the group.
     ///   - includesFuture: reads the row with the greatest event time, even if that is after `time`.
     /// - Returns: for each key the values of all features, or nil if the key is unknown or its row is older than the TTL.
-    public func onlineRows(of group: FeatureGroup, keys: [String], at time: Timestamp, includesFuture: Bool) throws
+    public func onlineRows(
+        of group: FeatureGroup, keys: [String], head: Int64, at time: Timestamp, includesFuture: Bool
+    ) throws
         -> [[Value]?]
     {
-        try syncOnline(group, waits: false)
+        var (loaded, rows) = try store.online.readWithCommit(group, keys: keys)
+        if loaded ?? 0 != head {
+            try syncOnline(group, waits: false)
+            rows = try store.online.read(group, keys: keys)
+        }
         let oldest = group.ttlSeconds.map { time.microseconds - $0 * 1_000_000 } ?? .min
-        return try onlineVersions(of: group, keys: keys, at: includesFuture ? .max : time.microseconds).map { version in
+        return try versions(of: rows, in: group, keys: keys, at: includesFuture ? .max : time.microseconds).map {
+            version in
             guard case .row(let eventTime, let object) = version, eventTime >= oldest else { return nil }
             return OnlineRow.values(of: object, in: group)
         }

@@ -62,11 +62,11 @@ final class SQLiteOnlineStore: OnlineStore {
         }
     }
 
-    func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?] {
+    func readWithCommit(_ group: FeatureGroup, keys: [String]) throws -> (commit: Int64?, rows: [OnlineRow?]) {
         try file.read { db in
-            guard try lastCommit(of: group, in: db) != nil else { return keys.map { _ in nil } }
+            guard let commit = try lastCommit(of: group, in: db) else { return (nil, keys.map { _ in nil }) }
             let statement = try db.cachedStatement(sql: "SELECT * FROM group_\(group.id) WHERE key = ?")
-            return try keys.map { try Row.fetchOne(statement, arguments: [$0]).map(Self.onlineRow) }
+            return (commit, try keys.map { try Row.fetchOne(statement, arguments: [$0]).map(Self.onlineRow) })
         }
     }
 

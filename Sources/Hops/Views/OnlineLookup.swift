@@ -25,6 +25,8 @@ struct OnlineLookup: Sendable {
     private struct Step {
         var table: Int
         var isInner: Bool
+        /// The group's newest commit. A commit changes the catalog, and the lookup is then planned again.
+        var head: Int64
         /// Whether the keys name one row by its event time, which may then be in the future.
         var includesFuture = false
         var window: WindowTable?
@@ -69,7 +71,7 @@ struct OnlineLookup: Sendable {
         func lookup(_ index: Int) throws -> Step {
             try Self.requireOnline(plan, step: index)
             let (step, group) = (plan.steps[index], plan.tables[index + 1])
-            var result = Step(table: index + 1, isInner: step.kind == .inner)
+            var result = Step(table: index + 1, isInner: step.kind == .inner, head: try store.head(of: group))
             result.includesFuture =
                 index < offset ? group.entityKey != group.primaryKey : step.match == .all && group.ttlSeconds == nil
             if step.match == .window { result.window = try WindowTable(view, step: index - offset, source: group) }
@@ -129,7 +131,8 @@ struct OnlineLookup: Sendable {
             let keys = try indexes.map { entry in try group.onlineKey(step.key.map { value($0.cell, entry) }) }
             let rows =
                 try step.window?.read(keys: keys, at: time, in: context)
-                ?? context.onlineRows(of: group, keys: keys, at: time, includesFuture: step.includesFuture)
+                ?? context.onlineRows(
+                    of: group, keys: keys, head: step.head, at: time, includesFuture: step.includesFuture)
             for case (let entry, let row?) in zip(indexes, rows) {
                 let isEqual = step.checks.allSatisfy { check in
                     let left = check.type.keyText(value(check.cell, entry))

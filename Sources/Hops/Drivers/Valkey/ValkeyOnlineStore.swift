@@ -47,10 +47,6 @@ public final class ValkeyOnlineStore: OnlineStore {
 
     public func lastCommit(of group: FeatureGroup) throws -> Int64 { try readWithCommit(group, keys: []).commit ?? 0 }
 
-    public func read(_ group: FeatureGroup, keys: [String]) throws -> [OnlineRow?] {
-        try readWithCommit(group, keys: keys).rows
-    }
-
     /// Reads rows and the last loaded commit in one step. The commit is nil if the group is empty, lost or still loading.
     public func readWithCommit(_ group: FeatureGroup, keys: [String]) throws -> (commit: Int64?, rows: [OnlineRow?]) {
         let values = try withConnection { try $0.call(Command(["HMGET", hash(group), "commit"] + keys)) }.list
