@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
+internal import HTTPAPI
 internal import Model
 internal import Store
 
-/// What every open page reads after the same change.
+/// Reads that many requests make at the same time, as all open pages do after a change.
 struct SharedReads: Sendable {
     /// Asked of the state with that applied index.
     struct At<Question: Hashable & Sendable>: Hashable, Sendable {
@@ -29,6 +30,15 @@ struct SharedReads: Sendable {
         var index: UInt64
     }
 
+    /// Tenants do not share lookups, which count against the limits of their caller.
+    struct Image: Hashable, Sendable {
+        let name: String
+        let tenant: String? = RequestContext.current?.caller.namespace
+    }
+
+    /// Each lookup of an image asks containerd and every other node.
+    let imageCopies = GatheredLookups<Image, ImageSupply.Copy>()
+    let storedImages = GatheredLookups<Image, ResolvedImage?>()
     let events = SharedAnswers<At<Events>, EventBatch>(countMax: 16)
     let objects = SharedAnswers<At<EventView>, EventView.Object?>(countMax: 256)
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)

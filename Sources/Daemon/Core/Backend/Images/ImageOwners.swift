@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import ContainerRuntime
+internal import DaemonSupport
 internal import HTTPAPI
 internal import Images
 internal import Model
@@ -78,8 +79,14 @@ extension NodeBackend {
         return supply
     }
 
-    /// Looks on all nodes that answer.
     private func copy(of image: String) async throws -> ImageSupply.Copy {
+        try await sharedReads.imageCopies.answer(for: SharedReads.Image(name: image)) { [self] in
+            try await findCopy(of: image)
+        }
+    }
+
+    /// Looks on all nodes that answer.
+    private func findCopy(of image: String) async throws -> ImageSupply.Copy {
         // An invalid name is reported when it is resolved.
         guard (try? ImageReference(image)) != nil else { return .absent }
         var copies: [HeldImage?] = []

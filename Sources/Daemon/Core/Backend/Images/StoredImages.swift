@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import DaemonSupport
 internal import Model
 
 /// Images that are chosen without asking their registry.
@@ -41,7 +42,9 @@ extension NodeBackend {
 
     func storedImage(_ image: String) async throws -> ResolvedImage? {
         do {
-            return try await effects.runtime.resolve(stored: image)
+            return try await sharedReads.storedImages.answer(for: SharedReads.Image(name: image)) { [self] in
+                try await effects.runtime.resolve(stored: image)
+            }
         } catch {
             throw problem(for: error)
         }
