@@ -150,7 +150,7 @@ class SkewTest(HopsTest):
             online.execute("UPDATE group_1 SET json = json_remove(CAST(json AS TEXT), '$._hops_earlier')")
         self.assertEqual(self.json("fv", "get", "v", "--entry=item=1")["price"], 5)
 
-        self.group("plan", "item:int,at:timestamp,price:int", rows, "--online", "--primary-key=item,at")
+        self.group("plan", "item:int,at:timestamp,price:int", rows, "--online", "--primary-key=at")
         self.hops("fv", "create", "plan", "--feature-group=plan")
         self.assertEqual(self.json("fv", "get", "plan", f"--entry=item=1,at={rows[1][1]}")["price"], 6)
         self.assertEqual(self.json("fv", "verify", "plan")["numFound"], 1)
