@@ -154,7 +154,7 @@ def measure_start() -> None:
 
 
 def measure_deploy() -> None:
-    """Times both commands until they return. Only `deploy` waits until the containers serve and stay up."""
+    """Times both commands until they return. Only `deploy` waits until the containers have served for 1.5 s."""
 
     def deploy(ours: Hivemind, counts: list[int]) -> float:
         count = counts.pop(0)
@@ -172,16 +172,14 @@ def measure_deploy() -> None:
         docker.remove()
         return seconds
 
-    what, peer = f"`deploy` of {REPLICAS} replicas, until the command returns", "docker run -d, four at once"
     # A few replicas are enough for the first round, which only warms up.
     counts = [2] + [REPLICAS] * STARTS
-    with peers.docker() as docker:
-        with hivemind("--min-healthy", "0s") as ours:
-            ways = {"ours": partial(deploy, ours, counts[:]), peer: partial(run_detached, docker, counts[:])}
-            seconds = in_turns(ways, STARTS)
-        row(f"{what}, with `--min-healthy 0s`", "s", seconds["ours"], (peer, seconds[peer]), aim="≤ 0.4 x")
-        with hivemind() as ours:
-            row(f"{what}, with the default watch of 10 s", "s", [deploy(ours, [REPLICAS])], (peer, seconds[peer]))
+    # By default the command also watches the release for 10 s, however fast it started.
+    with peers.docker() as docker, hivemind("--min-healthy", "0s") as ours:
+        ways = {"ours": partial(deploy, ours, counts[:]), "theirs": partial(run_detached, docker, counts[:])}
+        seconds = in_turns(ways, STARTS)
+    peer = ("Docker, four in parallel", seconds["theirs"])
+    row(f"`deploy` of {REPLICAS} replicas, until the command returns", "s", seconds["ours"], peer, aim="≤ 0.4 x")
 
 
 PARTS: dict[str, tuple[Callable[[], None], list[str]]] = {
