@@ -20,11 +20,12 @@ import Testing
         // Not in the order of their names, so that addresses and names sort differently.
         let keys = ["m", "z", "a", "n", "m"].map { ObjectKey(name: $0) } + [ObjectKey(namespace: "b", name: "z")]
         for (number, key) in keys.enumerated() {
-            try ground.deploy(key, [ServiceSpec(name: "web", image: "web:1", replicas: number)])
+            try ground.deploy(key, [ServiceSpec(name: "web", image: "web:1", replicas: number == 2 ? 0 : 2)])
+            _ = try ground.settle(key)
             try follow(key)
         }
         try ground.apply(.deleteApp(AppChange(app: keys[2])))
-        _ = try ground.settle(keys[2])
+        try ground.apply(.removeApp(AppChange(app: keys[2])))
         try follow(keys[2])
         #expect(parts.joined(index: 1).names.services.count == 4)
     }
