@@ -59,6 +59,13 @@ package struct PreflightAnswer: Codable, Sendable {
         self.knocks = knocks
     }
 
+    /// Without the nodes that became ready after the earlier answer: the machine has sent no packets to them.
+    package func limited(to earlier: PreflightAnswer) -> PreflightAnswer {
+        var answer: PreflightAnswer = self
+        answer.nodes = nodes.filter(Set(earlier.nodes).contains)
+        return answer
+    }
+
     /// UDP, of what comes over the network between the machines.
     package var underlayPort: UInt16 { encryptionPort ?? overlayPort ?? OverlayEnd.standardPort }
 }
@@ -187,7 +194,8 @@ package struct Preflight: Sendable {
         for listener in listeners { await listener.close() }
         switch answer {
         case .failure(let finding): return findings + [finding]
-        case .success(let answer): return findings + Self.judge(answer, heard, ports: listeners.map(\.port))
+        case .success(let answer):
+            return findings + Self.judge(answer.limited(to: known), heard, ports: listeners.map(\.port))
         }
     }
 
