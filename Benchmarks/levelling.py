@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 READINGS_MIN = 6
-# A rise below this share of the value is noise.
+# A rise that is slowing down may be this share of the value.
 SHARE = 0.03
 
 
@@ -21,12 +21,12 @@ class Trend:
 
 
 def trend(values: Sequence[float], noise: float) -> Trend:
-    """A series is level if its last third is no higher than its middle third, apart from noise.
+    """A series is level if its rise from the middle to the last third is noise, or is small and half of the one before.
 
-    Medians ignore the peaks of single operations. `noise` is the rise that means nothing even for small values.
+    Medians ignore the peaks of single operations. `noise` is the rise that chance alone can cause.
     """
     if len(values) < READINGS_MIN:
         raise ValueError(f"a trend needs {READINGS_MIN} readings, but there are {len(values)}")
     third = len(values) // 3
     first, middle, last = map(statistics.median, (values[:third], values[third:-third], values[-third:]))
-    return Trend(first, middle, last, last - middle <= max(noise, SHARE * middle))
+    return Trend(first, middle, last, last - middle <= max(noise, min(SHARE * middle, (middle - first) / 2)))

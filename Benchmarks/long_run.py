@@ -30,12 +30,12 @@ SERIES = Path(os.environ.get("SERIES", "out/long-run.csv"))
 LEADER_MEGABYTES_MAX = 100
 # Each quantity has a title, and the rise that is noise.
 QUANTITIES = {
-    "rss_mb": ("RSS, MB", 1),
+    "rss_mb": ("RSS, MB", 3),
     "anonymous_mb": ("RSS without the program's pages, MB", 1),
     "descriptors": ("open files", 3),
     "threads": ("threads", 2),
-    "database_mb": ("database, MB", 0.2),
-    "disk_mb": ("data directory, MB", 2),
+    "database_mb": ("database, MB", 0.05),
+    "disk_mb": ("data directory, MB", 1),
 }
 Reading = dict[str, Any]
 

@@ -68,7 +68,10 @@ class Levelling(unittest.TestCase):
         self.assertTrue(trend([10, 40, 70, 80, 80, 81, 80, 200, 81], noise=1).is_level)
 
     def test_slow_steady_growth_is_not_level(self):
-        self.assertFalse(trend([80 + minute / 10 for minute in range(120)], noise=1).is_level)
+        self.assertFalse(trend([500 + minute / 10 for minute in range(120)], noise=1).is_level)
+
+    def test_a_small_rise_that_slows_down_is_level(self):
+        self.assertEqual([trend([60, 60, 80, 80, last, last], 1).is_level for last in (82, 85)], [True, False])
 
     def test_small_values_may_rise_by_their_noise(self):
         self.assertEqual([trend([5, 5, 5, 5, 7, 7], noise).is_level for noise in (1, 2)], [False, True])
