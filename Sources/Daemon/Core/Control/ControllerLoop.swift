@@ -1,9 +1,9 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
 internal import Logging
 internal import Model
 internal import Orchestrator
-// SPDX-License-Identifier: Apache-2.0
 internal import Programs
 internal import Replication
 internal import Store
