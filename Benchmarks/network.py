@@ -245,7 +245,8 @@ def routes():
                     return connection.getresponse().read() == b"ok"
 
         def rate(port):
-            text = run("h2load", "--h1", "-c", "32", "-D", "1", "-H", f":authority: {domain}", f"http://127.0.0.1:{port}/")
+            text = run("h2load", "--h1", "-c", "32", "-D", "1", "-H", f":authority: {domain}", f"http://127.0.0.1:{port}/",
+                       timeout=60)
             if " 0 failed, 0 errored, 0 timeout" not in text or " 0 3xx, 0 4xx, 0 5xx" not in text:
                 sys.exit(f"error: not every request to port {port} was answered: {text}")
             return float(re.search(r"([\d.]+) req/s", text)[1])
