@@ -18,8 +18,8 @@ from typing import Any
 from measuring import BINARIES, DIRECTORY, IMAGE, Node, begin_table, eventually, program, row, run
 
 SIZES = [int(word) for word in os.environ.get("SIZES", "10 30 100").split()]
-IDLE_SECONDS = float(os.environ.get("IDLE_SECONDS", "20"))
-DEPLOYS = int(os.environ.get("UPDATES", "3"))
+IDLE_SECONDS = float(os.environ.get("IDLE_SECONDS", "10"))
+DEPLOYS = int(os.environ.get("UPDATES", "1"))
 TASKS_PER_NODE = 50
 # Five voters and two standbys. They are the first nodes that join.
 MEMBERS = 7
@@ -105,9 +105,18 @@ class Cluster:
         eventually("the first node leads", partial(first.is_in, cluster))
         eventually("the cluster is open", lambda: first.get("/v1/authority")["authorities"])
         token = first.call("POST", "/v1/cluster/tokens", {"uses": self.size})["token"]
-        for machine in machines[1:]:
-            machine.call("POST", "/v1/cluster/join", {"token": token, "advertise": machine.address})
-            eventually(f"{machine.name} has joined", partial(machine.is_in, cluster), PATIENCE)
+
+        def join(machine: Machine) -> None:
+            request = ("POST", "/v1/cluster/join", {"token": token, "advertise": machine.address})
+            # On busy CPUs, the network checks of a join can time out.
+            if not any(machine.exchange(*request)[0] < 300 for _ in range(3)):
+                machine.call(*request)
+            eventually(f"{machine.name} has joined", partial(machine.is_in, cluster), PATIENCE, pause=0.1)
+
+        for machine in machines[1:MEMBERS]:
+            join(machine)
+        with ThreadPoolExecutor(4) as joins:
+            list(joins.map(join, machines[MEMBERS:]))
         # A node counts as silent until its first report.
         eventually("all nodes report", lambda: {one["state"] for one in first.get("/v1/nodes")["items"]} == {"ready"})
         self.log_starts = {machine: len(machine.log()) for machine in machines}
@@ -127,11 +136,14 @@ class Cluster:
         others = [machine for machine in self.machines if machine not in (leader, self.client)]
         return {"leader": [leader], "follower": others[MEMBERS - 2 :] or others}
 
+    def put(self, app: str, replicas: int, release: int = 0) -> Any:
+        service = {"name": app, "image": IMAGE, "replicas": replicas, "hostname": f"release-{release}"}
+        return self.client.call("PUT", f"/v1/apps/{app}", {"services": [{**service, "update": {"parallelism": 0}}]})
+
     def deploy(self, app: str, replicas: int, release: int = 0) -> float:
         """Seconds until the operation has ended. It waits until every node serves the release."""
-        service = {"name": app, "image": IMAGE, "replicas": replicas, "hostname": f"release-{release}"}
         start = time.monotonic()
-        reply = self.client.call("PUT", f"/v1/apps/{app}", {"services": [{**service, "update": {"parallelism": 0}}]})
+        reply = self.put(app, replicas, release)
 
         def ended() -> Any:
             operation = self.client.get(f"/v1/operations/{reply['rollout']['id']}")
@@ -163,13 +175,14 @@ def cluster_of(size: int) -> Iterator[Cluster]:
     with contextlib.ExitStack() as stack:
         ip([f"link add {BRIDGE} type bridge mcast_snooping 0", f"link set {BRIDGE} addrgenmode none up"])
         stack.callback(ip, [f"link delete {BRIDGE}"])
-        machines = []
-        for number in range(1, size + 1):
-            machines.append(Machine(number, size, stack))
-            eventually(f"node {number} has started", machines[-1].is_ready, PATIENCE)
+        machines = [Machine(number, size, stack) for number in range(1, size + 1)]
+        for machine in machines:
+            # All end first. Otherwise the remaining ones would replace the tasks of each node that is removed.
+            stack.callback(machine.process.kill)
+            eventually(f"{machine.name} has started", machine.is_ready, PATIENCE)
         start = time.monotonic()
         cluster = Cluster(machines)
-        cluster.report("join one node after the other", "s", [time.monotonic() - start])
+        cluster.report("form the cluster", "s", [time.monotonic() - start])
         yield cluster
 
 
@@ -198,8 +211,10 @@ class Costs:
 def fill(cluster: Cluster) -> None:
     """One app for each node."""
     start = time.monotonic()
-    with ThreadPoolExecutor(4) as clients:
-        list(clients.map(lambda number: cluster.deploy(f"app-{number}", TASKS_PER_NODE), range(cluster.size)))
+    for number in range(1, cluster.size):
+        cluster.put(f"app-{number}", TASKS_PER_NODE)
+    cluster.deploy("app-0", TASKS_PER_NODE)
+    eventually("all tasks run", partial(cluster.is_complete, cluster.size * TASKS_PER_NODE), PATIENCE, pause=0.25)
     cluster.report(f"start {cluster.size * TASKS_PER_NODE:,} tasks", "s", [time.monotonic() - start])
 
 
