@@ -27,12 +27,10 @@ class Row:
 
 
 ROUTE, PUT = "requests through a route, .*", "put of 256 bytes"
-DEPLOY = "`deploy` of 50 replicas, until the command returns,"
 RESULTS = [
     Row("Start a container, image present", "≤ 1.0 ×", "create -> process runs, image present"),
     Row("`run --rm` of `true`, with a network", "≤ 0.7 ×", "`run --rm` .*"),
-    Row("`deploy` of 50 replicas with `--min-healthy 0s`", "≤ 0.4 ×", f"{DEPLOY} with `--min-healthy 0s`"),
-    Row("The same with the default watch of 10 s", "", f"{DEPLOY} with the default .*"),
+    Row("`deploy` of 50 replicas with `--min-healthy 0s`", "≤ 0.4 ×", "`deploy` of 50 replicas, until .*"),
     Row("Start 50 replicas, until all processes run", "", "50 replicas: .*", "Nomad", is_optional=True),
     Row("Replace a killed container", "< 150", "kill -9 of a container's .*"),
     Row("Pull an image of 60 MB in 5 layers", "≤ 0.8 ×", "`image pull` .*"),
