@@ -20,7 +20,8 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     "Sources/API/Client/": USUAL | {"Dispatch"},
     "Sources/Base/Text/": set(),
     "Sources/Base/Text/Bytes/": {"FoundationEssentials"},
-    "Sources/Base/Programs/": {"Glibc"},
+    # A cancelled timer of Dispatch frees its memory immediately.
+    "Sources/Base/Programs/": {"Glibc", "Dispatch"},
     "Sources/Raft/Consensus/": set(),
     "Sources/Daemon/Core/Orchestrator/": {"FoundationEssentials"},
     "Sources/Base/Archive/": {"Glibc", "Synchronization"},

@@ -69,7 +69,7 @@ FORBIDDEN = [
 
 
 def enum_cases(code: str, name: str) -> set[str]:
-    found = re.search(rf"^( *)(?:\w+ )?enum {name}\b.*?\n\1\}}", code, re.MULTILINE | re.DOTALL)
+    found = re.search(rf"^( *)(?:\w+ )*enum {name}\b.*?\n\1\}}", code, re.MULTILINE | re.DOTALL)
     return set(re.findall(rf"^{found[1]}    case (\w+)", found[0], re.MULTILINE)) if found else set()
 
 
