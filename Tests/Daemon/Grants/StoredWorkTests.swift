@@ -28,7 +28,7 @@ import Testing
 
     @Test func `every command says whether it stores work`() throws {
         let lines = try Repository.text("Sources/State/Machine/Command.swift").components(separatedBy: "\n")
-            .drop { !$0.hasPrefix("public enum Change:") }.prefix { $0 != "}" }
+            .drop { !$0.hasPrefix("public indirect enum Change:") }.prefix { $0 != "}" }
         let declared = Set(
             lines.filter { $0.hasPrefix("    case ") }.map { String($0.dropFirst(9).prefix { $0 != "(" }) })
         let differing = declared.symmetricDifference(Self.names(StoredWorkTable.commands))
