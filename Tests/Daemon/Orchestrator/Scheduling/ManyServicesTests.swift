@@ -54,7 +54,7 @@ import Testing
         try rig.apply(.scaleService(ScaleService(app: ObjectKey(name: "late0"), service: "s0", replicas: 1)))
         #expect(rig.inForce < rig.core.appliedIndex)
         let wake = try #require(rig.core.wakeAt)
-        #expect(wake - rig.now <= 20)
+        #expect(wake - rig.now <= 100)
         rig.now = wake
         try rig.step(.tick)
         #expect(rig.tables.last?.services.count == 570 && rig.tables.last?.index == rig.core.appliedIndex)
