@@ -286,9 +286,6 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
         "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
         "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
     ]
-    if name == "DaemonExecutable" {
-        runtime += ["-Xlinker", "--script=\(Context.packageDirectory)/Sources/Executables/hot-functions.ld"]
-    }
     if uses.contains("CConformances") {
         let functions = ["swift_conformsToProtocol", "swift_conformsToProtocolWithExecutionContext"]
         runtime += functions.flatMap { ["-Xlinker", "--wrap=\($0)"] }
