@@ -78,7 +78,7 @@ class Valkey(online_contract.OnlineContract, HopsTest):
         self.insert("gone", [{"id": "a"}])
         self.valkey.call("SAVE")
         self.valkey.stop()
-        self.assertIn("cannot reach Valkey", self.put("a", "1")["warnings"][0])
+        self.assertIn("cannot reach Valkey", self.put("a", "1")["warnings"][-1])
         self.fails("fv", "get", "view", "--entry=id=a", code=3)
         self.fails("fg", "insert", "g", "--online-only", stdin='{"id": "b", "at": 1}', code=3)
         self.hops("fg", "delete", "gone")
@@ -90,7 +90,7 @@ class Valkey(online_contract.OnlineContract, HopsTest):
         self.create()
         self.valkey.call("CONFIG", "SET", "maxmemory", "3mb")
         rows = [{"id": f"k{n}", "at": 1, "v": "x" * 100} for n in range(50000)]
-        self.assertIn("out of memory", self.insert("g", rows)["warnings"][0])
+        self.assertIn("out of memory", self.insert("g", rows)["warnings"][-1])
         self.valkey.call("CONFIG", "SET", "maxmemory", "0")
         self.assertEqual(self.get("k0", "k9999"), ["x" * 100] * 2)
         self.assertEqual(self.valkey.call("HLEN", *self.valkey.call("KEYS", "*")), "50001")
