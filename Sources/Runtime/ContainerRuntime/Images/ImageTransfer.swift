@@ -193,7 +193,7 @@ extension ImageStore {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { [self] in
                 defer { news.finish() }
-                try await Self.transfer(Self.distinct(manifest.layers)) { layer in
+                try await self.transfer(Self.distinct(manifest.layers)) { layer in
                     try await obtain(layer)
                     news.yield(layer.digest)
                 }
@@ -234,31 +234,17 @@ extension ImageStore {
         }
     }
 
-    /// - Parameter headStart: layers are downloaded one at a time for this long. Unpacking takes longer than a fast download, and
-    ///   it can start only when the lowest layer is complete.
-    static func transfer(
-        _ layers: [Descriptor], headStart: Duration = .milliseconds(200),
-        _ obtain: @escaping @Sendable (_ layer: Descriptor) async throws -> Void
+    private func transfer(
+        _ layers: [Descriptor], _ obtain: @escaping @Sendable (_ layer: Descriptor) async throws -> Void
     ) async throws {
-        enum Event { case layerStored, headStartEnded }
-        try await withThrowingTaskGroup(of: Event.self) { group in
-            defer { group.cancelAll() }
-            group.addTask {
-                try? await Task.sleep(for: headStart)
-                return .headStartEnded
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            var waiting = layers[...]
+            func next() {
+                guard let layer = waiting.popFirst() else { return }
+                group.addTask { try await obtain(layer) }
             }
-            var waiting: ArraySlice<Descriptor> = layers[...]
-            var (running, limit): (Int, Int) = (0, 1)
-            while running > 0 || !waiting.isEmpty {
-                while running < limit, let layer = waiting.popFirst() {
-                    running += 1
-                    group.addTask {
-                        try await obtain(layer)
-                        return .layerStored
-                    }
-                }
-                if try await group.next() == .headStartEnded { limit = Self.layersAtOnce } else { running -= 1 }
-            }
+            for _ in 0..<Self.layersAtOnce { next() }
+            while try await group.next() != nil { next() }
         }
     }
 

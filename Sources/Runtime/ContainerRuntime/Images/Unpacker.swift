@@ -97,9 +97,7 @@ struct Unpacker: Sendable {
             request.mounts = mounts
             var options = CallOptions.defaults
             options.timeout = .seconds(900)
-            let applied = try await Self.syncing(mounts) {
-                try await client.unary.diff.apply(request, options: options).applied
-            }
+            let applied = try await client.unary.diff.apply(request, options: options).applied
             guard applied.digest == diffID else {
                 throw ImageError(
                     .digestMismatch,
@@ -138,27 +136,6 @@ struct Unpacker: Sendable {
             throw error
         }
         await remove(prepare.key)
-    }
-
-    /// Writes files to the disk while `unpack` creates them. The next layer waits for the final sync, which then has little to do.
-    private static func syncing<Value>(
-        _ mounts: [Containerd_Types_Mount], during unpack: () async throws -> Value
-    ) async throws -> Value {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask {
-                // The pauses grow, because a sync also writes the data of other programs.
-                var pause: Duration = .milliseconds(25)
-                while (try? await Task.sleep(for: pause)) != nil {
-                    try await sync(mounts)
-                    pause = min(pause * 5 / 4, .seconds(5))
-                }
-            }
-            let value: Value = try await unpack()
-            group.cancelAll()
-            // The kernel reports a write error only once, so the final sync would not repeat it.
-            try await group.waitForAll()
-            return value
-        }
     }
 
     /// The commit is durable at once, the layer's files are not: after a power cut they would be there and empty, for good.
