@@ -28,6 +28,10 @@ struct NetworkBench {
             echo.kill(SIGKILL)
             echo.wait()
         }
+        let _: String = try eventually("the server listens") {
+            let sockets = try Program.run(["cat", "/proc/\(server.pid)/net/tcp"]).output
+            return sockets.contains(String(format: ":%04X ", Self.port)) ? sockets : nil
+        }
         let text = try Program.run([
             "nsenter", "--net=/proc/\(client.pid)/ns/net", program, "ask", address, virtual, "\(max(20, rounds))",
         ]).output
