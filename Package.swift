@@ -313,9 +313,7 @@ func c(_ name: String, _ folder: String, data: String? = nil, links: [String] = 
 func settings(_ traits: [Trait]) -> [SwiftSetting] {
     var features = traits.contains(.generated) ? [] : ["ExistentialAny", "InternalImportsByDefault"]
     if !traits.contains(.generated), !traits.contains(.loose) { features.append("MemberImportVisibility") }
-    // With a section for each function, the linker can order them and drop the unused ones.
-    let release =
-        ["-enable-testing", "-Xfrontend", "-function-sections"] + (traits.contains(.optimized) ? [] : ["-Onone"])
+    let release = ["-enable-testing"] + (traits.contains(.optimized) ? [] : ["-Onone"])
     // Defects that the simulation must find, in a build of their own: `make planted-bugs`.
     let planted: [SwiftSetting] = Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
     return features.map { .enableUpcomingFeature($0) } + planted
