@@ -30,7 +30,7 @@ final class ReplyEncoder {
 
     // Only one thread has the encoder, and no access spans a call of `Encodable.encode`.
     @exclusivity(unchecked) private var bytes: [UInt8] = []
-    /// Of all open objects, the innermost last.
+    /// The members of all open objects. Those of the innermost object come last.
     @exclusivity(unchecked) private var members: [Member] = []
     @exclusivity(unchecked) private var frame: Frame = Frame(type: Void.self)
     private var unsorted: [UInt8] = []

@@ -31,7 +31,7 @@ package struct Route: Sendable {
 
     package let endpoint: EndpointDescription
     let parts: [Part]
-    /// What the audit log calls a request.
+    /// The action in the audit records of this route.
     let action: String
     /// Takes as long as images take.
     var isImageWork: Bool

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-/// What the nodes have reported to one leader about their DNS records and rules. Pure.
+/// Collects the nodes' reports to one leader about their DNS records and rules. Pure.
 ///
 /// Every node reports twice a second, so the cost of one report must not depend on the number of nodes.
 public struct ReportTally: Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-/// Decides when a follower lets committed entries gather. A transaction costs far more than an entry in it, and no client
-/// of the leader waits for a follower's state. Short bursts, such as a deploy, are never delayed.
+/// Decides when a follower lets committed entries gather. A transaction costs far more than an entry in it, and the
+/// leader's clients do not wait for a follower's state. Short bursts, such as a deploy, are never delayed.
 ///
 /// Times are milliseconds of a monotonic clock.
 struct ApplyPace: Sendable {
