@@ -286,6 +286,9 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
         "-static-stdlib", "-lCoreFoundation", "-l_FoundationICU", "-l_FoundationCShims", "-l_FoundationCollections",
         "-lswiftSynchronization", "-Xlinker", "--no-export-dynamic",
     ]
+    if name == "DaemonExecutable" {
+        runtime += ["-Xlinker", "--script=\(Context.packageDirectory)/Sources/Executables/hot-functions.ld"]
+    }
     if uses.contains("CConformances") {
         let functions = ["swift_conformsToProtocol", "swift_conformsToProtocolWithExecutionContext"]
         runtime += functions.flatMap { ["-Xlinker", "--wrap=\($0)"] }
@@ -313,7 +316,9 @@ func c(_ name: String, _ folder: String, data: String? = nil, links: [String] = 
 func settings(_ traits: [Trait]) -> [SwiftSetting] {
     var features = traits.contains(.generated) ? [] : ["ExistentialAny", "InternalImportsByDefault"]
     if !traits.contains(.generated), !traits.contains(.loose) { features.append("MemberImportVisibility") }
-    let release = ["-enable-testing"] + (traits.contains(.optimized) ? [] : ["-Onone"])
+    // With a section for each function, the linker can order them and drop the unused ones.
+    let release =
+        ["-enable-testing", "-Xfrontend", "-function-sections"] + (traits.contains(.optimized) ? [] : ["-Onone"])
     // Defects that the simulation must find, in a build of their own: `make planted-bugs`.
     let planted: [SwiftSetting] = Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
     return features.map { .enableUpcomingFeature($0) } + planted
