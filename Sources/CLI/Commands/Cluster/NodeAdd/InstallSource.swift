@@ -57,12 +57,14 @@ struct InstallSource {
             found.append(File(local: "\(directory)/\(name)", remote: "bin/\(name)"))
         }
         let scripts: [String] = [
-            "builder.tar.gz", "check", "demo-image", "postgres-tools.tar.gz", "start", "swift-backtrace", "uninstall",
+            "builder.tar.gz", "check", "demo-image", "postgres-tools.tar.gz", "release-key.gpg", "start",
+            "swift-backtrace", "uninstall",
         ]
         let others: [String] =
             scripts.map { "lib/hivemind/\($0)" } + [
                 "lib/systemd/system/hivemind.service", "lib/systemd/system/hivemind-containers.service",
                 "share/bash-completion/completions/hivemind", "share/man/man1/hivemind.1.gz",
+                "share/doc/hivemind/copyright",
             ]
         found += others.map { File(local: "\(directory)/../\($0)", remote: $0) }.filter { access($0.local, R_OK) == 0 }
         kind = "files"

@@ -15,14 +15,19 @@ package struct ClusterUpgrade: AsyncParsableCommand {
             back, and the upgrade stops. Containers keep running. Run the command again to
             continue an upgrade that stopped.
 
+            For a release folder, it verifies the signature and chooses the packages.
+            `latest` is the folder that this machine was installed from.
+
             Examples:
-              hivemind cluster upgrade hivemind_0.3.1_amd64.deb
-              hivemind cluster upgrade hivemind-0.3.1-linux-x86_64.tar.gz --dry-run
-              hivemind cluster upgrade hivemind_0.3.1_amd64.deb hivemind_0.3.1_arm64.deb
+              hivemind cluster upgrade latest
+              hivemind cluster upgrade https://example.com/hivemind --dry-run
+              hivemind cluster upgrade hivemind_0.4.1_amd64.deb hivemind_0.4.1_arm64.deb
             """)
 
     @Argument(
-        help: ArgumentHelp("A .deb or .tar.gz file or URL; one per architecture.", valueName: "package"),
+        help: ArgumentHelp(
+            "`latest`, or the path or URL of a release folder or of one package per architecture.", valueName: "package"
+        ),
         completion: .file())
     var packages: [String]
     @Option(
@@ -31,6 +36,11 @@ package struct ClusterUpgrade: AsyncParsableCommand {
             "Expected SHA-256 checksum; one per package (default: from PACKAGE.sha256 or SHA256SUMS).",
             valueName: "hex"))
     var checksums: [String] = []
+    @Option(
+        help: ArgumentHelp(
+            "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
+            valueName: "file"), completion: .file())
+    var key: String?
     @Option(help: ArgumentHelp("Time for each new daemon to become healthy.", valueName: "duration"))
     var timeout: String = "30s"
     @Flag(help: "Test the package on every node, without upgrading.")
@@ -56,6 +66,16 @@ package struct ClusterUpgrade: AsyncParsableCommand {
                 "got \(plural(checksums.count, "checksum")) for \(plural(packages.count, "package"))",
                 hint: "pass --sha256 once for each package, in the same order")
         }
+        let key: ReleaseKey? = try ReleaseKey.find(key, output.terminal)
+        // With a checksum, any URL names a package.
+        let folder: String? =
+            packages.count == 1 && checksums.isEmpty
+            ? try SignedRelease.folder(named: packages[0], output.terminal) : nil
+        if folder != nil, key == nil {
+            throw CLIError.usage(
+                "cannot verify the release: this program was not installed from a release, so it has no key",
+                hint: "pass the publisher's key with --key FILE, or a package with --sha256 HEX")
+        }
         // An upgrade deletes nothing, so a script needs no --yes.
         if !dryRun, output.terminal.canAsk { try output.terminal.confirm("upgrade all nodes", yes: yes) }
         let lock = UpgradeLock(
@@ -64,9 +84,18 @@ package struct ClusterUpgrade: AsyncParsableCommand {
         let result: UpgradeResult? = try await output.terminal.untilInterrupted {
             var files: [PackageFile] = []
             defer { for file in files { file.deleteDownload() } }
-            for (index, source) in sources.enumerated() {
-                files.append(
-                    try await PackageFile(source, checksum: checksums.isEmpty ? nil : checksums[index], output))
+            if let folder, let key {
+                let release: SignedRelease = try await SignedRelease(folder, key: key)
+                let view: UpgradeView = try await UpgradeRun(client: client, output: output, lock: lock, files: [])
+                    .status()
+                for name in try release.list.packages(for: view) {
+                    files.append(try await PackageFile(name, of: release, output))
+                }
+            } else {
+                for (index, source) in sources.enumerated() {
+                    let checksum: String? = checksums.isEmpty ? nil : checksums[index]
+                    files.append(try await PackageFile(source, checksum: checksum, key: key, output))
+                }
             }
             return try await UpgradeRun(client: client, output: output, lock: lock, files: files)
                 .perform(isDryRun: dryRun)

@@ -10,33 +10,59 @@ internal import Model
 
 /// A package on this machine whose checksum matches the expected one.
 struct PackageFile: Sendable {
+    private typealias Checksum = (digest: String, origin: String)
+    private static let signedOrigin: String = "the signed SHA256SUMS"
+
     let name: String
     let path: String
     private(set) var sha256: String = ""
     private let isDownload: Bool
 
-    init(_ source: String, checksum: String?, _ output: Output) async throws {
-        let given: String? = try checksum.map { try Self.digest($0) }
-        isDownload = source.hasPrefix("https://") || source.hasPrefix("http://")
-        let address: Substring = isDownload ? source.prefix { $0 != "?" } : source[...]
-        name = String(address.split(separator: "/").last ?? "").printable
-        if isDownload {
-            guard given != nil else {
-                throw CLIError.usage("a package from a URL needs a checksum", hint: "add --sha256 HEX")
+    /// A checksum from the user replaces the signature, unless the user also names a key.
+    init(_ source: String, checksum: String?, key: ReleaseKey?, _ output: Output) async throws {
+        var expected: [Checksum] = try checksum.map { [(try Self.digest($0), "--sha256")] } ?? []
+        let isURL: Bool = Self.isURL(source)
+        let address: String = isURL ? String(source.prefix { $0 != "?" }) : output.terminal.absolutePath(source)
+        let name = String(address.split(separator: "/").last ?? "")
+        let folder = String(address.prefix(through: address.lastIndex(of: "/") ?? address.startIndex))
+        let needsSignature: Bool =
+            expected.isEmpty && (isURL || access(folder + SignedRelease.signatureName, F_OK) == 0)
+        if let key, needsSignature || key.isRequired {
+            let release: SignedRelease = try await SignedRelease(folder, key: key)
+            expected.append((try release.list.checksum(of: name), Self.signedOrigin))
+        } else if needsSignature {
+            guard !isURL else {
+                throw CLIError.usage(
+                    "a package from a URL needs a checksum, or a key to verify its release",
+                    hint: "add --sha256 HEX, or set HIVEMIND_RELEASE_KEY=FILE")
             }
-            output.note("downloading `\(name)`")
+            output.note("warning: the signature was not verified, because no release key is installed")
+        }
+        try await self.init(isURL ? source : address, name: name, expected: expected, output)
+    }
+
+    init(_ name: String, of release: SignedRelease, _ output: Output) async throws {
+        let expected: Checksum = (try release.list.checksum(of: name), Self.signedOrigin)
+        try await self.init(release.folder + name, name: name, expected: [expected], output)
+    }
+
+    private init(_ source: String, name: String, expected given: [Checksum], _ output: Output) async throws {
+        self.name = name.printable
+        isDownload = Self.isURL(source)
+        if isDownload {
+            output.note("downloading `\(name.printable)`")
             path = try await Self.download(source, into: output.terminal.setting("TMPDIR") ?? "/tmp")
         } else {
             path = output.terminal.absolutePath(source)
         }
         do {
             sha256 = try hash()
-            let expected: [(digest: String, origin: String)] = try given.map { [($0, "--sha256")] } ?? listedChecksums()
-            if expected.isEmpty { output.note("warning: no checksum for `\(name)`; pass --sha256 to verify it") }
+            let expected: [Checksum] = given.isEmpty ? try listedChecksums() : given
+            if expected.isEmpty { output.note("warning: no checksum for `\(self.name)`; pass --sha256 to verify it") }
             if let wrong = expected.first(where: { $0.digest != sha256 }) {
                 throw CLIError(
                     .general,
-                    "checksum mismatch for `\(name)`: \(wrong.origin) has \(wrong.digest), the file \(sha256)",
+                    "checksum mismatch for `\(self.name)`: \(wrong.origin) has \(wrong.digest), the file \(sha256)",
                     hint: "download or copy the package again; nothing was changed")
             }
         } catch {
@@ -44,6 +70,8 @@ struct PackageFile: Sendable {
             throw error
         }
     }
+
+    static func isURL(_ source: String) -> Bool { source.hasPrefix("https://") || source.hasPrefix("http://") }
 
     func deleteDownload() { if isDownload { unlink(path) } }
 
@@ -58,9 +86,9 @@ struct PackageFile: Sendable {
     }
 
     /// From files in the format of sha256sum beside the package.
-    private func listedChecksums() throws -> [(digest: String, origin: String)] {
+    private func listedChecksums() throws -> [Checksum] {
         let own: Substring = path.split(separator: "/").last ?? ""
-        var found: [(digest: String, origin: String)] = []
+        var found: [Checksum] = []
         for list in ["\(own).sha256", "SHA256SUMS"] {
             guard let data = FileManager.default.contents(atPath: path.dropLast(own.count) + list) else { continue }
             let lines: [Substring] = String(decoding: data, as: UTF8.self).split(whereSeparator: \.isNewline)

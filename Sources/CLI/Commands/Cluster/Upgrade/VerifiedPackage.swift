@@ -5,7 +5,8 @@ package import Console
 package func withVerifiedPackage(
     _ source: String, checksum: String?, _ output: Output, _ body: (_ path: String, _ name: String) async throws -> Void
 ) async throws {
-    let file: PackageFile = try await PackageFile(source, checksum: checksum, output)
+    let key: ReleaseKey? = try ReleaseKey.find(nil, output.terminal)
+    let file: PackageFile = try await PackageFile(source, checksum: checksum, key: key, output)
     defer { file.deleteDownload() }
     try await body(file.path, file.name)
 }

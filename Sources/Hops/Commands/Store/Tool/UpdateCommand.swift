@@ -4,6 +4,7 @@ internal import BaseText
 internal import HopsFiles
 internal import HopsModel
 public import HopsTerminal
+internal import Programs
 
 /// Performs `hops update --check`. The executable supplies it, because only it knows all verbs.
 public protocol GapCheck: SendableMetatype {
@@ -13,9 +14,23 @@ public protocol GapCheck: SendableMetatype {
 public struct UpdateCommand<Features: GapCheck>: ParsableCommand {
     public static var configuration: CommandConfiguration {
         CommandConfiguration(
-            commandName: "update", abstract: "Show how to update this installation of hops.",
-            discussion: "It downloads nothing and replaces no program.")
+            commandName: "update", abstract: "Update hops from a signed release.",
+            discussion: """
+                It verifies the signature first, and rejects an older version.
+                Without a release folder, it shows how to update this installation.
+                """)
     }
+    @Argument(
+        help: .init(
+            "Path or URL of a release folder (HIVEMIND_RELEASE_URL; default: the one that hops was installed from).",
+            valueName: "release"))
+    var release: String?
+    @Option(
+        help: .init(
+            "Public key that must have signed the release (HIVEMIND_RELEASE_KEY; default: the installed one).",
+            valueName: "file"))
+    var key: String?
+    @Flag(help: "Show the release's version, and change nothing.") var dryRun = false
     @Flag(help: "[internal] Compare the verbs with what the cluster offers, and list the gaps.") var check = false
     @OptionGroup var global: GlobalOptions
 
@@ -24,6 +39,11 @@ public struct UpdateCommand<Features: GapCheck>: ParsableCommand {
     public func run() throws {
         guard !check else { return try Features.checkGaps(global) }
         let installation = Installation(program: try Files.resolve("/proc/self/exe"))
+        if let folder = release ?? installation.usualRelease {
+            try update(installation, from: folder)
+            if global.json { try global.output.json(try installation.refreshed()) }
+            return
+        }
         guard !global.json else { return try global.output.json(installation) }
         try global.output.details([
             ("Version", installation.version), ("Program", installation.program),
@@ -33,13 +53,60 @@ public struct UpdateCommand<Features: GapCheck>: ParsableCommand {
             installation.source == "source" ? "To update it, run:" : "To update it, get the newer release and run:"
         try global.output.line("\n\(start)\n  \(installation.command.printable)")
     }
+
+    /// The package contains the release's install script, which verifies and installs.
+    private func update(_ installation: Installation, from folder: String) throws {
+        guard let prefix = installation.prefix, Files.isRegular(installation.installer) else {
+            throw HopsError(
+                .conflict, "cannot replace `\(installation.program)`, which is not part of a package",
+                hint: "run: \(installation.command)")
+        }
+        var words = ["env", "PREFIX=\(prefix)/", "sh", installation.installer, "--update", "--from", folder, "hops"]
+        if !installation.isPackaged { words.append("--archive") }
+        if let key { words += ["--key", key] }
+        if dryRun { words.append("--dry-run") }
+        let start = ProgramStart.command(words, files: global.json ? [1: .open(2)] : [:])
+        let status: Int32
+        do { status = ProgramStart.wait(for: try start.begin()) } catch {
+            throw Files.error("start the install script", number: error.number)
+        }
+        // The script has printed the error.
+        guard status == 0 else { throw ExitCode.failure }
+    }
 }
 
 private struct Installation: Encodable {
-    let version = hopsVersion
+    private(set) var version = hopsVersion
     let program: String
     let source: String
     let command: String
+
+    var isPackaged: Bool { source == "Debian package" }
+    var installer: String { Files.parent(program) + "/install-release" }
+    var prefix: String? {
+        let end = "/lib/hivemind-hops/hops"
+        return program.hasByteSuffix(end) ? String(program.dropLast(end.count)) : nil
+    }
+
+    /// The install script stores the address that it installed from.
+    var usualRelease: String? {
+        guard let prefix else { return nil }
+        if let address = environmentValue("HIVEMIND_RELEASE_URL") { return address }
+        let file = (["/usr", "/usr/local"].contains(prefix) ? "" : prefix) + "/etc/hivemind/release-url"
+        return (try? Files.text(file))?.splitBytes(at: "\n").first
+    }
+
+    /// With the version of the program that is installed now.
+    func refreshed() throws -> Installation {
+        let outcome = try ProgramStart(program, ["--version"]).run(bytesMax: 256, within: .seconds(30))
+        guard let outcome, outcome.status == 0, let last = outcome.text.split(whereSeparator: \.isWhitespace).last
+        else {
+            throw HopsError(.failed, "`\(program)` does not run after the update", hint: "install hops again")
+        }
+        var result = self
+        result.version = String(last)
+        return result
+    }
 
     init(program: String) {
         func quoted(_ path: String) -> String { "'" + path.replacingBytes("'", with: "'\\''") + "'" }
