@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs coverage protos \
+.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site coverage protos \
 	demo demo-hops install install-hops package vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -75,6 +75,10 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 
 docs: ## Regenerate the CLI reference, the table of modules and the README's figures
 	@scripts/check --write docs
+
+site: ## Build the manual with navigation and search into out/site
+	@scripts/setup site
+	@scripts/site
 
 coverage: ## Run the unit tests in an instrumented build; print coverage by module and write out/coverage.lcov
 	@scripts/setup build

@@ -35,7 +35,8 @@ def installed(packages: list[str]) -> Path:
     with (cache / "tools.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "complete").exists():
-            print(f"check: installing {' '.join(packages)} into {directory}", file=sys.stderr)
+            names = " ".join(name for name in packages if not name.startswith("-"))
+            print(f"setup: installing {names} into {directory}", file=sys.stderr)
             shutil.rmtree(directory, ignore_errors=True)
             try:
                 for command in commands:
