@@ -194,7 +194,9 @@ let targets: [Target] = [
     program("FleetExecutable", "Executables/hivemind-fleet", uses: "CCrashReports CICUData FleetCommands"),
     program("ClientExecutable", "Executables/hivemind", uses: "CConformances CCrashReports CICUData RootCommand"),
     module("DaemonTools", "Executables/DaemonTools", uses: "Daemon DaemonVerbs Projects Yams"),
-    program("DaemonExecutable", "Executables/hivemindd", uses: "CAllocator CCrashReports CICUData DaemonTools"),
+    program(
+        "DaemonExecutable", "Executables/hivemindd", uses: "CAllocator CConformances CCrashReports CICUData DaemonTools"
+    ),
 
     // Tests.
     module("TestSupport", "../Tests/Support", [.optimized], uses: "Model Raft"),

@@ -562,9 +562,11 @@ struct Services {
         log.logLevel = max(log.logLevel, .warning)
         var group = ServiceGroupConfiguration(
             services: services.map {
+                // Without a name, the library describes the service and all its fields by reflection, which is slow.
                 .init(
-                    service: $0, successTerminationBehavior: $0 is NodeRestart ? .gracefullyShutdownGroup : .cancelGroup
-                )
+                    service: $0,
+                    successTerminationBehavior: $0 is NodeRestart ? .gracefullyShutdownGroup : .cancelGroup,
+                    serviceName: "\(type(of: $0))")
             }, gracefulShutdownSignals: [.sigterm, .sigint], logger: log)
         group.maximumGracefulShutdownDuration = .seconds(10)
         try await ServiceGroup(configuration: group).run()
