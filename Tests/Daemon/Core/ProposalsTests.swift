@@ -58,6 +58,17 @@ import Testing
         #expect(await service.value == [true, true, true, false])
     }
 
+    @Test func `a mark is current until an entry is applied or its time is over`() async {
+        let proposals = Proposals()
+        let mark = StateMark(proposals, milliseconds: 3_600_000)
+        #expect(mark.isCurrent)
+        #expect(!StateMark(proposals, milliseconds: 0).isCurrent)
+        proposals.applied([applied(1, term: 1)])
+        #expect(!mark.isCurrent)
+        // An entry from before the wait ends it too.
+        await mark.waitForChange()
+    }
+
     @Test func `a change of a leader of the past is given up when the log goes on without it`() async {
         let proposals = Proposals()
         proposals.applied([applied(4, term: 1)])

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import DaemonSupport
 internal import Replication
 internal import Store
 internal import Synchronization
@@ -9,11 +8,8 @@ final class Roster: Sendable {
     private struct Reading {
         var nodes: [NodeRow]
         var meta: MetaRow
-        var until: Int64
+        var mark: StateMark
     }
-
-    /// A repair can replace the state without changing its index.
-    private static let ageMilliseconds: Int64 = 5_000
 
     private let core: CoreOwner
     private let last: Mutex<Reading?> = Mutex(nil)
@@ -21,12 +17,10 @@ final class Roster: Sendable {
     init(_ core: CoreOwner) { self.core = core }
 
     func current() async throws -> (nodes: [NodeRow], meta: MetaRow) {
-        let (index, now): (UInt64, Int64) = (core.proposals.appliedIndex, Clock.monotonic())
-        if let known = last.withLock({ $0 }), known.meta.appliedIndex == index, now < known.until {
-            return (known.nodes, known.meta)
-        }
+        if let known = last.withLock({ $0 }), known.mark.isCurrent { return (known.nodes, known.meta) }
+        let mark: StateMark = StateMark(core.proposals, milliseconds: 5_000)
         let (nodes, meta) = try await core.state.read { (try $0.nodes(), try $0.meta()) }
-        last.withLock { $0 = Reading(nodes: nodes, meta: meta, until: now + Self.ageMilliseconds) }
+        last.withLock { $0 = Reading(nodes: nodes, meta: meta, mark: mark) }
         return (nodes, meta)
     }
 }

@@ -36,8 +36,6 @@ package final class WebPublisher: Service {
     private static let pause = Duration.milliseconds(100)
     /// A proxy that ended is back after it.
     private static let lookMilliseconds: Int64 = 500
-    /// A repair can replace the state without changing its index, so the plan is read again after this time.
-    private static let planMilliseconds: Int64 = 30_000
 
     private let node: NodeID
     private let core: CoreOwner
@@ -64,22 +62,21 @@ package final class WebPublisher: Service {
         await cancelWhenGracefulShutdown { [self] in
             var wasServing = true
             var plan: WebPlan = .empty
-            var planned: (index: UInt64, until: Int64) = (0, 0)
+            var planned: StateMark = StateMark(core.proposals, milliseconds: 0)
             while !Task.isCancelled {
-                let index = core.proposals.appliedIndex
-                if index != planned.index || Clock.monotonic() >= planned.until {
+                if !planned.isCurrent {
+                    let mark: StateMark = StateMark(core.proposals)
                     do { plan = try await state.read { [node] in try WebPlan.make($0, node: node) } } catch {
                         log.warning("cannot read web routes", metadata: ["error": "\(error)"])
                         try? await Task.sleep(for: .seconds(1))
                         continue
                     }
-                    planned = (index, Clock.monotonic() + Self.planMilliseconds)
+                    planned = mark
                 }
                 let isServing: Bool = !plan.routes.isEmpty || wasServing
-                take(isServing ? await serve(plan) : [], index: index)
+                take(isServing ? await serve(plan) : [], index: planned.index)
                 wasServing = !plan.routes.isEmpty
-                try? await core.proposals.watch(
-                    for: index + 1, deadline: isServing ? Clock.monotonic() + Self.lookMilliseconds : planned.until)
+                await planned.waitForChange(deadline: isServing ? Clock.monotonic() + Self.lookMilliseconds : .max)
                 try? await Task.sleep(for: Self.pause)
             }
         }

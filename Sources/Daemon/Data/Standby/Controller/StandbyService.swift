@@ -95,12 +95,12 @@ package final class StandbyService: Service {
     package func run() async throws {
         let keeper: CopyKeeper = CopyKeeper(host: host, backend: backend)
         await Authority.duty("standbys").performUntilShutdown { [self] in
-            var unused: (index: UInt64, until: Int64) = (0, 0)
+            var unused: StateMark?
             repeat {
                 // A standby starts with a write, but a freeze for a backup does not.
-                let index: UInt64 = backend.core.proposals.appliedIndex
-                if index == unused.index, Clock.monotonic() < unused.until, await host.fence.isIdle { continue }
-                if await hasWork() { await maintain(keeper) } else { unused = (index, Clock.monotonic() + 30_000) }
+                if unused?.isCurrent == true, await host.fence.isIdle { continue }
+                let mark: StateMark = StateMark(backend.core.proposals)
+                if await hasWork() { await maintain(keeper) } else { unused = mark }
             } while await Clock.tick(every: .seconds(1))
         }
         for session in senders.withLock({ Array($0.values) }) { await session.close() }
