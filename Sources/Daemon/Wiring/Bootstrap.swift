@@ -55,7 +55,7 @@ struct Bootstrap: Service {
     private func followAddress(of identity: NodeIdentity) async throws {
         var address: String = node.address
         // Ends with the node.
-        while await Clock.tick(every: .seconds(1)) {
+        while await Clock.tick(every: .seconds(5)) {
             // Listing the interfaces is slow on a node with many containers.
             let isChosenBack: Bool =
                 identity.standaloneAddress.map { $0 != address && !HostAddresses.lacks($0) } ?? false

@@ -10,6 +10,7 @@ internal import Orchestrator
 package import Replication
 package import Secrets
 package import Store
+internal import Synchronization
 
 /// Has a certificate ready for every domain with a web route: its own at once, one that browsers
 /// believe as soon as a public authority gives it.
@@ -17,8 +18,14 @@ package struct CertificateKeeper: Controller {
     /// A public authority takes minutes, and new domains must get the cluster's own certificate meanwhile.
     package enum Issuer: CaseIterable, Sendable { case cluster, acme }
 
+    /// Set while an issuer waits for `restSeconds`. The next write then wakes it.
+    private final class Rest: Sendable {
+        let isResting: Atomic<Bool> = Atomic(false)
+    }
+
     package static let name: String = "web_certificates"
     package static let interval = Duration.seconds(1)
+    private static let restSeconds: Int64 = 30
     private static let stepsMax = 100
     /// So often a name server is asked to forget a proof, with longer and longer pauses.
     private static let withdrawalsMax = 3
@@ -30,6 +37,7 @@ package struct CertificateKeeper: Controller {
     package let seal: ClusterSeal
     package let log: Logger
     private let http = HTTPClient(transfersMax: 2, proxies: .environment())
+    private let rest: Rest = Rest()
 
     package init(core: CoreOwner, state: StateMachine, seal: ClusterSeal, log: Logger) {
         self.core = core
@@ -45,6 +53,7 @@ package struct CertificateKeeper: Controller {
     }
 
     package func keys(for touched: Touched, in state: StateView) -> [Issuer] {
+        if rest.isResting.exchange(false, ordering: .sequentiallyConsistent) { return Issuer.allCases }
         if touched.changes.contains(where: { if case .putWebRoute = $0 { true } else { false } }) {
             return Issuer.allCases
         }
@@ -55,8 +64,20 @@ package struct CertificateKeeper: Controller {
 
     package func subject(of issuer: Issuer) -> ControllerSubject { .cluster }
 
-    package func reconcile(_ issuer: Issuer, _: inout Void, as leader: Authority) async throws -> NextRun {
+    /// The applied index at the last run.
+    package func makeMemory() -> UInt64? { nil }
+
+    package func reconcile(_ issuer: Issuer, _ index: inout UInt64?, as leader: Authority) async throws -> NextRun {
         guard try await !state.read({ try allKeys(in: $0) }).isEmpty else { return .done }
+        // While the state keeps changing, polling costs less than a run for each write.
+        let isQuiet: Bool = index == core.proposals.appliedIndex
+        index = core.proposals.appliedIndex
+        if isQuiet {
+            // Set before the read, so that each write is either read or wakes the keeper.
+            rest.isResting.store(true, ordering: .sequentiallyConsistent)
+            let later: Timestamp = Clock.now() + Self.restSeconds * 1000
+            if try await next(at: later).step == nil { return .after(.seconds(Self.restSeconds)) }
+        }
         // Each order gets the whole deadline.
         for _ in 0..<(issuer == .acme ? 1 : Self.stepsMax) {
             guard try await look(isPublic: issuer == .acme) else { return .after(Self.interval) }
@@ -64,11 +85,8 @@ package struct CertificateKeeper: Controller {
         return .after(.zero)
     }
 
-    /// - Parameter isPublic: has done what a public authority is needed for, and nothing else; or the other way round.
-    /// - Returns: whether there may be more to do at once.
-    private func look(isPublic: Bool) async throws -> Bool {
-        let now = Clock.now()
-        let (step, known) = try await state.read { view in
+    private func next(at now: Timestamp) async throws -> (step: CertificatePlan.Step?, known: [WebCertificateRow]) {
+        try await state.read { view in
             // Without a route there may still be a proof to take away.
             let (routes, known) = (try view.webRoutes(), try view.webCertificates())
             guard !routes.isEmpty || !known.isEmpty else { return (CertificatePlan.Step?.none, known) }
@@ -76,6 +94,13 @@ package struct CertificateKeeper: Controller {
             let level = try view.meta().level
             return (CertificatePlan.next(routes, known, try view.acme(), given: given, level: level, now: now), known)
         }
+    }
+
+    /// - Parameter isPublic: has done what a public authority is needed for, and nothing else; or the other way round.
+    /// - Returns: whether there may be more to do at once.
+    private func look(isPublic: Bool) async throws -> Bool {
+        let now = Clock.now()
+        let (step, known) = try await next(at: now)
         if let step, step.isPublic != isPublic { return false }
         switch step {
         case nil: return false
