@@ -31,8 +31,10 @@ struct DecodedSpecs: ~Copyable {
         var earlier: [Text: Entry] = [:]
         var recentBytes: Int = 0
 
+        mutating func dropUnused() { (earlier, recent, recentBytes) = (recent, [:], 0) }
+
         mutating func keep(_ entry: Entry, for text: Text) {
-            if recentBytes >= DecodedSpecs.halfBytesMax { (earlier, recent, recentBytes) = (recent, [:], 0) }
+            if recentBytes >= DecodedSpecs.halfBytesMax { dropUnused() }
             recent[text] = entry
             recentBytes += text.bytes.count + MemoryLayout<ServiceSpec>.size
         }
@@ -53,9 +55,16 @@ struct DecodedSpecs: ~Copyable {
         if bytes.count <= Self.bytesMax { halves.withLock { $0.keep(Entry(spec), for: text) } }
         return spec
     }
+
+    func dropUnused() { halves.withLock { $0.dropUnused() } }
 }
 
 private let decodedSpecs = DecodedSpecs()
+
+extension StateMachine {
+    /// Drops the cached specs that were not read since the last call, such as those of deleted apps.
+    public static func dropUnusedSpecs() { decodedSpecs.dropUnused() }
+}
 
 func decodeSpec(_ text: String) throws -> ServiceSpec {
     try decodedSpecs.spec(of: Array(text.utf8)) { try JSON.decode(ServiceSpec.self, from: $0) }

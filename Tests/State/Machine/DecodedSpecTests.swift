@@ -36,4 +36,19 @@ import Testing
         read(0..<1)
         #expect(decoded == 12_001)
     }
+
+    @Test func `a cache that is not full drops the specs that were not read for a whole period`() {
+        let cache = DecodedSpecs()
+        var decoded: [String] = []
+        for names in [["kept", "deleted"], ["kept"], ["kept", "deleted"]] {
+            for name in names {
+                _ = cache.spec(of: Array(name.utf8)) { _ in
+                    decoded.append(name)
+                    return ServiceSpec(name: "web", image: name)
+                }
+            }
+            cache.dropUnused()
+        }
+        #expect(decoded == ["kept", "deleted", "deleted"])
+    }
 }

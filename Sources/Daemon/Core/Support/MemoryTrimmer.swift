@@ -52,6 +52,8 @@ struct TrimSchedule: Hashable, Sendable {
 package struct MemoryTrimmer: Service {
     /// Between two looks.
     package static let interval = Duration.seconds(5)
+    /// A decoded spec stays in memory for at least this long after it was read.
+    private static let specMilliseconds: Int64 = 600_000
 
     private let state: StateMachine
     package let log: Logger
@@ -65,9 +67,14 @@ package struct MemoryTrimmer: Service {
         await cancelWhenGracefulShutdown {
             var schedule = TrimSchedule()
             var (looked, used) = (Clock.monotonic(), Self.processorMilliseconds())
+            var specsDroppedAt: Int64 = looked
             while !Task.isCancelled {
                 guard await Clock.tick(every: Self.interval) else { return }
                 let (now, usedNow) = (Clock.monotonic(), Self.processorMilliseconds())
+                if now - specsDroppedAt >= Self.specMilliseconds {
+                    StateMachine.dropUnusedSpecs()
+                    specsDroppedAt = now
+                }
                 guard let resident = Self.residentBytes() else { continue }
                 let isDue = schedule.isDue(
                     resident: resident, processorMilliseconds: usedNow - used, elapsedMilliseconds: now - looked)

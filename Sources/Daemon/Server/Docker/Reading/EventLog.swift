@@ -22,7 +22,7 @@ package final class EventLog: Sendable {
         guard !events.isEmpty else { return }
         let now: Int64 = Clock.now().milliseconds * 1_000_000
         state.withLock { state in
-            if state.events.count > 2 * Self.keptMin {
+            if state.events.count > Self.keptMin + Self.keptMin / 8 {
                 state.dropped += state.events.count - Self.keptMin
                 state.events = Array(state.events.suffix(Self.keptMin))
             }
