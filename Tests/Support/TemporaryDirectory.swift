@@ -13,7 +13,7 @@ public struct TemporaryDirectory: Sendable {
             throw TestFailure("cannot make a directory in /tmp: \(String(cString: strerror(errno)))")
         }
         path = template.withUnsafeBufferPointer { buffer in
-            String(decoding: buffer.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+            String(decoding: buffer.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
         }
     }
 

@@ -40,7 +40,7 @@ import Testing
             try Data("x".utf8).write(to: URL(fileURLWithPath: path + "/read-only"))
             #expect(chmod(path + "/read-only", 0) == 0)
             #expect(mkfifo(path + "/pipe", 0o600) == 0)
-            let odd: [CChar] = (path + "/").utf8.map { CChar(bitPattern: $0) } + [-1, -2, 10, 32, 0]
+            let odd: [CChar] = (Array((path + "/").utf8) + [255, 254, 10, 32, 0]).map { CChar(truncatingIfNeeded: $0) }
             #expect(mkdir(odd, 0o755) == 0)
             try await volumes.delete(key)
             #expect(try trash(temporary.path).isEmpty)

@@ -36,7 +36,7 @@ struct FileAttribute: Hashable {
         }
         if count == 0 || isAbsent(count) { return [] }
         guard count > 0 else { throw .system("read the attributes of", path.text, Int32(-count)) }
-        let found = names[..<count].split(separator: 0).map { name in name.map { UInt8(bitPattern: $0) } }
+        let found = names[..<count].split(separator: 0).map { name in name.map { UInt8(truncatingIfNeeded: $0) } }
         var attributes: [Self] = []
         var value = [UInt8](repeating: 0, count: valueBytesMax)
         for name in found.sorted(by: { $0.lexicographicallyPrecedes($1) }) where isCopied(name) {

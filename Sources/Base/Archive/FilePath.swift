@@ -13,7 +13,7 @@ struct FilePath: Hashable {
     private static let slash = UInt8(ascii: "/")
 
     /// For system calls.
-    var c: [CChar] { bytes.map { CChar(bitPattern: $0) } + [0] }
+    var c: [CChar] { bytes.map { CChar(truncatingIfNeeded: $0) } + [0] }
     /// For people.
     var text: String { String(decoding: bytes, as: UTF8.self) }
     var isEmpty: Bool { bytes.isEmpty }

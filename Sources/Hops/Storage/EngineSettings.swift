@@ -22,7 +22,7 @@ public enum EngineSettings {
         // After an upgrade has replaced a running server's file, the link still names its directory.
         var link = [CChar](repeating: 0, count: 4096)
         let length = readlink("/proc/self/exe", &link, 4096)
-        let ownPath = link.prefix(max(length, 0)).map(UInt8.init(bitPattern:))
+        let ownPath = link.prefix(max(length, 0)).map(UInt8.init(truncatingIfNeeded:))
         var directories = ownPath.isEmpty ? [] : [Files.parent(String(decoding: ownPath, as: UTF8.self))]
         directories += environmentValue("PATH")?.splitBytes(at: ":") ?? []
         if let cache { directories.append(cache + "/hivemind/hops-tools/bin") }

@@ -269,7 +269,7 @@ actor HostFirewall {
     private func make(_ policy: FirewalldRules.Policy, _ program: HostProgram) throws(NetworkError) {
         var template = Array("/tmp/hivemind-XXXXXX".utf8CString)
         guard mkdtemp(&template) != nil else { throw .system("cannot create a directory in /tmp", errno: errno) }
-        let folder = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let folder = String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
         let path = "\(folder)/\(policy.name).xml"
         defer {
             unlink(path)

@@ -129,7 +129,8 @@ final class ChangeWatch {
         defer { fclose(file) }
         var name = [CChar](repeating: 0, count: 64)
         guard fgets(&name, Int32(name.count), file) != nil else { return }
-        changes.removers.insert(String(decoding: name.prefix { $0 > 31 }.map { UInt8(bitPattern: $0) }, as: UTF8.self))
+        changes.removers.insert(
+            String(decoding: name.prefix { $0 > 31 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self))
     }
 
     /// Every transaction of rules makes it one more. Nil when the kernel does not say.

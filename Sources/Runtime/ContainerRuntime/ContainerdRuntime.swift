@@ -208,7 +208,7 @@ public final class ContainerdRuntime: Runtime {
         if given == nil {
             var buffer = [CChar](repeating: 0, count: Int(PATH_MAX) + 1)
             let count = readlink("/proc/self/exe", &buffer, Int(PATH_MAX))
-            let own = String(decoding: buffer.prefix(max(0, count)).map(UInt8.init(bitPattern:)), as: UTF8.self)
+            let own = String(decoding: buffer.prefix(max(0, count)).map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
             path = String(own.prefix(upTo: own.lastIndex(of: "/") ?? own.startIndex)) + "/hivemind-log"
         }
         guard access(path, X_OK) == 0 else {
@@ -234,6 +234,7 @@ public final class ContainerdRuntime: Runtime {
             var resolved = try await images.resolve(image: reference)
             let declared = try await images.declarations(of: reference, digest: resolved.digest)
             (resolved.volumes, resolved.ports) = (declared.volumes, declared.ports)
+            resolved.architectures = declared.architectures
             return resolved
         }
     }
@@ -249,6 +250,7 @@ public final class ContainerdRuntime: Runtime {
             guard var resolved = try await images.resolve(stored: reference) else { return nil }
             let declared = try await images.declarations(of: reference, digest: resolved.digest)
             (resolved.volumes, resolved.ports) = (declared.volumes, declared.ports)
+            resolved.architectures = declared.architectures
             return resolved
         }
     }

@@ -63,7 +63,8 @@ struct VolumeFolder: Sendable {
         for name in names.prefix(Self.itemsMax) {
             var info = stat()
             // One that has gone meanwhile is not there.
-            guard fstatat(folder, name.map { CChar(bitPattern: $0) } + [0], &info, AT_SYMLINK_NOFOLLOW) == 0 else {
+            guard fstatat(folder, name.map { CChar(truncatingIfNeeded: $0) } + [0], &info, AT_SYMLINK_NOFOLLOW) == 0
+            else {
                 continue
             }
             items.append(Self.view(String(decoding: name, as: UTF8.self), info))

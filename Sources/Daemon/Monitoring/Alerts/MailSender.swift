@@ -99,7 +99,7 @@ private struct MailConversation: Sendable {
     func hello() async throws -> [String] {
         var name = [CChar](repeating: 0, count: 256)
         let isKnown = gethostname(&name, name.count - 1) == 0
-        let own = String(decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        let own = String(decoding: name.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
         let client = MailSender.clientName(host: isKnown ? own : "", address: connection.localAddress)
         let reply = try await say("EHLO \(client)", 250, 500, 502)
         guard reply.code == 250 else {

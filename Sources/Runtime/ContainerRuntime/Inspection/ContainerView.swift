@@ -99,7 +99,7 @@ struct ContainerView: Hashable, Sendable {
         var target = [CChar](repeating: 0, count: 4096)
         let count: Int = readlinkat(file, "", &target, target.count)
         guard count > 0 else { return .unknown }
-        return .link(String(decoding: target.prefix(count).map { UInt8(bitPattern: $0) }, as: UTF8.self))
+        return .link(String(decoding: target.prefix(count).map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self))
     }
 
     /// - Returns: an O_PATH descriptor, or a negative errno.

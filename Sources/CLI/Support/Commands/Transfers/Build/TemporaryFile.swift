@@ -15,7 +15,7 @@ package struct TemporaryFile {
                 .general, "cannot create a temporary directory in `\(parent)`: \(String(cString: strerror(errno)))",
                 hint: "use another directory, such as TMPDIR=/var/tmp")
         }
-        directory = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        directory = String(decoding: template.dropLast().map { UInt8(truncatingIfNeeded: $0) }, as: UTF8.self)
     }
 
     package func remove() {
