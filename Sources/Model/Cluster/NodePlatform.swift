@@ -13,6 +13,11 @@ public enum NodePlatform {
         #endif
     }
 
+    public static var ownArchitecture: String { architecture(of: own) }
+
+    /// `amd64` for `linux/amd64`.
+    public static func architecture(of platform: String) -> String { String(platform.dropFirst("linux/".count)) }
+
     /// The name that images have for what the kernel calls otherwise.
     public static func architecture(named name: String) -> String {
         switch name.lowercased() {

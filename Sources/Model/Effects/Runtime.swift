@@ -152,6 +152,8 @@ public struct ResolvedImage: Hashable, Codable, Sendable {
     public var volumes: [String]
     /// TCP, that it says its program listens at.
     public var ports: [UInt16] = []
+    /// Those of `NodePlatform.architectures` for which nodes can get the image; nil if they are unknown.
+    public var architectures: [String]?
 
     public init(reference: String, digest: String, isLocal: Bool, volumes: [String] = []) {
         self.reference = reference

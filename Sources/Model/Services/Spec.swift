@@ -25,6 +25,8 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     public var imageDigest: String?
     /// The namespace whose images and registry logins supply the image; nil for the cluster's. Stamped by the API.
     public var imageOwner: String?
+    /// The architectures that the image has, such as `amd64`; nil for all, or if they are unknown. Stamped by the API.
+    public var imageArchitectures: [String]?
     /// 0...1000; 1 for a global service, whose nodes say how many there are.
     public var replicas: Int
     /// Replaces the image's entrypoint.
@@ -180,6 +182,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         var copy = self
         copy.replicas = 0
         copy.imageOwner = nil
+        copy.setArchitectures { _ in nil }
         copy.ports = ports.filter { $0.mode == .host }
         copy.reloadSignal = nil
         copy.endpointMode = .vip
@@ -225,6 +228,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
         image = try c.decode(String.self, forKey: .image)
         imageDigest = try c.decodeIfPresent(String.self, forKey: .imageDigest)
         imageOwner = try c.decodeIfPresent(String.self, forKey: .imageOwner)
+        imageArchitectures = try c.decodeIfPresent([String].self, forKey: .imageArchitectures)
         replicas = try c.decodeIfPresent(Int.self, forKey: .replicas) ?? 1
         entrypoint = try c.decodeIfPresent([String].self, forKey: .entrypoint)
         command = try c.decodeIfPresent([String].self, forKey: .command)

@@ -88,6 +88,8 @@ private enum SpecFields {
             return fields
         }
         for key in ["name", "environment", "labels", "ports", "mounts", "automation", "routes"] { top[key] = nil }
+        // They follow from the digest.
+        top["image_architectures"] = nil
         if case .object(var options)? = top["options"] {
             for key in ["post_start_hooks", "pre_stop_hooks"] { options[key] = nil }
             top["options"] = .object(options)

@@ -10,7 +10,7 @@ extension ServiceSpec {
         if mounts.contains(where: { $0.fromImage != nil }) { return .level7 }
         if automation?.backups?.contains(where: { $0.rule.level >= .level7 }) == true { return .level7 }
         if operatorName != nil, automation?.backups != nil { return .level7 }
-        if automation?.noClusterBackup != nil { return .level7 }
+        if automation?.noClusterBackup != nil || architectures != nil { return .level7 }
         if hasCopiedFiles || automation != nil { return .level6 }
         if standalone != nil { return .level6 }
         if operatorName != nil { return .level6 }

@@ -106,7 +106,7 @@ struct UpdateTests {
         for (old, new) in zip(Mirror(reflecting: bare).children, Mirror(reflecting: deployed).children)
         where ![
             "name", "imageDigest", "imageOwner", "mode", "attach", "networks", "confined", "rollback", "pod",
-            "discovery", "automation", "standalone", "routes", "grant",
+            "discovery", "automation", "standalone", "routes", "grant", "imageArchitectures",
         ].contains(
             old.label)
         {

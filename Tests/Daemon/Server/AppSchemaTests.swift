@@ -30,7 +30,7 @@ import Testing
             capabilitiesDrop: ["ALL"], stopSignal: "SIGTERM", stopTimeoutMilliseconds: 5)
         spec.placement = Placement(
             constraints: ["node.labels.a == b"], spread: ["rack"], tolerations: ["gpu"], maxReplicasPerNode: 1)
-        spec.imageOwner = "team"
+        (spec.imageOwner, spec.imageArchitectures) = ("team", ["arm64"])
         spec.mode = .replicated
         spec.noNewPrivileges = true
         spec.health = HealthCheck(.http(path: "/", port: 80))

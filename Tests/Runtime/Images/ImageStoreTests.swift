@@ -120,6 +120,18 @@ private final class ImageLab {
         return Made(manifest: manifest, config: config, layers: layers)
     }
 
+    func index(_ entries: [(Made, String)]) -> [UInt8] {
+        let list = entries.map { image, architecture in
+            """
+            {"mediaType":"\(MediaType.ociManifest)","digest":"\(image.digest)","size":\(image.manifest.count),\
+            "platform":{"os":"linux","architecture":"\(architecture)"}}
+            """
+        }
+        return Array(
+            #"{"schemaVersion":2,"mediaType":"\#(MediaType.ociIndex)","manifests":[\#(list.joined(separator: ","))]}"#
+                .utf8)
+    }
+
     func push(_ image: Made, _ repository: String, _ key: String) async throws {
         for blob in image.layers + [image.config] {
             let start = try await HTTPClient().send(
@@ -242,18 +254,7 @@ struct ImageStoreTests {
             let own = lab.image(["own"])
             let other = lab.image(["other"], architecture: "riscv64")
             for (image, key) in [(own, own.digest), (other, other.digest)] { try await lab.push(image, "multi", key) }
-            func index(_ entries: [(ImageLab.Made, String)]) -> [UInt8] {
-                let list = entries.map { image, architecture in
-                    """
-                    {"mediaType":"\(MediaType.ociManifest)","digest":"\(image.digest)","size":\(image.manifest.count),\
-                    "platform":{"os":"linux","architecture":"\(architecture)"}}
-                    """
-                }
-                return Array(
-                    #"{"schemaVersion":2,"mediaType":"\#(MediaType.ociIndex)","manifests":[\#(list.joined(separator: ","))]}"#
-                        .utf8)
-            }
-            let both = index([(other, "riscv64"), (own, Platform.current.architecture)])
+            let both = lab.index([(other, "riscv64"), (own, Platform.current.architecture)])
             try await lab.put(both, MediaType.ociIndex, "multi", "latest")
             let name = "\(lab.registry)/multi"
             let resolved = try await lab.store.resolve(image: name)
@@ -261,7 +262,7 @@ struct ImageStoreTests {
             try await lab.store.pull(image: name, digest: resolved.digest)
             #expect(try await lab.store.unpacked(image: name, digest: resolved.digest).topChainID == own.chain)
 
-            let foreign = index([(other, "riscv64")])
+            let foreign = lab.index([(other, "riscv64")])
             try await lab.put(foreign, MediaType.ociIndex, "multi", "foreign")
             let error = await #expect(throws: ImageError.self) {
                 try await lab.store.pull(image: name + ":foreign", digest: Digest.of(foreign))
@@ -274,6 +275,38 @@ struct ImageStoreTests {
             try await lab.store.pull(image: name, digest: next.digest)
             #expect(try await lab.store.content.info(resolved.digest) != nil)
             #expect(try await lab.store.unpacker.exists(own.chain))
+        }
+    }
+
+    @Test
+    func `an image has the architectures that a registry or a node can deliver`() async throws {
+        try await withLab { lab in
+            let here = Platform.current.architecture, there = here == "amd64" ? "arm64" : "amd64"
+            let (own, other) = (lab.image(["own"]), lab.image(["other"], architecture: there))
+            let (name, both) = ("\(lab.registry)/multi", lab.index([(own, here), (other, there)]))
+            for image in [own, other] { try await lab.push(image, "multi", image.digest) }
+            try await lab.put(both, MediaType.ociIndex, "multi", "latest")
+            func architectures(_ digest: String, _ store: ImageStore) async throws -> [String]? {
+                try await store.declarations(of: name, digest: digest).architectures
+            }
+
+            // A node of the other architecture has imported the index, and so has only its own part.
+            let imported = HeldImage(
+                digest: Digest.of(both), storedAt: Timestamp(milliseconds: 0), importedAt: Timestamp(milliseconds: 1))
+            let part = other.source("a")
+            let source = ImageSource(name: "a", image: imported) { digest, offset, count in
+                digest == imported.digest ? both : try await part.read(digest, offset, count)
+            }
+            let neighbour = ImageStore(
+                client: lab.client, snapshotter: "native", elsewhere: { _ in ImageSurvey(sources: [source]) })
+            #expect(try await architectures(imported.digest, neighbour) == [there])
+
+            #expect(try await architectures(other.digest, lab.store) == [there])
+            for (digest, expected) in [(own.digest, [here]), (Digest.of(both), ["amd64", "arm64"])] {
+                #expect(try await architectures(digest, lab.store) == expected)
+                try await lab.store.pull(image: name, digest: digest)
+                #expect(try await architectures(digest, lab.store) == expected)
+            }
         }
     }
 

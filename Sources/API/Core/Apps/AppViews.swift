@@ -270,9 +270,11 @@ public struct ServiceView: Hashable, Codable, Sendable {
         try container.encode(endpoints, forKey: .endpoints)
         try container.encode(ports, forKey: .ports)
         try container.encode(reason, forKey: .reason)
-        // The origins of mounts are outside of the spec, because an older CLI does not update a spec with unknown fields.
+        // An older CLI does not update a spec with unknown fields. The origins of mounts are therefore outside of it, and
+        // the daemon adds the architectures again.
         var plain: ServiceSpec = spec
         plain.forgetMountOrigins()
+        plain.setArchitectures { _ in nil }
         try container.encode(plain, forKey: .spec)
         var origins: [String: Bool] = [:]
         for mount in spec.mounts where mount.container == nil { origins[mount.target] = mount.fromImage }

@@ -178,6 +178,7 @@ public struct DeployLoss: Hashable, Codable, Sendable {
     private static let otherFields: Set<String> = [
         "name", "image", "imageDigest", "imageOwner", "replicas", "mode", "ports", "mounts", "environment", "labels",
         "resources", "placement", "options", "secrets", "configs", "automation", "routes", "pod", "standalone",
+        "imageArchitectures",
     ]
 
     private static let words: [String: String] = [

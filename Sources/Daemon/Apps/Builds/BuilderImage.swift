@@ -9,7 +9,7 @@ internal import Programs
 /// Assembles the image with Buildah from this node's files. Other nodes fetch it like any imported image.
 actor BuilderImage {
     static let name: String = "hive.internal/builder:1"
-    static let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
+    static let architecture: String = NodePlatform.ownArchitecture
 
     /// The Buildah that `packaging/builder` downloads.
     static var pinned: String? { ShippedArchive.path(of: "builder.tar.gz") }

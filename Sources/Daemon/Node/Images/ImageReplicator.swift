@@ -19,7 +19,7 @@ package struct ImageReplicator: Service {
     private struct Situation: Sendable {
         var index: UInt64 = 0
         var releases: [ObjectKey: Int] = [:]
-        /// The other nodes that can take a copy. A drained node is likely to be shut down, so it does not count.
+        /// The other nodes of this architecture. A drained node is likely to be shut down, so it does not count.
         var nodes: Set<NodeID> = []
         /// The images of the releases that were created since the last periodic check.
         var digests: Set<String> = []
@@ -78,7 +78,7 @@ package struct ImageReplicator: Service {
             guard new.index != old.index, try view.meta().level >= .level6 else { return old }
             new.nodes = Set(
                 try view.nodes().filter { $0.id != disk.own && $0.liveness != .down && $0.availability != .drained }
-                    .map(\.id))
+                    .filter { $0.platform ?? NodePlatform.own == NodePlatform.own }.map(\.id))
             guard !new.nodes.isEmpty else { return new }
             let changed: Set<ObjectKey>
             if !old.nodes.isEmpty, case .events(let events, new.index) = try view.events(after: old.index, limit: 5000)

@@ -33,6 +33,14 @@ struct SimulatedImage {
     /// It wants to see a login.
     var isPrivate: Bool { repository.split(separator: "/").dropLast().contains("private") }
 
+    /// A repository such as `arm64v8/web` or `amd64/web` has one architecture, as on Docker Hub.
+    func resolved(_ digest: String, isLocal: Bool) -> ResolvedImage {
+        var image: ResolvedImage = ResolvedImage(reference: text, digest: digest, isLocal: isLocal)
+        if repository.hasPrefix("arm64v8/") { image.architectures = ["arm64"] }
+        if repository.hasPrefix("amd64/") { image.architectures = ["amd64"] }
+        return image
+    }
+
     var registry: String { RegistryName.of(image: ScopedName(text).name) }
 
     var scopedRegistry: String { ScopedName(owner: ScopedName(text).owner, name: registry).description }

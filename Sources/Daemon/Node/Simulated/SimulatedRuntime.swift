@@ -91,21 +91,17 @@ package final class SimulatedRuntime: Runtime {
             try state.faults.take(.resolve)
             return state.images[name.text]
         }
-        if let stored {
-            return ResolvedImage(reference: name.text, digest: stored.digest, isLocal: name.isMissing)
-        }
-        guard name.isMissing else {
-            return ResolvedImage(reference: name.text, digest: name.digest, isLocal: false)
-        }
+        if let stored { return name.resolved(stored.digest, isLocal: name.isMissing) }
+        guard name.isMissing else { return name.resolved(name.digest, isLocal: false) }
         guard let source = await elsewhere(name.text).sources.first else { throw name.missing }
-        return ResolvedImage(reference: name.text, digest: source.image.digest, isLocal: true)
+        return name.resolved(source.image.digest, isLocal: true)
     }
 
     package func resolve(stored reference: String) async throws -> ResolvedImage? {
         let name = try SimulatedImage(reference)
         var digest = state.withLock { $0.images[name.text]?.digest }
         if digest == nil { digest = await elsewhere(name.text).sources.first?.image.digest }
-        return digest.map { ResolvedImage(reference: name.text, digest: $0, isLocal: true) }
+        return digest.map { name.resolved($0, isLocal: true) }
     }
 
     package func pull(image reference: String, digest: String) async throws {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Model
 
 /// Pointer to a blob, as manifests and indexes hold it.
 struct Descriptor: Hashable, Codable, Sendable {
@@ -17,12 +18,10 @@ struct Platform: Hashable, Codable, Sendable, CustomStringConvertible {
 
     var description: String { "\(os)/\(architecture)\(variant.map { "/" + $0 } ?? "")" }
 
-    static var current: Platform {
-        #if arch(arm64)
-            Platform(os: "linux", architecture: "arm64", variant: "v8")
-        #else
-            Platform(os: "linux", architecture: "amd64", variant: nil)
-        #endif
+    static var current: Platform { node(NodePlatform.ownArchitecture) }
+
+    static func node(_ architecture: String) -> Platform {
+        Platform(os: "linux", architecture: architecture, variant: architecture == "arm64" ? "v8" : nil)
     }
 
     /// Those of an index that may be for this platform: the one that is named so, else all that name none.

@@ -144,6 +144,21 @@ func `a constraint picks its nodes`(text: String, expected: [String]) {
     #expect(place(linux, 1, on: [node(3)]).refusal?.message.contains("has not reported its platform") == true)
 }
 
+@Test func `a task goes only to a node that can run the images of all its containers`() {
+    var nodes = [node(1), node(2)]
+    (nodes[0].platform, nodes[1].platform) = ("linux/amd64", "linux/arm64")
+    var wanted = service(placement: Placement(maxReplicasPerNode: 1))
+    var sidecar = ServiceSpec(name: "proxy", image: "proxy")
+    sidecar.imageArchitectures = ["arm64"]
+    wanted.spec.add(sidecar, as: .sidecar)
+    let placed = place(wanted, 2, on: nodes)
+    #expect(placed.tasks.map(\.node.raw) == ["n1002"] && wanted.spec.level == .level7)
+    #expect(placed.refusal?.message.contains("is linux/amd64, but the service's images run only on arm64") == true)
+    #expect(nodes.map { Scheduler.suits(wanted.spec, $0) } == [false, true])
+    wanted.spec.imageArchitectures = ["amd64"]
+    #expect(place(wanted, 1, on: nodes).refusal?.message.contains("no architecture in common") == true)
+}
+
 @Test func `a tainted node takes only what tolerates every taint of it`() {
     let nodes = [node(1, taints: ["gpu", "spot"])]
     #expect(place(service(placement: Placement(tolerations: ["gpu"])), 1, on: nodes).refusal?.code == .nodeTainted)

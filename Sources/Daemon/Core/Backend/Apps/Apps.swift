@@ -80,6 +80,7 @@ extension NodeBackend {
     ) async throws -> ChosenApp {
         let key = spec.key
         var chosen = ChosenApp(spec: spec)
+        for index in spec.services.indices { chosen.spec.services[index].setArchitectures { _ in nil } }
         let (present, former) = try await reader.read {
             (try $0.services(namespace: key.namespace, app: key.name), try $0.formerNames(of: key))
         }
@@ -107,6 +108,7 @@ extension NodeBackend {
             let sent = spec.services[index]
             let image: ResolvedImage? = stored[sent.name] ?? (found[sent.storedImage] ?? nil)
             chosen.spec.services[index].imageDigest = image?.digest
+            chosen.spec.services[index].imageArchitectures = image?.architectures
             if let doubt = image?.doubt { chosen.doubts.append(doubt) }
             let kept = running.first { $0.name == sent.name }?.mounts ?? []
             // A plan assumes that an image which it cannot read yet declares the same volumes as the present one.
@@ -127,10 +129,11 @@ extension NodeBackend {
         {
             for index in spec.services.indices { chosen.spec.services[index].forgetMountOrigins() }
         }
+        let architectures: ArchitectureChoice = try await architectureChoice()
         for (index, service) in chosen.spec.services.enumerated() {
             let old = running.first { $0.name == service.name }
             let pod = try await chooseOtherImages(of: service, in: key, present: old, pull: pull[service.name], find)
-            chosen.spec.services[index] = pod.service
+            chosen.spec.services[index] = architectures.applied(to: pod.service, replacing: old)
             chosen.doubts += pod.doubts
         }
         return chosen

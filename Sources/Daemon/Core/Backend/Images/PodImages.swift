@@ -32,6 +32,7 @@ extension NodeBackend {
         for index in open {
             let found = chosen.spec.services.first { $0.name == name(index) }
             service.pod?.containers?[index].spec.imageDigest = found?.imageDigest
+            service.pod?.containers?[index].spec.imageArchitectures = found?.imageArchitectures
         }
         return (service, chosen.doubts)
     }

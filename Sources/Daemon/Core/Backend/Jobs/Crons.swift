@@ -51,6 +51,7 @@ extension NodeBackend {
         let current: ServiceSpec = try await pinned(spec.service)
         // Unless a policy judges scans: a tag that moves would bring in an image that it has not seen.
         if try await enforcesScans(in: key.namespace) { spec.service = current }
+        spec.service = try await withArchitectures(spec.service)
         let (index, effect) = try await write(
             .putCron(
                 PutCron(

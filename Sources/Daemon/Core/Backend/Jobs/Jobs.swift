@@ -197,6 +197,7 @@ extension NodeBackend {
             of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
             pull: request.pull ?? .missing, resolve
         ).service
+        spec.service = try await withArchitectures(spec.service)
         return try await enqueue(
             PutJob(namespace: namespace, name: request.name, spec: spec), idempotencyKey: idempotencyKey)
     }

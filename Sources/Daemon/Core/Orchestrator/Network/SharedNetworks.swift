@@ -171,6 +171,10 @@ extension AppPicture {
             placement.constraints += constraints
             creation.service.spec.placement = placement
         }
+        for only in guests.compactMap(\.spec.architectures) {
+            creation.service.spec.imageArchitectures =
+                creation.service.spec.architectures?.filter(only.contains) ?? only
+        }
         return creation
     }
 }

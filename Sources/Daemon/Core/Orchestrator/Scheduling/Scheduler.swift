@@ -374,6 +374,7 @@ public struct Scheduler: Sendable {
         var memoryBytes: Int64
         var volumes: [ObjectKey]
         var constraints: [PlacementConstraint]
+        var architectures: [String]?
         var tolerations: Set<String>
         var maxPerNode: Int?
         var ports: [HostPort]
@@ -391,6 +392,7 @@ public struct Scheduler: Sendable {
                 return ObjectKey(namespace: service.app.namespace, name: name)
             }
             constraints = (service.spec.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }
+            architectures = service.spec.architectures
             tolerations = Set(service.spec.placement?.tolerations ?? [])
             let wanted = service.spec.placement?.spread ?? []
             spread = wanted.contains(Placement.zoneLabel) ? wanted : wanted + [Placement.zoneLabel]
@@ -405,6 +407,8 @@ public struct Scheduler: Sendable {
     enum Obstacle: Hashable {
         case suspect, down, cordoned, drained
         case constraint(PlacementConstraint)
+        /// The images run only on these.
+        case architectures([String])
         case taint(String)
         case volume(ObjectKey, home: NodeID)
         /// It is on its way to another node.
@@ -436,6 +440,7 @@ public struct Scheduler: Sendable {
         if !want.constraints.isEmpty, let constraint = want.constraints.first(where: { !Self.holds($0, node) }) {
             return .constraint(constraint)
         }
+        if let only = want.architectures, !Self.runs(only, node) { return .architectures(only) }
         if !node.taints.isEmpty, let taint = node.taints.first(where: { !want.tolerations.contains($0) }) {
             return .taint(taint)
         }
@@ -496,6 +501,14 @@ public struct Scheduler: Sendable {
                     "deploy with another --constraint"
                 }
             return Reason(.constraintUnmet, "does not meet constraint `\(constraint)`", hint: hint)
+        case .architectures(let only):
+            let fact: String =
+                only.isEmpty
+                ? "the service's images have no architecture in common"
+                : "the service's images run only on \(only.joined(separator: ", "))"
+            return Reason(
+                .constraintUnmet, "is \(node.platform ?? ""), but \(fact)",
+                hint: "deploy images that include \(node.platform ?? ""), or add a matching node")
         case .taint(let taint):
             return Reason(
                 .nodeTainted, "has the taint `\(taint)`",
@@ -560,11 +573,17 @@ public struct Scheduler: Sendable {
         return refusal(of: position, want)
     }
 
-    /// Whether constraints and taints let tasks of `service` be on `node`, whatever its state and load.
+    /// Whether constraints, images and taints let tasks of `service` be on `node`, whatever its state and load.
     public static func suits(_ service: ServiceSpec, _ node: NodeRow) -> Bool {
+        if let only = service.architectures, !runs(only, node) { return false }
         let tolerations = service.placement?.tolerations ?? []
         return (service.placement?.constraints ?? []).compactMap { PlacementConstraint($0) }
             .allSatisfy { holds($0, node) } && node.taints.allSatisfy { tolerations.contains($0) }
+    }
+
+    /// A node that has not reported its platform yet gets the benefit of the doubt, so a new cluster starts without delay.
+    private static func runs(_ architectures: [String], _ node: NodeRow) -> Bool {
+        node.platform.map { architectures.contains(NodePlatform.architecture(of: $0)) } ?? true
     }
 
     private static func holds(_ constraint: PlacementConstraint, _ node: NodeRow) -> Bool {

@@ -31,7 +31,7 @@ struct DatabaseAdmission: ServiceOperator {
             }
         }
         guard hasDatabase else { return }
-        try await tools.ensure(backend)
+        try await tools.ensure(backend, for: spec.services.first(where: DatabaseService.isDatabase))
         try await awaitFirstRelease(of: spec.key, backend)
     }
 

@@ -65,6 +65,9 @@ package struct DatabaseOperator: Controller {
         tools = ToolsImage(dataDirectory: dataDirectory)
         backend.register(DatabaseAdmission(tools: tools))
         backend.calls.register(DatabaseCall.self) { [keepers] in try await keepers.answer($0, from: $1) }
+        backend.calls.register(ToolsImage.Call.self) { [tools] _, _ in
+            ToolsImage.Call.Answer(digest: try await tools.ensureHere(backend))
+        }
     }
 
     /// The backoff does not grow, because a keeper takes a longer gap for a stall and starts its lease again. There is no

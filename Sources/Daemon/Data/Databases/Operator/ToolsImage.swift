@@ -7,6 +7,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
 internal import NodeAgent
+internal import Orchestrator
 internal import Programs
 internal import Replication
 internal import Store
@@ -14,6 +15,13 @@ internal import Store
 /// Assembles the tools image from the shipped Patroni and pgBackRest and our Python package. Other nodes fetch it like any
 /// imported image.
 actor ToolsImage {
+    /// Only clusters of mixed architectures send it, and older versions ran only on x86-64.
+    enum Call: NodeCall {
+        case ensureDatabaseTools
+
+        struct Answer: Codable, Sendable { var digest: String? }
+    }
+
     private let directory: String
     private var running: Task<String?, any Error>?
 
@@ -36,9 +44,36 @@ actor ToolsImage {
     }
 
     /// Gives the cluster a tools image, which is this node's version once the cluster has finished its upgrade.
+    /// - Parameter service: the database that is being deployed.
     /// - Returns: the digest of `DatabaseService.toolsImage`; nil on a simulated node.
     @discardableResult
-    func ensure(_ backend: NodeBackend) async throws -> String? {
+    func ensure(_ backend: NodeBackend, for service: ServiceSpec? = nil) async throws -> String? {
+        let other: NodeRow? = try await backend.state.read { view in
+            let nodes: [NodeRow] = try view.nodes()
+            guard nodes.contains(where: { $0.platform ?? NodePlatform.own != NodePlatform.own }) else { return nil }
+            return Self.assembler(
+                among: nodes, services: try view.services().filter { !$0.removed }.map(\.spec), new: service)
+        }
+        guard let other else { return try await ensureHere(backend) }
+        return try await backend.calls.ask(Call.ensureDatabaseTools, of: other, deadline: .seconds(330), isLong: true)
+            .digest
+    }
+
+    /// The image has the architecture of the node that assembles it, and so keeps all replicas on that architecture:
+    /// PostgreSQL's files are not portable. The constraints of the first database choose it.
+    /// - Returns: nil for this node.
+    static func assembler(among nodes: [NodeRow], services: [ServiceSpec], new: ServiceSpec?) -> NodeRow? {
+        let used: [String]? = services.filter(DatabaseService.isDatabase).compactMap(\.architectures).first
+        let fitting: [NodeRow] = nodes.filter { node in
+            guard let platform = node.platform else { return false }
+            return used?.contains(NodePlatform.architecture(of: platform)) ?? new.map { Scheduler.suits($0, node) }
+                ?? true
+        }
+        if fitting.contains(where: { $0.platform == NodePlatform.own }) { return nil }
+        return fitting.first { $0.liveness == .ready } ?? fitting.first
+    }
+
+    func ensureHere(_ backend: NodeBackend) async throws -> String? {
         guard backend.effects.runtime is ContainerdRuntime else { return nil }
         if let running { return try await running.value }
         // Concurrent deploys share one run, which a cancelled request does not interrupt.
@@ -49,8 +84,8 @@ actor ToolsImage {
     }
 
     private func update(_ backend: NodeBackend) async throws -> String? {
-        let present: String? = try await backend.effects.runtime.resolve(stored: DatabaseService.toolsImage)?.digest
-        if let present {
+        let found: ResolvedImage? = try await backend.effects.runtime.resolve(stored: DatabaseService.toolsImage)
+        if let present = found?.digest, found?.architectures?.contains(NodePlatform.ownArchitecture) ?? true {
             guard try await backend.state.read({ try Self.mayUpdate($0) }),
                 try await backend.effects.runtime.resolve(stored: Self.versioned)?.digest != present
             else { return present }
@@ -78,7 +113,7 @@ actor ToolsImage {
             for file in sources {
                 try Data(file.text.utf8).write(to: URL(filePath: "\(directory)/replica/\(file.name)"))
             }
-            let architecture: String = String(NodePlatform.own.dropFirst("linux/".count))
+            let architecture: String = NodePlatform.ownArchitecture
             let start: ProgramStart = ProgramStart(
                 "/bin/sh", ["\(directory)/replica/assemble.sh", archive, directory, architecture, version],
                 environment: ["PATH": "/usr/local/bin:/usr/bin:/bin", "LC_ALL": "C"])

@@ -383,6 +383,7 @@ package enum AppSchema {
             "mode", words(ServiceMode.self),
             "Run the number of tasks in `replicas`, or one task on every node (global)."),
         Field("image_owner", .text(pattern: name, most: 40), "Set by the cluster: the namespace that owns the image."),
+        Field("image_architectures", .list(.text()), "Set by the cluster: the only architectures that the image has."),
         Field("entrypoint", .list(.text()), "Overrides the image's default."),
         Field("command", .list(.text()), "Overrides the image's default."),
         Field("environment", .map(.text(most: 128 << 10), most: 1000), "Environment variables."),
