@@ -81,11 +81,15 @@ extension BlackBox {
                 let folder = daemon.directory.file("reader")
                 try await Shell.run(["mkdir", folder]).checked()
                 try await Shell.run(["ln", "-s", Repository.script(""), "\(folder)/scripts"]).checked()
+                // As packaging/tree installs it.
+                try await Shell.run(["cp", "-r", "\(Repository.root)/examples/shop", "\(folder)/example"]).checked()
+                try await Shell.run(["cp", "/bin/busybox", "\(folder)/example"]).checked()
                 for page in [path] + following {
                     // No public authority is asked, and no hook elsewhere.
                     let script = try Document(page).script.replacing(
                         "https://dns.example.com/acme",
-                        with: "http://127.0.0.1:8056 --directory https://127.0.0.1:14000/dir")
+                        with: "http://127.0.0.1:8056 --directory https://127.0.0.1:14000/dir"
+                    ).replacing("/usr/lib/hivemind/example", with: "example")
                     try #require(script.contains("hivemind "), "\(page) has commands")
                     let output = try await Document.run(
                         script, prefix: daemon.node.prefix, environment: ["HIVEMIND_SOCKET": daemon.socket],
