@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Custom resources with real containers, in Chromium, and at their limits."""
 
+import glob
 import json
 from concurrent.futures import ThreadPoolExecutor
 
@@ -21,7 +22,8 @@ class SlowResources(NodeTest):
         node, image = self.defined(cluster[0]), cluster.import_image()
         node.cli("config", "set", "website-operator", "--file", EXAMPLE / "website_operator.py")
         # The demo image has no Python, so the container uses this machine's.
-        python = [word for path in ("/usr", "/lib", "/lib64") for word in ("-v", f"{path}:{path}:ro")]
+        paths = ["/usr", "/lib", *glob.glob("/lib64")]
+        python = [word for path in paths for word in ("-v", f"{path}:{path}:ro")]
         script = ["--config", "website-operator:/operator/main.py", "--", "/usr/bin/python3", "/operator/main.py"]
         node.cli("deploy", "website-operator", "--image", image, "--identity", "operator", *python, *script)
         node.cli("resource", "apply", "-f", "-", "--namespace", "other", stdin=json.dumps(website("far", image=image)))

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Web routes create and continue W3C traces: a real node and HAProxy, with OpenTelemetry's SDK as the app."""
 
+import glob
 import json
 import os
 import secrets
@@ -28,7 +29,9 @@ class TracedNode(NodeTest):
         cls.addClassCleanup(cls.stop_collector)
         cls.one.wait_ready().cli("image", "import", image_archive())
         python = (TOOLS / "bin/python3").resolve().parents[1]
-        mounts = [f"--volume={path}:{path}:ro" for path in {"/usr", "/lib", "/lib64", str(python), TOOLS, PEER}]
+        mounts = [
+            f"--volume={path}:{path}:ro" for path in {"/usr", "/lib", *glob.glob("/lib64"), str(python), TOOLS, PEER}
+        ]
         command = [TOOLS / "bin/python3", PEER, "app", f"http://{cls.one.address}:4318/v1/traces"]
         cls.one.cli("deploy", "shop", "--image", "hivemind/hello:1.0", *mounts, "--", *command)
         cls.route("shop.test")
