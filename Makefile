@@ -2,7 +2,7 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site coverage protos \
-	demo demo-hops install install-hops package vm-test apps-test model-test clean clean-cache
+	demo demo-hops install install-hops package release audit vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
 SWIFT_FILES := git ls-files --cached --others --exclude-standard -z -- '*.swift' ':!Sources/Runtime/ContainerdAPI'
@@ -26,7 +26,7 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/test
 
 test-all: ## Run every test, in parts; resumes after the parts that passed on this commit (as root; ONLY="clusters hops")
-	@scripts/setup test vault charts docker gitea hops-slow connectors engines database hops-services
+	@scripts/setup test vault charts docker gitea hops-slow connectors engines database hops-services notices audit publish
 	@scripts/test --all --resume $(ONLY)
 
 test-bare: ## Run make demo and make test from a fresh clone, on a new Debian 12 that has only Swift (as root)
@@ -116,6 +116,15 @@ package: ## Build .deb packages and archives in out/: for nodes, for the client 
 	@packaging/hops/build "$(programs)" $(if $(HIVEMIND_BIN),--quick)
 	@packaging/hops/wheel
 	@packaging/fleet "$(programs)" $(if $(HIVEMIND_BIN),--quick)
+
+release: ## Write a signed release folder for a static web server to out/release (RELEASE_KEY=FILE, RELEASE_URL=URL)
+	@scripts/setup package release hops
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@packaging/release "$(programs)" $(if $(HIVEMIND_BIN),--quick) $(if $(UNSIGNED),--unsigned)
+
+audit: ## Scan the code and the dependencies for vulnerabilities (ONLY=images scans the images of a release)
+	@scripts/setup audit
+	@scripts/audit $(ONLY)
 
 vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
 	@scripts/setup vm
