@@ -2,6 +2,9 @@
 name: audit
 
 on:
+  push:
+    branches: [main]
+  pull_request:
   schedule:
     - cron: "17 4 * * 1"
   workflow_dispatch:
@@ -10,19 +13,17 @@ permissions:
   contents: read
 
 jobs:
-  dependencies:
+  audit:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    container: swift:6.3-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # Package.resolved is not in git, so this resolves the versions that a release would get today.
-      - name: Resolve the Swift packages
-        run: |
-          docker run --rm --volume "$PWD:/source" --workdir /source swift:6.3-bookworm swift package --scratch-path /tmp/build resolve
-      - uses: anchore/scan-action@v6
+      - uses: mamba-org/setup-micromamba@v2
         with:
-          path: .
-          severity-cutoff: high
-          output-format: table
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: scripts/ci prepare
+      - run: make audit

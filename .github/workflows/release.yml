@@ -20,66 +20,66 @@ jobs:
           - { architecture: amd64, runner: ubuntu-24.04 }
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 120
+    timeout-minutes: 150
     container: swift:6.3-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Prepare the container
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          apt-get update -q
-          apt-get install -qy --no-install-recommends make python3
-      - run: make package
-      - name: Compare the tag with the version
-        run: |
-          version=$(.build/release/hivemind --version | cut -d ' ' -f 2)
-          if [ "v$version" != "$GITHUB_REF_NAME" ]; then
-            echo "error: the tag is $GITHUB_REF_NAME, but the program reports version $version" >&2
-            exit 1
-          fi
-      - run: packaging/client-image .build/release
-      - uses: actions/upload-artifact@v4
+      - uses: mamba-org/setup-micromamba@v2
         with:
-          name: packages-${{ matrix.architecture }}
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: scripts/ci prepare
+      - run: scripts/ci package "$GITHUB_REF_NAME"
+        env:
+          PUBLIC_KEYS: ${{ vars.RELEASE_KEYRING }}
+      - run: make audit ONLY=images
+      - uses: actions/upload-artifact@v6
+        with:
+          name: release-${{ matrix.architecture }}
           if-no-files-found: error
-          path: |
-            out/*.deb
-            out/*.tar.gz
-            out/*-image-*.tar
+          path: out/release
 
+  # Only this job has the secret key. It compiles nothing, and runs only GitHub's own actions.
   publish:
     needs: [test, package]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    container: swift:6.3-bookworm
     permissions:
       contents: write
       packages: write
-    env:
-      GH_TOKEN: ${{ github.token }}
-      GH_REPO: ${{ github.repository }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v5
         with:
-          pattern: packages-*
-          merge-multiple: true
-      - name: Push the images of the client and the hub
-        run: |
-          version=${GITHUB_REF_NAME#v}
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          for name in hivemind-client hivemind-fleet; do
-            image=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/$name:$version
-            for architecture in amd64 arm64; do
-              docker load --input "$name-$version-image-$architecture.tar"
-              docker tag "$name:$version" "$image-$architecture"
-              docker push "$image-$architecture"
-            done
-            docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
-          done
-      - name: Publish the packages with their checksums
-        run: |
-          sha256sum hivemind* >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --verify-tag --title "Hivemind ${GITHUB_REF_NAME#v}" \
-            --notes "See the [changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)." \
-            hivemind* SHA256SUMS
+          persist-credentials: false
+      # One after the other, because both have the wheel and the public keys.
+      - uses: actions/download-artifact@v7
+        with:
+          name: release-amd64
+          path: out/release
+      - uses: actions/download-artifact@v7
+        with:
+          name: release-arm64
+          path: out/release
+      - run: scripts/ci prepare
+      - run: scripts/ci sign
+        env:
+          SECRET_KEY: ${{ secrets.RELEASE_KEY }}
+          RELEASE_PASSPHRASE: ${{ secrets.RELEASE_PASSPHRASE }}
+          RELEASE_URL: ${{ vars.RELEASE_URL }}
+      - run: scripts/ci push "ghcr.io/$GITHUB_REPOSITORY_OWNER" "${GITHUB_REF_NAME#v}"
+        env:
+          IMAGE_USER: ${{ github.actor }}
+          IMAGE_PASSWORD: ${{ github.token }}
+      - run: scripts/ci push "$IMAGE_PREFIX" "${GITHUB_REF_NAME#v}"
+        if: vars.IMAGE_PREFIX != ''
+        env:
+          IMAGE_PREFIX: ${{ vars.IMAGE_PREFIX }}
+          IMAGE_USER: ${{ vars.IMAGE_USER }}
+          IMAGE_PASSWORD: ${{ secrets.IMAGE_PASSWORD }}
+      - run: scripts/ci publish "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}

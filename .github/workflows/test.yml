@@ -21,19 +21,14 @@ jobs:
     env:
       HIVEMIND_BUILD_CACHE: /var/cache/hivemind/build
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - name: Prepare the container
-        id: prepare
-        run: |
-          git config --global --add safe.directory "$GITHUB_WORKSPACE"
-          apt-get update -q
-          apt-get install -qy --no-install-recommends make python3 zstd
-          echo "toolchain=$(swift --version 2>&1 | sha256sum | cut -c 1-16)" >>"$GITHUB_OUTPUT"
+      - id: prepare
+        run: scripts/ci prepare
       - name: Restore the build cache
         id: cache
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: ${{ env.HIVEMIND_BUILD_CACHE }}
           key: build-${{ runner.arch }}-${{ steps.prepare.outputs.toolchain }}-${{ github.sha }}
@@ -42,13 +37,13 @@ jobs:
       # The build is worth keeping after a failed test, too.
       - name: Save the build cache
         if: ${{ !cancelled() && steps.cache.outcome == 'success' && steps.cache.outputs.cache-hit != 'true' }}
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: ${{ env.HIVEMIND_BUILD_CACHE }}
           key: ${{ steps.cache.outputs.cache-primary-key }}
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: test-logs
           path: out/*.log
