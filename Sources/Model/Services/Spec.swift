@@ -53,13 +53,13 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     /// Between the stop signal and SIGKILL, at most `Validation.stopTimeoutMillisecondsMax`.
     public var stopTimeoutMilliseconds: Int
     /// Nil for any node that takes tasks.
-    public var placement: Placement?
+    @Boxed public var placement: Placement?
     /// Nil for `replicated`.
     public var mode: ServiceMode?
     /// Programs with the set-user-id bit, as sudo, get nobody else's rights. Nil for no.
     public var noNewPrivileges: Bool?
     /// Nil for the image's; without one, that something listens at its ports.
-    public var health: HealthCheck?
+    @Boxed public var health: HealthCheck?
     /// Nil for an app that has no input.
     public var attach: AttachMode?
     /// Nil for none, never empty.
@@ -67,7 +67,7 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     /// Nil for none, never empty.
     public var configs: [FileSpec]?
     /// Nil for a container like most.
-    public var options: ContainerOptions?
+    @Boxed public var options: ContainerOptions?
     /// Other names by which its app finds it, in lower case; nil for none.
     public var aliases: [String]?
     /// What must hold of other services before this one's first task of a release; nil for nothing.
@@ -77,23 +77,23 @@ public struct ServiceSpec: Hashable, Codable, Sendable {
     /// It reaches containers of the cluster and nothing else. Nil for no.
     public var confined: Bool?
     /// How a release comes in; nil for the standard way.
-    public var update: UpdateRules?
+    @Boxed public var update: UpdateRules?
     /// How the app goes back to this release; nil for the standard way.
-    public var rollback: UpdateRules?
+    @Boxed public var rollback: UpdateRules?
     /// What its containers may do with the API, in their namespace. Nil for nothing.
     public var identity: APIRole?
     /// Runs once before a release that replaces its tasks; nil for nothing.
-    public var beforeRelease: ReleaseCommand?
+    @Boxed public var beforeRelease: ReleaseCommand?
     /// Declared schedules, backups, standbys and autoscaling; nil for none.
-    public var automation: ServiceAutomation?
+    @Boxed public var automation: ServiceAutomation?
     /// Nil for one replica after the other.
     public var balance: BalanceMode?
     /// Headless names and forwarded ports; nil for none.
-    public var discovery: ServiceDiscovery?
+    @Boxed public var discovery: ServiceDiscovery?
     /// Nil for tasks with one container and no file group.
-    public var pod: PodSpec?
+    @Boxed public var pod: PodSpec?
     /// Nil for a service whose tasks the scheduler places and replaces.
-    public var standalone: StandaloneSpec?
+    @Boxed public var standalone: StandaloneSpec?
     /// The web routes to this service. In a deploy, nil keeps the present ones and an empty list removes them.
     public var routes: [DeclaredRoute]?
 

@@ -8,7 +8,7 @@ internal import Synchronization
 struct DecodedSpecs: ~Copyable {
     /// The memory of each half, enough for about 2,000 usual specs. A full half drops the specs that were not read since it
     /// filled the last time.
-    private static let halfBytesMax: Int = 5 << 20
+    private static let halfBytesMax: Int = 3 << 20
     /// A spec with long commands or variables is decoded each time.
     private static let bytesMax: Int = 8 << 10
 

@@ -108,7 +108,7 @@ struct UpdateTests {
             "name", "imageDigest", "imageOwner", "mode", "attach", "networks", "confined", "rollback", "pod",
             "discovery", "automation", "standalone", "routes", "grant", "imageArchitectures",
         ].contains(
-            old.label)
+            old.label?.filter { $0 != "_" })
         {
             #expect(
                 old.value as? AnyHashable != new.value as? AnyHashable, "no flag of `everyFlag` sets \(old.label ?? "")"

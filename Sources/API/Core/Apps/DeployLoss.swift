@@ -200,8 +200,9 @@ public struct DeployLoss: Hashable, Codable, Sendable {
             values(old), values(new), values(blank)
         )
         return Mirror(reflecting: old).children.enumerated().compactMap { index, child in
-            guard let label = child.label, !otherFields.contains(label), before[index] != after[index],
-                after[index] == defaults[index]
+            // A property wrapper adds an underscore.
+            guard let label = child.label.map({ $0.filter { $0 != "_" } }),
+                !otherFields.contains(label), before[index] != after[index], after[index] == defaults[index]
             else { return nil }
             return words[label] ?? label.map { $0.isUppercase ? " \($0.lowercased())" : "\($0)" }.joined()
         }
