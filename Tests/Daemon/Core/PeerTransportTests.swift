@@ -255,7 +255,13 @@ struct PeerTransportTests {
                 #expect(try await a.transport.forward([milliseconds], to: 2, deadline: .seconds(60)) == [milliseconds])
                 try await Task.sleep(for: .milliseconds(Int(milliseconds) / 2))
             }
-            try await eventually("only the Raft connection is left") { b.transport.acceptedCount == 1 }
+            let port = String(format: ":%04X", try #require(b.transport.port))
+            try await eventually("only the Raft connection is left") {
+                let table = try await Shell.run(["cat", "/proc/net/tcp"]).checked().stdout
+                let sockets = table.split(separator: "\n").map { $0.split(separator: " ") }
+                // The local address, and the state ESTABLISHED.
+                return sockets.count { $0[1].hasSuffix(port) && $0[3] == "01" } == 1
+            }
         }
     }
 

@@ -158,3 +158,11 @@ import Testing
         #expect(try found(ground).isEmpty)
     }
 }
+
+extension AlertPlan {
+    /// Examines all apps, as a new leader does.
+    static func found(_ state: StateView, now: Timestamp) throws -> [Alert] {
+        var troubled = TroubledApps()
+        return try found(state, &troubled, now: now)
+    }
+}

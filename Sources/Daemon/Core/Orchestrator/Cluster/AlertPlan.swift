@@ -106,11 +106,6 @@ public struct AlertPlan: Sendable {
         }
     }
 
-    public static func found(_ state: StateView, now: Timestamp) throws -> [Alert] {
-        var troubled = TroubledApps()
-        return try found(state, &troubled, now: now)
-    }
-
     /// - Parameter troubled: from the previous call. While the state is the same, the other apps are not read.
     public static func found(_ state: StateView, _ troubled: inout TroubledApps, now: Timestamp) throws -> [Alert] {
         let nodes = try state.nodes(), meta = try state.meta()

@@ -184,9 +184,6 @@ package final class PeerTransport: Service {
     /// The port listened on; nil while stopped.
     package var port: Int? { state.withLock { $0.listener?.localAddress?.port } }
 
-    /// The connections that other nodes have open to this one.
-    var acceptedCount: Int { state.withLock { $0.accepted.count } }
-
     package var certificates: PeerCertificates { environment.certificates }
 
     /// End of the certificate in use.
