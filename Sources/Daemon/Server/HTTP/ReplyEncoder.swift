@@ -55,6 +55,10 @@ final class ReplyEncoder {
             unsafeBitCast(value, to: Timestamp.self).append(to: &bytes)
             return append("\"")
         }
+        if Value.self == [String].self { return write(texts: unsafeBitCast(value, to: [String].self)) }
+        if Value.self == [String: String].self, unsafeBitCast(value, to: [String: String].self).isEmpty {
+            return write(literal: "{}")
+        }
         // Foundation has its own formats for these types.
         if Value.self == Data.self || Value.self == URL.self || Value.self == Decimal.self { isSupported = false }
         guard isSupported, depth < Self.depthMax else { throw unsupported() }
@@ -100,6 +104,15 @@ final class ReplyEncoder {
     private func close(with bracket: Unicode.Scalar) {
         if bytes.last == UInt8(ascii: ",") { bytes.removeLast() }
         append(bracket)
+    }
+
+    private func write(texts: [String]) {
+        append("[")
+        for text in texts {
+            write(text: text)
+            append(",")
+        }
+        close(with: "]")
     }
 
     private func beginMember(_ name: String) {

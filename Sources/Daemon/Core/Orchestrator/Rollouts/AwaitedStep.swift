@@ -6,8 +6,9 @@ internal import Store
 extension Rollout {
     /// Nil for one that simply goes on, rests until somebody decides, or goes back.
     public static func awaited(_ picture: AppPicture) -> Reason? {
+        guard picture.rollout?.state == .running else { return nil }
         // Nothing of it depends on the hour.
-        Rollout(picture: picture, now: picture.app.updatedAt).awaited
+        return Rollout(picture: picture, now: picture.app.updatedAt).awaited
     }
 
     private var awaited: Reason? {
