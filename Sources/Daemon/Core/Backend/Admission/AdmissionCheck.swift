@@ -16,6 +16,8 @@ extension NodeBackend {
         if !core.status.consensus.isReady, try await state.read({ try $0.meta().level >= .level6 }) {
             try await catchUp()
         }
+        // Most clusters have no policy, and the shared reader finds that out at a fraction of the cost.
+        guard try await reader.read({ try $0.span(AdmissionPolicy.records).count > 0 }) else { return }
         let started: [ServiceSpec] = try await state.read { view in
             let check: AdmissionCheck = AdmissionCheck(view)
             let policies: [AdmissionPolicy] = try check.enforce(in: namespace, context) {

@@ -18,7 +18,7 @@ extension NodeBackend {
             }
             return []
         }
-        guard try await !state.read({ try impact.storedWork(in: $0).isEmpty }) else { return [] }
+        guard try await !reader.read({ try impact.storedWork(in: $0).isEmpty }) else { return [] }
         try await catchUp()
         return try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
     }

@@ -18,6 +18,12 @@ struct DatabaseAdmission: ServiceOperator {
     let tools: ToolsImage
 
     func prepare(_ spec: AppSpec, _ backend: NodeBackend) async throws {
+        // An app without an operator can only conflict with a database that exists.
+        if spec.services.allSatisfy({ $0.operatorName == nil }),
+            try await backend.reader.read({ try $0.span(StoredState.records).count == 0 })
+        {
+            return
+        }
         let hasDatabase: Bool = spec.services.contains(where: DatabaseService.isDatabase)
         if hasDatabase {
             try await backend.core.require(.level6)
