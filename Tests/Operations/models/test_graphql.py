@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import ssl
+import subprocess
 import sys
 from pathlib import Path
 from urllib.parse import urlencode
@@ -64,6 +65,9 @@ INVALID = [
     "query($id: ID) { job(id: $id) { id } }",
     "query A { __typename } query A { __typename }",
     "query A { __typename } { __typename }",
+    "subscription { models { id } jobs { id } }",
+    "subscription { __typename }",
+    "subscription { ... on Query { models { id } } }",
 ]
 
 
@@ -157,8 +161,34 @@ class Queries(NodeTest):
         error = self.rejected("{\n  models { nmae }\n}")
         self.assertEqual(error["locations"], [{"line": 2, "column": 12}])
         self.assertIn("`nmae`", error["message"])
-        for kind in ["mutation", "subscription"]:
-            self.assertIn("read-only", self.rejected(f"{kind} {{ models {{ id }} }}")["message"])
+        self.assertIn("read-only", self.rejected("mutation { models { id } }")["message"])
+
+    def events(self, query):
+        """Yields the name and the data of each server-sent event."""
+        command = ["curl", "-sN", "-m", str(DEADLINE), "--unix-socket", self.host.socket, "http://localhost/graphql"]
+        command += ["-H", "Accept: text/event-stream", "-d", json.dumps({"query": query})]
+        process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+        self.addCleanup(process.kill)
+        for line in process.stdout:
+            if line.startswith("event: "):
+                yield line[7:].strip(), json.loads(next(process.stdout)[5:].strip() or "null")
+
+    def test_a_subscription_sends_each_new_result(self):
+        query = 'subscription { now: models(namespace: "live") { id } }'
+        self.assertEqual(graphql.validate(self.schema, graphql.parse(query)), [])
+        self.assertIn("text/event-stream", self.rejected(query)["extensions"]["hint"])
+        events = self.events(query)
+        self.assertEqual(next(events), ("next", {"data": {"now": []}}))
+        definition = "name: late\nruntime: vllm\nimage: vllm:1\nfetch: acme/late\n"
+        self.addCleanup(self.host.discard, "model", "delete", "late", "--yes", "--namespace", "live")
+        self.host.cli("model", "apply", "-f", "-", "--namespace", "live", stdin=definition)
+        self.assertEqual(next(events), ("next", {"data": {"now": [{"id": "late"}]}}))
+        self.host.cli("model", "delete", "late", "--yes", "--namespace", "live")
+        self.assertEqual(next(events), ("next", {"data": {"now": []}}))
+        single = [("next", {"data": {"__typename": "Query"}}), ("complete", None)]
+        self.assertEqual(list(self.events("{ __typename }")), single)
+        (_, reply), end = self.events("subscription { nothing }")
+        self.assertEqual((list(reply), end), (["errors"], ("complete", None)))
 
     def test_a_failed_field_leaves_the_others(self):
         for arguments in ["limit: 0", "limit: -1", "limit: 1001", 'status: "asleep"', 'namespace: "a&b=c"']:
@@ -230,6 +260,12 @@ class Queries(NodeTest):
 
         self.assertEqual(remote("{ __typename }", {})[0], 401)
         bearer = {"Authorization": f"Bearer {token}"}
+        stream = http.client.HTTPSConnection("127.0.0.1", self.host.api_port, context=trust, timeout=DEADLINE)
+        with contextlib.closing(stream):
+            target = "/graphql?" + urlencode({"query": "subscription { models { id } }"})
+            stream.request("GET", target, headers=bearer | {"Accept": "text/event-stream"})
+            first = next(line for line in stream.getresponse() if line.startswith(b"data: "))
+            self.assertEqual(json.loads(first[6:]), {"data": {"models": [{"id": "embed"}]}})
         reply = remote(self.everything(self.schema.query_type), bearer)[1]
         self.assertNotIn("errors", reply)
         own = json.dumps({name: value for name, value in reply["data"].items() if not name.startswith("hf")})

@@ -10,6 +10,8 @@ struct Document {
         var variables: [InputDefinition] = []
         var selections: [Selection] = []
         var location: SourceLocation
+
+        var rootType: String { kind == "subscription" ? Schema.subscription : Schema.root }
     }
 
     struct Fragment {

@@ -14,11 +14,11 @@ struct Executor {
 
     /// - Parameter roots: by response key, for each top-level field that is not introspection.
     /// - Throws: `GraphQLError` if the response is too large.
-    static func response(_ fields: [PlannedField], roots: [String: Result<JSONValue, GraphQLError>], in schema: Schema)
+    static func response(_ plan: PlannedOperation, roots: [String: Result<JSONValue, GraphQLError>], in schema: Schema)
         throws -> String
     {
         var executor: Executor = Executor(schema: schema, roots: roots)
-        let data: String = try executor.object(.null, of: Schema.root, fields) ?? "null"
+        let data: String = try executor.object(.null, of: plan.rootType, plan.fields) ?? "null"
         let errors: String = JSONValue.array(executor.errors.map(\.json)).jsonText
         return executor.errors.isEmpty ? "{\"data\":\(data)}" : "{\"errors\":\(errors),\"data\":\(data)}"
     }
@@ -54,7 +54,7 @@ struct Executor {
         case (_, "__type"):
             let name: String = field.arguments["name"]?.text ?? ""
             return .success(schema.types[name] == nil ? .null : .text(name))
-        case (Schema.root, _): return roots[field.key] ?? .success(.null)
+        case (Schema.root, _), (Schema.subscription, _): return roots[field.key] ?? .success(.null)
         case ("__Type", _):
             return .success(Introspection.value(field.name, of: TypeReference(parent.plainText), in: schema))
         default:

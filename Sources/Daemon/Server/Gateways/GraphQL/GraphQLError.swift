@@ -28,6 +28,9 @@ struct GraphQLError: Error {
         return error
     }
 
+    /// A response that has only this error.
+    var response: String { JSONValue.object(["errors": .array([json])]).jsonText }
+
     var json: JSONValue {
         var extensions: [String: JSONValue] = ["code": .text(code)]
         if let hint { extensions["hint"] = .text(hint) }

@@ -46,7 +46,10 @@ enum Introspection {
             ["name": .text(name), "isRepeatable": false, "locations": locations, "args": arguments]
         }
         let types: [JSONValue] = schema.types.keys.sorted().map { .text($0) }
-        return ["types": .array(types), "queryType": .text(Schema.root), "directives": .array(directives)]
+        return [
+            "types": .array(types), "queryType": .text(Schema.root), "subscriptionType": .text(Schema.subscription),
+            "directives": .array(directives),
+        ]
     }
 
     /// A field of a `__Type`.

@@ -84,8 +84,21 @@ struct ModelSchema {
 
     init(_ request: APIRequest) { self.request = request }
 
+    /// Reads the data and returns the response as JSON.
+    /// - Throws: `GraphQLError` if the response is too large.
+    static func response(to plan: PlannedOperation, for request: APIRequest) async throws -> String {
+        var source: ModelSchema = ModelSchema(request)
+        var roots: [String: Result<JSONValue, GraphQLError>] = [:]
+        for field in plan.fields where !field.isIntrospection {
+            do { roots[field.key] = .success(try await source.resolve(field)) } catch let problem as Problem {
+                roots[field.key] = .failure(GraphQLError(problem))
+            }
+        }
+        return try Executor.response(plan, roots: roots, in: try schema.get())
+    }
+
     /// - Throws: the `Problem` of the route.
-    mutating func resolve(_ field: PlannedField) async throws -> JSONValue {
+    private mutating func resolve(_ field: PlannedField) async throws -> JSONValue {
         var query: [String: String] = field.arguments.filter { $0.value != .null }.mapValues(\.plainText)
         query["namespace"] = query["namespace"] ?? request.query["namespace"]
         if let limit = field.arguments["limit"] {

@@ -3,7 +3,7 @@ internal import BaseText
 internal import Model
 
 /// A field to return, after fragments, directives and variables were applied.
-struct PlannedField {
+struct PlannedField: Sendable {
     var key: String
     var name: String
     var type: TypeReference
@@ -21,6 +21,12 @@ struct PlannedField {
     }
 }
 
+/// The top-level fields of the chosen operation.
+struct PlannedOperation: Sendable {
+    var rootType: String
+    var fields: [PlannedField]
+}
+
 /// Validates a query against the schema (section 5 of the specification) and the limits, before any data is read.
 struct Planner {
     private struct Occurrence {
@@ -36,9 +42,8 @@ struct Planner {
     private var usedFragments: Set<String> = []
     private var selectionCount: Int = 0
 
-    /// - Returns: the top-level fields of the chosen operation.
     /// - Throws: `GraphQLError` for the first fault.
-    static func plan(_ request: GraphQLRequest, in schema: Schema) throws -> [PlannedField] {
+    static func plan(_ request: GraphQLRequest, in schema: Schema) throws -> PlannedOperation {
         var parser: Parser = try Parser(request.query)
         let document: Document = try parser.document()
         var planner: Planner = Planner(schema: schema, document: document, variables: try Variables([], given: nil))
@@ -53,12 +58,12 @@ struct Planner {
         }
         planner.selectionCount = 0
         planner.variables = try Variables(chosen[0].variables, given: request.variables)
-        let fields: [PlannedField] = try planner.fields(chosen[0].selections, of: Schema.root, depth: 1)
+        let fields: [PlannedField] = try planner.fields(chosen[0].selections, of: chosen[0].rootType, depth: 1)
         let cost: Int = fields.reduce(0) { $0 + $1.cost + ($1.isIntrospection ? 0 : QueryLimits.callCost) }
         guard cost <= QueryLimits.costMax else {
             throw GraphQLError.limit("the query exceeds the maximum cost of \(QueryLimits.costMax)")
         }
-        return fields
+        return PlannedOperation(rootType: chosen[0].rootType, fields: fields)
     }
 
     private init(schema: Schema, document: Document, variables: Variables) {
@@ -71,16 +76,21 @@ struct Planner {
     private mutating func validate() throws {
         var names: Set<String?> = []
         for operation in document.operations {
-            guard operation.kind == "query" else {
+            guard operation.kind != "mutation" else {
                 throw GraphQLError(
-                    "\(operation.kind)s are not supported: this GraphQL API is read-only", at: operation.location,
-                    hint: operation.kind == "mutation" ? "use the REST API for changes" : "follow GET /events instead")
+                    "mutations are not supported: this GraphQL API is read-only", at: operation.location,
+                    hint: "use the REST API for changes")
             }
             guard names.insert(operation.name).inserted, operation.name != nil || document.operations.count == 1 else {
                 throw GraphQLError("each of several operations needs a unique name", at: operation.location)
             }
             variables = try Variables(operation.variables, given: nil)
-            _ = try fields(operation.selections, of: Schema.root, depth: 1)
+            let roots: [PlannedField] = try fields(operation.selections, of: operation.rootType, depth: 1)
+            guard operation.rootType == Schema.root || (roots.count == 1 && !roots[0].isIntrospection) else {
+                throw GraphQLError(
+                    "a subscription needs exactly one top-level field with data", at: operation.location,
+                    hint: "start one subscription for each field")
+            }
             try variables.checkAllAreUsed()
         }
         if let name = Set(document.fragments.keys).subtracting(usedFragments).min() {

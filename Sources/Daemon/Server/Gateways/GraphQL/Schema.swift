@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 
-/// Scalars, enums and object types. The root type is `Query`.
+/// Scalars, enums and object types. The root types are `Query` and `Subscription`, which have the same fields.
 struct Schema: Sendable {
     enum Kind: String, Sendable {
         case scalar = "SCALAR"
@@ -24,6 +24,7 @@ struct Schema: Sendable {
     }
 
     static let root: String = "Query"
+    static let subscription: String = "Subscription"
 
     private(set) var types: [String: NamedType] = [:]
 
@@ -47,6 +48,7 @@ struct Schema: Sendable {
             }
             types[name] = type
         }
+        types[Self.subscription] = types[Self.root]
     }
 
     private static func field(from parser: inout Parser) throws -> Field {
