@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The commands of the model manager that take long or need a real container runtime."""
 
+import json
 import signal
 import subprocess
 import sys
@@ -8,6 +9,7 @@ import tarfile
 from pathlib import Path
 
 from nodes import PROGRAMS, NodeTest
+from ssh_server import Machine
 
 from models.model_hub import EMBEDDING, standard_models
 from models.test_mllm import ManagerTest
@@ -35,6 +37,29 @@ class Export(NodeTest):
             archived = {Path(item.name).name: archive.extractfile(item).read() for item in archive if item.isfile()}
         for name, content in standard_models()[EMBEDDING]["files"].items():
             self.assertEqual((archived[name], (node.directory / "copy" / name).read_bytes()), (content, content))
+
+        machine = self.keep(Machine(node=node))
+        node.run(mllm, "weights", "rsync", "tiny-embed", "edge:/run/it's new/$HOME", env=machine.env)
+        copied = machine.sh("cd /run/it*/'$HOME' && sha256sum *")
+        self.assertEqual(copied, node.run("sh", "-c", "cd copy && LC_ALL=C sha256sum *").stdout)
+        refused = node.run(mllm, "weights", "rsync", "tiny-embed", "hmt-guest@edge:/etc/new", env=machine.env, code=1)
+        self.assertIn("cannot unpack the model on `hmt-guest@edge`", refused.stderr)
+        node.run(mllm, "weights", "rsync", "tiny-embed", "a b:/run", env=machine.env, code=2)
+
+
+class Backups(NodeTest):
+    def test_a_backup_with_a_target_is_restored_through_the_api(self):
+        old, new = self.node(), self.node()
+        mllm, target = old.directory / "mllm", old.directory / "target"
+        mllm.symlink_to(PROGRAMS / "hivemind")
+        old.cli("secret", "set", "hub-token", stdin="value")
+        done = old.run(mllm, "backup", "run", "--to", target, "--init", "-o", "json")
+        old.stop()
+        code = json.loads(done.stdout)["recovery_code"]
+        new.run(
+            mllm, "backup", "restore", "--from", target, "--recovery-code-file", "-", "--yes", "--force", stdin=code
+        )
+        self.assertIn("hub-token", [item["name"] for item in new.json("secret", "ls")["items"]])
 
 
 class Failures(ManagerTest):

@@ -153,7 +153,6 @@ class Commands(ManagerTest):
             ("runtime diagnose tiny2-5", "tiny2-5"),
             ("runtime scale tiny2-5 --replicas 2", "2/2"),
             ("runtime exec tiny2-5 -- echo inside", "inside"),
-            ("models promote tiny2.5 --strategy blue-green", "no version of `tiny2-5` is waiting"),
             ("audit list --since 1h", "scale", "tiny2-5"),
         ])  # fmt: skip
         self.assertEqual(self.names("--namespace other models list"), [])
@@ -180,10 +179,44 @@ class Commands(ManagerTest):
         canary = f"models apply -f {self.definition('blue', 2)} --canary 1"
         self.check([(canary,), ("rollout status blue", "waiting as a canary")])
         self.mllm("models promote blue --strategy sideways", code=2)
-        self.mllm("models promote blue --strategy blue-green")
+        self.assertNotRegex(self.mllm("models promote blue --strategy blue-green").stderr, "abort|rolling back")
         rollout = self.json("rollout status blue")["rollout"]
         self.assertEqual((rollout["state"], "kept_until" in rollout), ("succeeded", True))
         self.assertEqual(sorted(task["image"] for task in self.tasks("blue")), ["vllm:1", "vllm:1", "vllm:2", "vllm:2"])
+
+    def test_blue_green_promotion_without_a_canary_replaces_the_replicas(self):
+        self.serve("green")
+        before = {task["id"] for task in self.tasks("green")}
+        self.check([("models promote green --strategy blue-green", "has no canary")])
+        rollout = self.json("rollout status green")["rollout"]
+        self.assertEqual((rollout["state"], "kept_until" in rollout), ("succeeded", True))
+        self.assertEqual(len({task["id"] for task in self.tasks("green")} - before), 2)
+
+    def test_the_yaml_of_a_model_is_its_definition(self):
+        common = {"name": "again", "image": "server:1", "replicas": 1, "load_time": "10m"}
+        for definition in [
+            {"runtime": "vllm", "weights": "tiny-chat", "context": 512, "arguments": ["--seed", "1.10"]},
+            {"runtime": "llama.cpp", "fetch": "a/b", "resources": {"cpus": 0.5}, "arguments": ["-t", "3"]},
+            {
+                "runtime": "ollama",
+                "fetch": "a:1",
+                "cache": "c",
+                "context": 64,
+                "env": {"A": "no"},
+                "order": "stop-first",
+            }
+            | {"resources": {"cpus": 1, "memory": "64m"}},
+            {"runtime": "custom", "command": ["serve", "80"], "port": 80, "health": "/up", "called": "other"}
+            | {"weights": "tiny-chat", "mount": "/w", "arguments": ["{name}"]},
+        ]:
+            with self.subTest(definition["runtime"]):
+                self.addCleanup(self.mllm, "models delete again --yes", code=None)
+                self.mllm("models apply -f - --no-wait", stdin=json.dumps(common | definition))
+                self.assertEqual(self.json("models get again --definition"), common | definition)
+                before = self.host.api("GET", "/v1/apps/again")["services"][0]["spec"]
+                self.mllm("models apply -f - --no-wait", stdin=self.mllm("models get again -o yaml").stdout)
+                self.assertEqual(self.host.api("GET", "/v1/apps/again")["services"][0]["spec"], before)
+                self.doCleanups()
 
     def test_weights_are_described_verified_and_cleaned_up(self):
         self.serve("user")
@@ -285,6 +318,8 @@ class Commands(ManagerTest):
             ("--context default weights list", "tiny-chat"),
             (f"status {access}", "node1"),
         ], env=remote)  # fmt: skip
+        overridden = remote | {"HIVEMIND_SOCKET": str(self.host.socket)}
+        self.check([("config use-context prod", "HIVEMIND_SOCKET")], env=overridden)
         for namespace, expected in [("ai", []), ("''", ["tiny-chat"])]:
             self.mllm(f"config set-context prod --namespace {namespace}", env=remote)
             self.assertEqual([item["name"] for item in self.json("weights list", env=remote)["items"]], expected)

@@ -48,6 +48,10 @@ enum ManagerArguments {
             // Model IDs such as qwen2.5-0.5b have dots, which names cannot have. `models init --id` replaces them too.
             words[first] = HubModelName.short(words[first])
         }
+        // As in kubectl, the YAML of one object can be edited and applied.
+        if typed == ["models", "get"], flags.extract(["-o", "--output"], from: words).values.values.contains("yaml") {
+            words.insert("--definition", at: first)
+        }
         return words
     }
 

@@ -134,6 +134,9 @@ enum ManagerName {
         if ours == ["context", "add"], flags.isDisjoint(with: ["--server", "--address", "--ssh", "--help", "-h"]) {
             ours = ["context", "set"]
         }
+        // With a target, the backup includes the data, and the daemon restores it.
+        if phrase.theirs == ["backup", "run"], flags.contains("--to") { ours = ["cluster", "backup"] }
+        if phrase.theirs == ["backup", "restore"], flags.contains("--from") { ours = ["cluster", "restore"] }
         if phrase.theirs == ["weights", "rsync"] { options.append("--unpack") }
         if phrase.theirs == ["hf", "cache", "refresh"], !rest.contains(where: { $0.contains("/") && !$0.contains(":") })
         {
@@ -223,6 +226,7 @@ extension ManagerName {
 
             \(lines.joined(separator: "\n"))
 
+            `backup run --to TARGET` is `cluster backup`, and `backup restore --from TARGET` is `cluster restore`.
             Also: status, login, completion, policy, plugin, audit, notify. Any other command runs the plugin \(program)-NAME.
             Global flags: --context, --namespace, --server, --token, --watch, -o table|json|yaml|jsonpath=TEMPLATE.
 

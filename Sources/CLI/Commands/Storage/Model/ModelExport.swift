@@ -3,22 +3,26 @@ internal import APIClient
 internal import APIModel
 internal import Archive
 internal import ArgumentParser
+internal import BaseText
 internal import CommandSupport
 internal import Console
 internal import Glibc
 internal import Model
+internal import Programs
 
 struct ModelExport: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "export", abstract: "Copy an installed model's files to this machine.",
+        commandName: "export", abstract: "Copy an installed model's files to this or another machine.",
         discussion: """
             Writes a tar file, which `hivemind volume restore` can read. With --unpack,
-            writes the files into a directory and replaces those with the same names.
+            writes the files into a directory and replaces those with the same names. A
+            directory [USER@]HOST:PATH is on another machine, which needs `ssh` and `tar`.
 
             Examples:
               hivemind model export qwen3-0-6b
               hivemind model export qwen3-0-6b - | ssh backup 'cat > qwen3.tar'
               hivemind model export qwen3-0-6b /mnt/backup/qwen3 --unpack
+              hivemind model export qwen3-0-6b backup:/srv/qwen3 --unpack
             """)
 
     @OptionGroup var model: NameArgument
@@ -47,7 +51,10 @@ struct ModelExport: AsyncParsableCommand {
                 unpack ? "cannot unpack to standard output" : "cannot write a tar stream to a terminal",
                 hint: "specify a path")
         }
-        let absolute: String = terminal.absolutePath(path)
+        // As in rsync and scp, a colon before the first slash marks another machine.
+        let host: String? = unpack && path.prefix { $0 != "/" }.contains(":") ? String(path.prefix { $0 != ":" }) : nil
+        if let host { _ = try SSHDestination(host) }
+        let absolute: String = host == nil ? terminal.absolutePath(path) : path
         guard force || unpack || path == "-" || access(absolute, F_OK) != 0 else {
             throw CLIError(.conflict, "`\(absolute)` already exists", hint: "specify another file, or add --force")
         }
@@ -62,7 +69,9 @@ struct ModelExport: AsyncParsableCommand {
             return
         }
         let isDone: Bool? = try await terminal.untilInterrupted {
-            if unpack {
+            if let host {
+                try await Self.unpack(volume, on: host, into: path.dropFirst(host.count + 1), client)
+            } else if unpack {
                 try await Self.unpack(volume, into: absolute, client)
             } else {
                 _ = try await VolumeBackup.copy(volume, path, client, terminal)
@@ -73,6 +82,46 @@ struct ModelExport: AsyncParsableCommand {
         try output.show(json: Array(try JSON.encode(Exported(name: name, path: absolute))), names: [name]) { _ in
             "model `\(name)` exported to `\(path)`\n"
         }
+    }
+
+    private static func unpack(_ volume: String, on host: String, into path: Substring, _ client: Client) async throws {
+        // A relative path starts in the home directory, and must not look like an option.
+        let relative: Substring = path == "~" || path.hasPrefix("~/") ? path.dropFirst(2) : path
+        let directory: String = (path.hasPrefix("/") ? String(path) : "./\(relative)").singleQuoted
+        let pipe: ProgramPipe = try ProgramPipe()
+        let script: String = "mkdir -p \(directory) && tar -x -o --strip-components=1 -f - -C \(directory)"
+        let words: [String] = ["ssh", "-T", "--", host, script]
+        let pid: Int32
+        do { pid = try ProgramStart.command(words, files: [0: .open(pipe.reader), 1: .nothing]).begin() } catch {
+            throw CLIError(.general, "cannot run `ssh`: \(error)", hint: "install OpenSSH: apt install openssh-client")
+        }
+        pipe.closeReader()
+        let previous = signal(SIGPIPE, SIG_IGN)
+        defer { signal(SIGPIPE, previous) }
+        let hint: String = "the directory may have only some of the files"
+        let failed: CLIError = CLIError(.general, "cannot unpack the model on `\(host)`", hint: hint)
+        let (faults, writer): (CopyFaults, Int32) = (CopyFaults(), pipe.writer)
+        let send: @Sendable ([UInt8]) throws -> Void = { bytes in
+            var rest: ArraySlice<UInt8> = bytes[...]
+            while !rest.isEmpty {
+                let count: Int = rest.withUnsafeBytes { write(writer, $0.baseAddress, $0.count) }
+                guard count > 0 || errno == EINTR else { throw failed }
+                rest = rest.dropFirst(max(count, 0))
+            }
+        }
+        var failure: (any Error)?
+        do {
+            let code: Int = try await SessionClient(client: client).run(
+                .read, volume: volume, SessionClient.Streams(output: send, errorOutput: faults.add))
+            if code != 0 { failure = faults.error(hint: hint) }
+        } catch {
+            failure = error
+            kill(pid, SIGTERM)
+        }
+        pipe.closeWriter()
+        let status: Int32 = ProgramStart.wait(for: pid)
+        if let failure { throw failure }
+        guard status == 0 else { throw failed }
     }
 
     private static func unpack(_ volume: String, into directory: String, _ client: Client) async throws {

@@ -16,7 +16,8 @@ struct ModelServePromote: AsyncParsableCommand {
             With --strategy blue-green, the canary is removed, all replicas of the new
             version start next to the old ones, and all traffic switches when they are
             ready. The old replicas stay for 5 minutes, for an instant `app rollback`.
-            If no version is waiting, a deactivated model is activated.
+            Without a canary, it replaces the replicas of the current version in the same
+            way, or activates a deactivated model.
 
             Examples:
               hivemind model promote chat
@@ -44,6 +45,11 @@ struct ModelServePromote: AsyncParsableCommand {
             answer = try await deployBlueGreen(app, client, output, started: started)
         } else if app.status == .stopped {
             answer = try await client.call(AppAPI.start, name)
+        } else if app.rollout?.state != .running, await client.featureLevel() ?? .newest >= .level7 {
+            var request: PutAppRequest = try blueGreenRequest(app)
+            request.recreate = request.services.map(\.name)
+            output.note("note: `\(name)` has no canary, so its current version starts on new replicas")
+            answer = try await client.call(AppAPI.put, name, body: request, headers: ["If-Match": "\"\(app.version)\""])
         } else {
             answer = try await client.call(AppAPI.get, name)
             output.note(
@@ -53,15 +59,23 @@ struct ModelServePromote: AsyncParsableCommand {
         try await outcome.finish(answer, wait: wait, started: started)
     }
 
+    private func blueGreenRequest(_ app: AppView) throws -> PutAppRequest {
+        PutAppRequest(services: try CurrentApp.specs(of: app).map { try strategy.applied(to: $0) })
+    }
+
     /// A deploy during a canary becomes a canary too, so the waiting version is rolled back and then deployed again.
     private func deployBlueGreen(
         _ app: AppView, _ client: Client, _ output: Output, started: Duration
     ) async throws -> Answer<AppView> {
         let staged: [ServiceSpec] = CurrentApp.specs(of: app)
-        let request: PutAppRequest = PutAppRequest(services: try staged.map { try strategy.applied(to: $0) })
+        let request: PutAppRequest = try blueGreenRequest(app)
+        // The progress of this step would report a rollback, which looks like a failure.
+        var silent: Terminal = output.terminal
+        silent.writeError = { _ in }
         let watch: RolloutWatch = RolloutWatch(
-            client: client, app: app.name, terminal: output.terminal, timeout: try wait.deadline(), started: started)
+            client: client, app: app.name, terminal: silent, timeout: try wait.deadline(), started: started)
         _ = try await DeployPlan(app: app.name, request: request).ask(client)
+        output.note("\(app.name): removing the canary before all new replicas start")
         let aborted: Answer<AppView> = try await client.call(AppAPI.rollout, app.name, body: RolloutRequest(.abort))
         do {
             if let operation = aborted.operation,

@@ -2,9 +2,11 @@
 internal import APIClient
 internal import APIModel
 internal import ArgumentParser
+internal import BaseText
 internal import CommandSupport
 internal import Console
 internal import Model
+internal import Projects
 
 struct ModelServeStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -16,9 +18,12 @@ struct ModelServeStatus: AsyncParsableCommand {
             Examples:
               hivemind model status
               hivemind model status chat
+              hivemind model status chat --definition > chat.yaml
             """)
 
     @OptionGroup var model: NameArgument
+    @Flag(help: "Print the model's definition, which `model apply` accepts, instead of its status.")
+    var definition: Bool = false
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
@@ -28,9 +33,10 @@ struct ModelServeStatus: AsyncParsableCommand {
     private func show() async throws {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
-        guard model.name != nil || model.nameOption != nil else { return try await list(client, output) }
+        guard definition || model.name != nil || model.nameOption != nil else { return try await list(client, output) }
         let name = try model.required("model")
         let found = try await ModelServeApp.find(name, client)
+        guard !definition else { return try showDefinition(of: found.app, output) }
         let rows: [ServedModelView] = try await Self.models(among: [found.app], client)
         guard let row = rows.first else { throw ModelServeApp.noModel(name) }
         try output.show(json: Array(try JSON.encode(row)), names: [row.name]) { style in
@@ -48,6 +54,17 @@ struct ModelServeStatus: AsyncParsableCommand {
         }
         if let hint = row.reason?.hint { output.note("hint: \(hint.printable)") }
         output.next(row.state == "inactive" ? "model activate \(name)" : "logs \(name) -f", afterReading: true)
+    }
+
+    private func showDefinition(of app: AppView, _ output: Output) throws {
+        let definitions: [ServedModelDefinition] = CurrentApp.specs(of: app).compactMap { ServedModelDefinition($0) }
+        guard let content = definitions.first(where: { $0.name == app.name })?.fileContent else {
+            throw CLIError(
+                .conflict, "model `\(app.name)` has no definition, because its app's name or command was changed",
+                hint: "run `hivemind app info \(app.name)` to see its settings")
+        }
+        let text: String = try JSONText.yaml(content)
+        try output.show(json: Array(content.jsonText.utf8), names: [app.name]) { _ in text }
     }
 
     /// An app keeps the number of a release that it has gone back from: then the daemon says which version runs.
