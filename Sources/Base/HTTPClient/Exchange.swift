@@ -11,6 +11,8 @@ final class Exchange {
     private var status = 0
     private var headers = HTTPHeaders()
     private var hasDeliveredHead = false
+    /// The body of a gRPC response, which waits for its trailers.
+    private var heldBody: [UInt8] = []
     private var source: UploadSource?
     private var lastProgress = ContinuousClock.now
     private var headerList: UnsafeMutablePointer<curl_slist>?
@@ -65,6 +67,7 @@ final class Exchange {
                 let code = try loop(easy: easy, multi: multi)
                 if code == CURLE_OK {
                     deliverHead()
+                    if !heldBody.isEmpty { _ = heldBody.withUnsafeBytes { transfer.deliver($0) } }
                     return .success(())
                 }
                 if hasAvoidedAddress, code == CURLE_COULDNT_CONNECT {
@@ -122,6 +125,7 @@ final class Exchange {
         func set(_ option: CURLoption, _ value: String) { _ = hm_easy_set_string(easy, option, value) }
         set(CURLOPT_URL, url)
         set(CURLOPT_NOSIGNAL, 1)
+        if request.isGRPC { set(CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE)) }
         try check(hm_easy_set_protocols(easy) == CURLE_OK, "cannot restrict libcurl to http and https")
         set(CURLOPT_USERAGENT, settings.userAgent)
         set(CURLOPT_SUPPRESS_CONNECT_HEADERS, 1)
@@ -278,7 +282,7 @@ final class Exchange {
             let isRedirect = request.followsRedirects && [301, 302, 303, 307, 308].contains(status)
             if isRedirect, let location = headers["Location"] {
                 if needsDetour(location) { detour = location }
-            } else if status >= 200 {
+            } else if status >= 200, !request.isGRPC {
                 deliverHead()
             }
         } else if let colon = line.utf8.firstIndex(of: UInt8(ascii: ":")), headers.fields.count < 500 {
@@ -308,6 +312,7 @@ final class Exchange {
 
     private func body(_ bytes: UnsafeRawBufferPointer) -> Bool {
         lastProgress = .now
+        if request.isGRPC, heldBody.count <= request.limits.bodyBytesMax { heldBody += bytes }
         // The body of a redirect that is followed is nobody's.
         guard hasDeliveredHead else { return true }
         return transfer.deliver(bytes)

@@ -33,6 +33,8 @@ public struct HTTPRequest: Sendable {
     /// At most 10 are followed; `Authorization` is not sent on to another host.
     public var followsRedirects: Bool
     public var trust: Trust
+    /// Uses HTTP/2 even without TLS. The response arrives when it is complete, and its headers include the trailers.
+    public var isGRPC: Bool = false
 
     public init(
         method: String = "GET",

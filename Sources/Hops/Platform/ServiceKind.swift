@@ -86,7 +86,7 @@ public enum ServiceKind: String, CaseIterable, Codable, Sendable {
                 title: "the registry", names: ["registry": 5000, "docker-registry": 30443], healthPath: "/v2/")
         case .rdrs: Conventions(title: "the RonDB REST server", names: ["rdrs": 4406], healthPath: "/0.1.0/ping")
         case .arrowFlight:
-            Conventions(title: "Arrow Flight", names: ["arrowflight-server": 5005], schemes: ["grpc"])
+            Conventions(title: "Arrow Flight", names: ["arrowflight-server": 5005], schemes: ["grpc", "grpcs"])
         case .metastore: Conventions(title: "the Hive metastore", names: ["metastore": 9083], schemes: ["thrift"])
         case .grafana:
             Conventions(title: "Grafana", names: ["grafana": 3000, "hopsworks-grafana": 80], healthPath: "/api/health")

@@ -32,7 +32,8 @@ enum Sockets {
         return getaddrinfo(name, nil, nil, &list) == 0
     }
 
-    static func connect(to address: ServiceAddress) throws {
+    /// - Parameter use: gets the connection, which is closed afterwards.
+    static func connect(to address: ServiceAddress, use: ((Int32) throws -> Void)? = nil) throws {
         let (host, port) = try address.endpoint()
         var (hints, list) = (addrinfo(), UnsafeMutablePointer<addrinfo>?.none)
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
@@ -50,6 +51,7 @@ enum Sockets {
                 failure = errno == EINPROGRESS ? ETIMEDOUT : errno
                 continue
             }
+            if let use { return try use(descriptor) }
             // The local end of a forward always accepts. It closes the connection if the session fails.
             var waiting = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
             var byte: UInt8 = 0

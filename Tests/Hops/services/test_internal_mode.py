@@ -93,9 +93,8 @@ class DiscoveryTest(ServiceTest):
 
     def test_help_marks_the_internal_verbs(self):
         commands = json.loads(self.hops("--experimental-dump-help"))["command"]["subcommands"]
-        for (
-            noun
-        ) in "status terminal cluster metrics certs config hdfs rondb kafka search airflow consul registry".split():
+        nouns = "status terminal cluster metrics certs config hdfs rondb kafka search airflow consul registry"
+        for noun in f"{nouns} flight metastore minio grafana".split():
             command = next(command for command in commands if command["commandName"] == noun)
             for verb in [command, *command.get("subcommands", [])]:
                 self.assertRegex(verb["abstract"], r"^\[internal\] ")
@@ -108,9 +107,9 @@ class DiscoveryTest(ServiceTest):
         self.assertIn("no Hivemind cluster was found", self.run_hops("update", "--check").stderr)
         paths = {"/v1/groups/{other}": {"get": {}}, "/v1/charts": {"get": {"summary": "List charts"}}}
         self.env["HOPS_HOST"] = self.stand_in({"*": {"paths": paths}}).url
-        self.env |= {"HOPS_GRAFANA_URL": "127.0.0.1", "HOPS_PROMETHEUS_URL": "127.0.0.1"}
+        self.env |= {"HOPS_HOPSWORKS_URL": "127.0.0.1", "HOPS_PROMETHEUS_URL": "127.0.0.1"}
         gaps = {gap["name"]: gap["gap"] for gap in self.json("update", "--check")["gaps"]}
-        self.assertEqual([name for name in gaps if gaps[name] == "no verb"], ["GET /v1/charts", "grafana"])
+        self.assertEqual([name for name in gaps if gaps[name] == "no verb"], ["GET /v1/charts", "hopsworks"])
         self.assertEqual((gaps["GET /v1/groups"], gaps.get("GET /v1/groups/{name}")), ("missing", None))
         self.assertRegex(self.hops("update", "--check"), r"\AResult: incompatible")
 

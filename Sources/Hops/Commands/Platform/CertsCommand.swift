@@ -57,7 +57,12 @@ private struct CertsStatus: ParsableCommand {
         let (cluster, namespace) = (try platform.requireCluster(), try platform.namespace())
         var certificates: [Certificate] = []
         if try platform.identity().role == APIRole.admin.rawValue {
-            certificates = try cluster.call(SecurityAPI.certificates, timeout: platform.timeout).items.map { .init($0) }
+            do {
+                let nodes = try cluster.call(SecurityAPI.certificates, timeout: platform.timeout).items
+                certificates = nodes.map { .init($0) }
+            } catch let error as HopsError where error.code == .conflict {
+                Output.note("nodes have certificates only after `hivemind cluster init`; showing those of routes")
+            }
         } else {
             Output.note("only an admin may see the certificates of nodes; showing those of routes")
         }

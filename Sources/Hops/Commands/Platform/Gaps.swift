@@ -90,6 +90,7 @@ private struct GapReport: Encodable {
         checked.append(counted(found.count, "data service"))
         let otherNouns: [ServiceKind: String] = [
             .opensearch: "search", .prometheus: "metrics", .alertmanager: "metrics", .sparkHistory: "spark",
+            .rdrs: "rondb", .arrowFlight: "flight",
         ]
         for service in found where !nouns.contains(otherNouns[service.service] ?? service.service.rawValue) {
             let detail = "found at \(service.address ?? ""); only `hops status` checks it"

@@ -30,14 +30,15 @@ public struct Bucket: Sendable {
     private let deadline: ContinuousClock.Instant
 
     /// - Parameters:
+    ///   - name: nil for the whole server, for `names()`.
     ///   - endpoint: nil for Amazon S3.
     ///   - keys: nil for a public bucket.
     ///   - certificates: PEM text of the CAs to trust instead of the system's.
     ///   - seconds: the time for all requests together.
-    public init(name: String, region: String, endpoint: String?, keys: S3Keys?, certificates: String?, seconds: Int)
+    public init(name: String?, region: String, endpoint: String?, keys: S3Keys?, certificates: String?, seconds: Int)
         throws(HopsError)
     {
-        for (noun, text) in [("bucket", name), ("region", region)] {
+        for case (let noun, let text?) in [("bucket", name), ("region", region)] {
             guard text.utf8.first.map({ $0 != 46 }) == true, text.utf8.count < 256, text.percentEncoded == text else {
                 throw HopsError(.invalid, "invalid \(noun) `\(text)`", hint: "use letters, digits, `.` and `-`")
             }
@@ -46,6 +47,7 @@ public struct Bucket: Sendable {
         guard secrets.joined().utf8.allSatisfy({ $0 >= 32 }) else {
             throw HopsError(.invalid, "an S3 key contains a control character")
         }
+        let name = name ?? ""
         // Amazon's certificates do not cover a bucket name that has dots.
         let isInHost = endpoint == nil && !name.containsBytes(".")
         let url = try ServiceURL(
@@ -57,7 +59,25 @@ public struct Bucket: Sendable {
         else { throw HopsError(.invalid, "invalid S3 endpoint", hint: "write https://HOST[:PORT], without a login") }
         (scheme, host) = (url.scheme, ServiceURL.address(host: url.host, port: url.port))
         (self.name, self.region, self.keys, self.certificates) = (name, region, keys, certificates)
-        (bucketPath, deadline) = (isInHost ? "" : "/" + name, .now + .seconds(seconds))
+        (bucketPath, deadline) = (isInHost || name.isEmpty ? "" : "/" + name, .now + .seconds(seconds))
+    }
+
+    /// The buckets of the server.
+    public func names() throws -> [String] {
+        try listing("ListAllMyBucketsResult", query: "").filter { $0.name == "Name" }.map(\.text)
+    }
+
+    private func listing(_ root: String, query: String) throws -> [(name: String, text: String)] {
+        var body: [UInt8] = []
+        try get("", query: query) { chunk in
+            body += chunk
+            guard body.count < 16 << 20 else { throw HopsError(.failed, "S3 at \(host) sent too long a listing") }
+        }
+        let elements = leafElements(inXML: body)
+        guard elements.contains(where: { $0.name.hasBytePrefix(root) }) else {
+            throw HopsError(.failed, "\(host) did not answer like an S3 server", hint: "check the endpoint")
+        }
+        return elements
     }
 
     /// Passes on the objects whose keys start with the prefix, until `receive` returns false.
@@ -67,15 +87,7 @@ public struct Bucket: Sendable {
             let query =
                 (token.map { "continuation-token=\($0.percentEncoded)&" } ?? "")
                 + "list-type=2&prefix=\(prefix.percentEncoded)"
-            var body: [UInt8] = []
-            try get("", query: query) { chunk in
-                body += chunk
-                guard body.count < 16 << 20 else { throw HopsError(.failed, "S3 at \(host) sent too long a listing") }
-            }
-            let elements = leafElements(inXML: body)
-            guard elements.contains(where: { $0.name.hasBytePrefix("ListBucketResult") }) else {
-                throw HopsError(.failed, "\(host) did not answer like an S3 server", hint: "check the endpoint")
-            }
+            let elements = try listing("ListBucketResult", query: query)
             var objects: [Object] = []
             for (name, text) in elements {
                 if name == "Contents" { objects.append(Object(key: "")) }
@@ -132,7 +144,7 @@ public struct Bucket: Sendable {
     /// Only the code is reported. The rest of a reply can quote the access key and the session token.
     private func error(_ response: HTTPStream, body: [UInt8]) -> HopsError {
         let code = leafElements(inXML: body).first { $0.name == "Code" }?.text.prefix(64) ?? "status \(response.status)"
-        let message = "S3 at \(host) rejected a request for the bucket `\(name)`: \(code)"
+        let message = "S3 at \(host) rejected a request\(name.isEmpty ? "" : " for the bucket `\(name)`"): \(code)"
         if let actual = response.headers["x-amz-bucket-region"], actual != region {
             return HopsError(.invalid, message, hint: "create the connector with --region \(actual)")
         }

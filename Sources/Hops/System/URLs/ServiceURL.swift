@@ -68,7 +68,7 @@ extension String {
     }
 
     /// A `%` without two hexadecimal digits stays as it is.
-    var percentDecoded: String {
+    public var percentDecoded: String {
         var (rest, bytes) = (Array(utf8)[...], [UInt8]())
         while let byte = rest.popFirst() {
             let digits = rest.prefix(2).compactMap { Character(Unicode.Scalar($0)).hexDigitValue }

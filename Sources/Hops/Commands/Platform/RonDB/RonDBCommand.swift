@@ -14,7 +14,7 @@ public struct RonDBCommand: ParsableCommand {
             HOPS_RONDB_PASSWORD. If there is no such server, or with --source store, the verbs use the online \
             tables of the store.
             """,
-        subcommands: [RonDBStatus.self, RonDBQuery.self])
+        subcommands: [RonDBStatus.self, RonDBQuery.self, RonDBGet.self])
 
     public init() {}
 }

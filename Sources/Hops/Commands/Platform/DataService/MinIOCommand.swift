@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+public import ArgumentParser
+internal import BaseText
+internal import HopsDrivers
+internal import HopsFiles
+internal import HopsModel
+internal import HopsPlatform
+internal import HopsTerminal
+
+public struct MinIOCommand: ParsableCommand {
+    public static let configuration = CommandConfiguration(
+        commandName: "minio", abstract: "[internal] Browse MinIO or another S3 server.", subcommands: [MinIOList.self])
+
+    public init() {}
+}
+
+struct MinIOList: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "[internal] List the buckets, or the objects of one.")
+    @Argument(help: "BUCKET or BUCKET/PREFIX (default: list the buckets).") var path: String?
+    @OptionGroup var service: ServiceOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        let address = try Platform(global, service).require(.minio)
+        let parts = (path ?? "").splitBytes(at: "/", maxSplits: 1, omittingEmpty: false)
+        let (host, port) = try address.endpoint()
+        let bucket = try Bucket(
+            name: parts[0].isEmpty && parts.count == 1 ? nil : parts[0],
+            region: address.parameters.first { $0.name == "region" }?.value ?? "us-east-1",
+            endpoint: "\(address.scheme)://" + ServiceURL.address(host: host, port: port),
+            keys: address.user.map {
+                S3Keys(accessKey: $0, secretKey: address.password ?? "", sessionToken: address.token)
+            },
+            certificates: address.caFile.map { try Files.text($0) },
+            seconds: Int((address.timeout / .seconds(1)).rounded(.up)))
+        do {
+            guard !parts[0].isEmpty else { return try global.output.list(bucket.names(), ["BUCKET"]) { [$0] } }
+            try global.output.stream(["key", "bytes"]) { show in
+                try bucket.list(prefix: parts.count > 1 ? parts[1] : "") { object in
+                    try show([.text(object.key), Value(object.bytes)])
+                    return true
+                }
+            }
+        } catch var error as HopsError {
+            // The driver's hints are about connectors.
+            let hints: [HopsError.Code: String] = [
+                .invalid: "add ?region=NAME to the address", .timedOut: "give a longer prefix, or raise --timeout",
+            ]
+            let isLogin = error.code == .unauthenticated || error.code == .denied
+            error.hint =
+                isLogin ? "set HOPS_MINIO_USER and HOPS_MINIO_PASSWORD to the keys" : hints[error.code] ?? error.hint
+            throw address.forwardingFailure() ?? error
+        }
+    }
+}

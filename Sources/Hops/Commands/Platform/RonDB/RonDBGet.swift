@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+internal import BaseText
+internal import HTTPClient
+internal import HopsModel
+internal import HopsPlatform
+internal import HopsTerminal
+
+struct RonDBGet: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "get", abstract: "[internal] Read a row by its primary key from RonDB's REST server.",
+        discussion: "The address is in HOPS_RDRS_URL, and the API key in HOPS_RDRS_TOKEN.")
+    @Argument(help: "Name of the database.") var database: String
+    @Argument(help: "Name of the table.") var table: String
+    @Option(help: .init("A column of the primary key and its value. Repeatable.", valueName: "key=value"))
+    var entry: [String] = []
+    @OptionGroup var service: ServiceOptions
+    @OptionGroup var global: GlobalOptions
+
+    func run() throws {
+        let filters: [Value] = try entry.map { text in
+            let halves = text.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false)
+            guard halves.count == 2, !halves[0].isEmpty else {
+                throw HopsError(.invalid, "invalid --entry `\(text)`", hint: "write COLUMN=VALUE")
+            }
+            let value: Value = Int64(halves[1]).map { "\($0)" } == halves[1] ? .number(halves[1]) : .text(halves[1])
+            return .object([.init("column", .text(halves[0])), .init("value", value)])
+        }
+        guard !filters.isEmpty else { throw HopsError(.invalid, "give --entry for each column of the primary key") }
+        var http = try ServiceHTTP(Platform(global, service).require(.rdrs))
+        if let key = http.address.token { (http.headers["X-API-KEY"], http.headers["Authorization"]) = (key, nil) }
+        let path = "/0.1.0/\(ServiceHTTP.segment(database))/\(ServiceHTTP.segment(table))/pk-read"
+        let reply = try http.json("POST", path, body: .object([.init("filters", .list(filters))]))
+        guard let row = reply["data"], let columns = row.members else { throw http.unexpected() }
+        guard !global.json else { return try global.output.json(row) }
+        try global.output.table(columns.map(\.name), [columns.map(\.value.cellText)])
+    }
+}
