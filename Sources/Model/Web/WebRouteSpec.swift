@@ -62,6 +62,8 @@ public struct WebRouteSpec: Hashable, Codable, Sendable {
     public var tracing: Bool?
     /// The fraction of new traces that are sampled, from 0 to 1. Nil is 1. A caller's decision takes precedence.
     public var traceSampleRate: Double?
+    /// A replica gets no requests for a while after this many consecutive 5xx responses or timeouts. Needs feature level 7.
+    public var circuitBreaker: Int?
 
     public init(app: String, service: String? = nil, port: UInt16? = nil) {
         self.app = app
@@ -75,7 +77,9 @@ extension WebRouteSpec {
     private static let allowMax = 200
 
     /// The lowest feature level that stores all of its fields.
-    public var level: FeatureLevel { tracing == nil && traceSampleRate == nil ? .level5 : .level6 }
+    public var level: FeatureLevel {
+        circuitBreaker != nil ? .level7 : tracing == nil && traceSampleRate == nil ? .level5 : .level6
+    }
 
     /// The secrets that the proxy reads for the route.
     public var secretNames: [String] { [certificate, users].compactMap(\.self) }
@@ -121,6 +125,9 @@ extension WebRouteSpec {
         }
         if let rate = traceSampleRate, !(rate >= 0 && rate <= 1) {
             faults.add("trace_sample_rate", "\(rate) is not between 0 and 1")
+        }
+        if let errors = circuitBreaker, !(1...1_000).contains(errors) {
+            faults.add("circuit_breaker", "\(errors) is not between 1 and 1000")
         }
         if let allow, allow.isEmpty || allow.count > Self.allowMax {
             faults.add("allow", "has \(plural(allow.count, "entry", "entries")), but must have 1 to \(Self.allowMax)")

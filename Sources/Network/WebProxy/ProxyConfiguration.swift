@@ -342,19 +342,31 @@ struct ProxyConfiguration: Hashable, Sendable {
         let isBySource: Bool = ProxyAffinity.isUsed(by: target) && servers.count > 1
         let numbers: [UInt32] = isBySource ? ProxyAffinity.numbers(of: servers) : []
         if isBySource { lines += ProxyAffinity.lines }
+        var backups: [String] = []
         for (index, server) in servers.enumerated() {
-            var line = "    server \(server.name) \(server.address):\(server.port)"
+            var line = " \(server.address):\(server.port)"
             if let weight = server.weight { line += " weight \(weight)" }
             if isBySource, server.weight == nil { line += " weight \(ProxyAffinity.weight)" }
+            let transport: String =
+                (spec.http2 == true ? " proto h2" : "") + (spec.proxyProtocol == true ? " send-proxy-v2" : "")
+            var breaker: String = ""
+            if let errors = spec.circuitBreaker, servers.count > 1 {
+                breaker = " \(Self.breakerOptions) error-limit \(errors)"
+                // Otherwise a request that fails on every replica would let any client take the whole route down.
+                backups.append("    server \(server.name)_backup\(line)\(transport) backup")
+            }
             if isBySource { line += " id \(numbers[index])" }
-            if spec.http2 == true { line += " proto h2" }
-            if spec.proxyProtocol == true { line += " send-proxy-v2" }
+            line += transport
             if isSticky { line += " cookie \(String(StableHash.of("\(server.address)".utf8), radix: 16))" }
             if server.isFree { line += " disabled" }
-            lines.append(line)
+            lines.append("    server \(server.name)\(line)\(breaker)")
         }
+        if !backups.isEmpty { lines += ["    option allbackups"] + backups }
         return lines.joined(separator: "\n") + "\n"
     }
+
+    /// A server that was marked down returns after four connections have succeeded, which takes 15 to 20 seconds.
+    private static let breakerOptions: String = "check inter 5s rise 4 observe layer7 on-error mark-down"
 
     private static let maintenancePage = """
         <!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Back soon</title>\

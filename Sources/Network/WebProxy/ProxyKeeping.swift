@@ -27,7 +27,8 @@ enum ProxyKeeping {
     static func address(of target: WebTarget) -> IPv4Address? {
         let spec = target.spec
         guard target.shares.isEmpty, target.servers.count == 1, !target.isOnNodes, spec.sticky != true,
-            !target.isBySource, spec.balance != .leastConnections, spec.http2 != true, spec.proxyProtocol != true
+            !target.isBySource, spec.balance != .leastConnections, spec.http2 != true, spec.proxyProtocol != true,
+            spec.circuitBreaker == nil
         else { return nil }
         return target.servers[0]
     }

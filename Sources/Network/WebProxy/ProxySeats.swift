@@ -10,7 +10,7 @@ enum ProxySeats {
     /// Cookies, weights and the waiting for a sleeper stand in the configuration, and change with the replicas.
     static func areUsed(by target: WebTarget) -> Bool {
         target.spec.balance == .leastConnections && target.spec.sticky != true && target.shares.isEmpty
-            && !target.maySleep
+            && !target.maySleep && target.spec.circuitBreaker == nil
     }
 
     /// - Parameter isEmpty: nobody has one, whoever answers now.

@@ -203,7 +203,7 @@ import Testing
         (spec.timeoutMilliseconds, spec.bodyBytesMax, spec.requestsPerSecond, spec.users) = (90_500, 1001, 7, "people")
         (spec.allow, spec.sticky, spec.http2) = ([IPSubnet("2001:db8::/32")].compactMap(\.self), true, true)
         (spec.logQueries, spec.balance) = (true, .leastConnections)
-        (spec.tracing, spec.traceSampleRate) = (false, 0.25)
+        (spec.tracing, spec.traceSampleRate, spec.circuitBreaker) = (false, 0.25, 5)
         (spec.proxyProtocol, spec.headers) = (true, ["X-Price": "$5 & more: #1"])
         let routes = [ProjectRoute(address: try WebAddress("shop.example.com/api"), spec: spec)]
         let services = [ServiceSpec(name: "web", image: "web:1"), ServiceSpec(name: "db", image: "db:1")]

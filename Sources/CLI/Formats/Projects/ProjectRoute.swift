@@ -120,7 +120,7 @@ private struct RouteEntry {
         "domain", "match_headers", "weights", "port", "https", "certificate", "strip_path", "redirect", "maintenance",
         "timeout", "max_body",
         "rate", "users", "allow", "sticky", "balance", "headers", "http2", "proxy_protocol", "log_queries",
-        "tracing", "trace_sample_rate",
+        "tracing", "trace_sample_rate", "circuit_breaker",
     ]
 
     init(_ entry: Value, _ standard: WebRouteSpec, _ names: [String: String]) throws(CLIError) {
@@ -210,6 +210,9 @@ private struct RouteEntry {
         case "timeout": route.spec.timeoutMilliseconds = Int(try DurationParser.milliseconds(try word(), flag: key))
         case "max_body": route.spec.bodyBytesMax = try SizeParser.bytes(try word(), flag: key)
         case "rate": route.spec.requestsPerSecond = try number(Int.self)
+        case "circuit_breaker":
+            let errors: Int = try number(Int.self)
+            route.spec.circuitBreaker = errors == 0 ? nil : errors
         case "users": route.spec.users = try word()
         case "allow":
             var subnets: [IPSubnet] = []
@@ -281,6 +284,7 @@ extension ProjectRoute {
             "timeout": spec.timeoutMilliseconds.map { .text(DurationText.text(milliseconds: Int64($0))) },
             "max_body": spec.bodyBytesMax.map { .text("\($0)b") },
             "rate": spec.requestsPerSecond.map { .integer(Int64($0)) },
+            "circuit_breaker": spec.circuitBreaker.map { JSONValue.integer(Int64($0)) },
             "users": spec.users.map { .text($0) },
             "allow": spec.allow.map { .array($0.map { .text($0.description) }) },
             "sticky": yes(spec.sticky),

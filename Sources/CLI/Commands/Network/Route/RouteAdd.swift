@@ -85,6 +85,11 @@ package struct RouteAdd: AsyncParsableCommand {
     var sticky = false
     @Option(help: ArgumentHelp("Load balancing method (default: the service's setting).", valueName: "mode"))
     var balance: WebRouteSpec.Balance?
+    @Option(
+        help: ArgumentHelp(
+            "Pause requests to a replica after this many consecutive 5xx responses or timeouts; 0 turns it off.",
+            valueName: "n"))
+    var circuitBreaker: Int?
     @Option(help: ArgumentHelp("Set a header on requests to the app. Repeatable.", valueName: "name: value"))
     var header: [String] = []
     @Flag(name: .customLong("http2"), help: "Connect to the app with HTTP/2 without TLS (h2c), for example for gRPC.")
@@ -133,7 +138,9 @@ package struct RouteAdd: AsyncParsableCommand {
         for reason in [answer.value.reason, answer.value.certificateReason].compactMap(\.self) {
             output.note("note: \(reason.message)")
         }
-        if wanted.level > answer.value.spec.level {
+        if wanted.circuitBreaker != answer.value.spec.circuitBreaker {
+            output.note("warning: the daemon ignored --circuit-breaker; upgrade it to 0.4.0 or later")
+        } else if wanted.level > answer.value.spec.level {
             output.note("warning: the daemon ignored the tracing options; upgrade it to 0.3.0 or later")
         }
         if answer.value.traceState == .propagating {
@@ -179,6 +186,7 @@ package struct RouteAdd: AsyncParsableCommand {
         if stripPath { spec.stripPath = true }
         if sticky { spec.sticky = true }
         if let balance { spec.balance = balance == .service ? nil : balance }
+        if let circuitBreaker { spec.circuitBreaker = circuitBreaker == 0 ? nil : circuitBreaker }
         if http2 { spec.http2 = true }
         if proxyProtocol { spec.proxyProtocol = true }
         if let timeout { spec.timeoutMilliseconds = Int(try DurationParser.milliseconds(timeout, flag: "--timeout")) }

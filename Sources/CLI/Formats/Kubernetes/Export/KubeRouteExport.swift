@@ -69,6 +69,7 @@ struct KubeRouteExport: Sendable {
         if spec.bodyBytesMax != nil { words.append("the request body limit") }
         if spec.requestsPerSecond != nil { words.append("the rate limit") }
         if spec.sticky == true { words.append("sticky sessions") }
+        if spec.circuitBreaker != nil { words.append("the circuit breaker") }
         if spec.headers != nil { words.append("custom headers") }
         if spec.http2 == true { words.append("HTTP/2 to the app") }
         if spec.proxyProtocol == true { words.append("the PROXY protocol") }

@@ -157,7 +157,7 @@ public struct WebPlan: Hashable, Sendable {
         if seclusion(of: service) != nil { return [] }
         if service.spec.options?.network == .host { return try nodes(of: service, state) }
         let home = home(of: service, services)
-        if spec.sticky == true || spec.balance == .leastConnections {
+        if spec.sticky == true || spec.balance == .leastConnections || spec.circuitBreaker != nil {
             let tasks = try state.tasks(app: service.app)
             let ready = tasks.filter { $0.service == home.name && Tables.isEndpoint($0) }.map(\.address).sorted()
             if !ready.isEmpty { return ready }

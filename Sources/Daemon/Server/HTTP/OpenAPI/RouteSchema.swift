@@ -41,5 +41,6 @@ enum RouteSchema {
             Field("log_queries", .flag, "Keep query strings in the request log."),
             Field("tracing", .flag, "Create and continue W3C traces."),
             Field("trace_sample_rate", .fraction, "Fraction of new traces that are sampled."),
+            Field("circuit_breaker", .number(1...1000), "Consecutive errors after which a replica is paused."),
         ]
 }

@@ -66,7 +66,7 @@ export const issuers = { local: 'the cluster\'s CA (browsers warn until they tru
 
 const PUT_SECRET = 'PUT /v1/secrets/{name}', DELETE_SECRET = 'DELETE /v1/secrets/{name}';
 const FLAGS = ['strip_path', 'maintenance', 'sticky', 'http2', 'proxy_protocol', 'log_queries'];
-const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'balance', 'tracing', 'trace_sample_rate'];
+const SETTINGS = ['app', 'service', 'port', 'weight', 'https', 'certificate', 'redirect', 'timeout_milliseconds', 'body_bytes_max', 'requests_per_second', 'users', 'balance', 'tracing', 'trace_sample_rate', 'circuit_breaker'];
 
 const servicesOf = (values, subject) => all('app').find(app => app.name === values.app && app.namespace === namespaceOf(values, subject))?.services.map(service => service.name) ?? [];
 const withNew = (options, label) => () => [...options, ...can(PUT_SECRET) ? [['new', label]] : []];
@@ -97,6 +97,7 @@ const settingFields = ownHints({
     weight: { label: 'Weight of this route\'s own app', required: true, short: false, when: values => values.shares?.length },
     timeout_milliseconds: { label: 'Response timeout', placeholder: '5m' }, body_bytes_max: { label: 'Maximum request size', placeholder: 'no limit' },
     balance: { label: 'Load balancing', short: true, options: [['service', 'As the service'], ['least-connections', 'Least connections']] },
+    circuit_breaker: { label: 'Circuit breaker', placeholder: 'off', hint: 'A replica is paused after this many consecutive errors or timeouts.' },
     strip_path: { label: 'Remove the route\'s path from requests' }, sticky: { label: 'Send each browser to the same replica' },
     http2: { label: 'Connect to the app with HTTP/2 (h2c), as for gRPC' }, proxy_protocol: { label: 'Send the client\'s address with the PROXY protocol' },
     log_queries: { label: 'Keep query strings in the request log' },
@@ -134,7 +135,7 @@ const routeFlags = spec => flags({
   redirect: spec.redirect, allow: spec.allow, header: Object.entries(spec.headers ?? {}).map(([name, value]) => `${name}: ${value}`),
   weight: spec.shares && [{ app: spec.app, weight: spec.weight }, ...spec.shares].map(({ app, service, port, weight }) => `${app}${service ? `/${service}` : ''}${port ? `:${port}` : ''}=${weight}`),
   timeout: millisecondsText(spec.timeout_milliseconds), 'max-body': sizeText(spec.body_bytes_max), balance: spec.balance, ...Object.fromEntries(FLAGS.map(key => [key.replace('_', '-'), spec[key]])),
-  tracing: spec.tracing, 'no-tracing': spec.tracing === false, 'trace-sample-rate': spec.trace_sample_rate });
+  tracing: spec.tracing, 'no-tracing': spec.tracing === false, 'trace-sample-rate': spec.trace_sample_rate, 'circuit-breaker': spec.circuit_breaker });
 
 const routeForm = {
   endpoint: 'PUT /v1/routes/{name}', sometimes: [PUT_SECRET, DELETE_SECRET], formTest: 'route-form', wide: true, renew: ['routes', 'secrets'],
@@ -234,7 +235,7 @@ function overview(route) {
   const { namespace } = route, rates = traffic()?.get(nameOf(route)), secret = name => h('a', { href: link('secrets', { namespace, name }) }, name);
   const warnings = need(`routes/${idOf(route)}`, () => get(at('routes', nameOf(route)), { namespace }), { stamp: route.version, every: 30_000 }).value?.warnings ?? [];
   const options = [[route.strip_path, 'path removed'], [route.sticky, 'sticky sessions'], [route.balance === 'least-connections', 'least connections'], [route.http2, 'HTTP/2 to the app'],
-    [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged']].filter(([isOn]) => isOn).map(([, text]) => text);
+    [route.proxy_protocol, 'PROXY protocol'], [route.log_queries, 'query strings logged'], [route.circuit_breaker, 'circuit breaker']].filter(([isOn]) => isOn).map(([, text]) => text);
   return h('div.pad', why(route.reason, route.state === 'ready' ? 'warn' : routeState(route).tone), warnings.map(message => why({ message })),
     route.maintenance ? note('warn', h('p', 'The route is in maintenance mode. Clients get status 503.'))
       : errorShare(route) >= 0.05 && note('bad', h('p', `${Math.round(errorShare(route) * 100)} % of the requests in the last minute got a status of 500 or above. `, h('a', { href: appLink({ name: route.app, namespace }) }, 'See the app'))),
