@@ -77,9 +77,10 @@ class Machine(Node):
         return self.call("GET", path)
 
     def is_in(self, cluster: str) -> bool:
-        """The daemon restarts when it joins, so its socket may be closed."""
+        """The daemon restarts when it founds or joins a cluster, so its socket may be closed."""
         try:
-            return bool(self.is_ready() and self.get("/v1/cluster")["id"] == cluster)
+            is_member = self.is_ready() and self.get("/v1/cluster")["id"] == cluster
+            return bool(is_member and self.get("/v1/authority?consistency=local")["authorities"])
         except OSError:
             return False
 
@@ -103,7 +104,6 @@ class Cluster:
         first = machines[0]
         cluster = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
         eventually("the first node leads", partial(first.is_in, cluster))
-        eventually("the cluster is open", lambda: first.get("/v1/authority")["authorities"])
         token = first.call("POST", "/v1/cluster/tokens", {"uses": self.size})["token"]
 
         def join(machine: Machine) -> None:
