@@ -85,8 +85,14 @@ public struct TaskRow: Hashable, Sendable {
     public var isQuiet = false
     /// Nil for one that has the generation it began with.
     public var reload: TaskReload?
+    @usableFromInline var sharedSpec: SharedSpec
+
     /// Of its service.
-    public var spec: ServiceSpec
+    @inlinable public var spec: ServiceSpec {
+        // Unlike `get`, this does not copy the spec to read one field.
+        _read { yield sharedSpec.value }
+        set { sharedSpec = SharedSpec(newValue) }
+    }
 
     /// What its containers are made from.
     public var ownSpec: ServiceSpec {
@@ -274,9 +280,9 @@ extension TaskRow {
 
     init(row: Row) throws { try self.init(row: row, spec: try Self.spec(row)) }
 
-    static func spec(_ row: Row) throws -> ServiceSpec { try decodeSpec(row[24]) }
+    static func spec(_ row: Row) throws -> SharedSpec { SharedSpec(try decodeSpec(row[24])) }
 
-    init(row: Row, spec: ServiceSpec) throws {
+    init(row: Row, spec: SharedSpec) throws {
         let head = try TaskHead(row: row)
         guard let address = IPv4Address(row[18] as String) else { throw CorruptRow("tasks", head.id.raw) }
         self.init(
@@ -288,7 +294,7 @@ extension TaskRow {
             isMoving: (row[25] as Int) != 0, replica: row[26],
             isPaused: (row[27] as Int) != 0,
             devices: (row[28] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
-            isQuiet: (row[29] as Int) != 0, reload: TaskReload(row: row), spec: spec)
+            isQuiet: (row[29] as Int) != 0, reload: TaskReload(row: row), sharedSpec: spec)
         if status.reason != nil, row.count > 36 {
             status.reason?.cause = (row[35] as String?).map(Problem.Cause.init(rawValue:))
             status.reason?.subject = row[36]

@@ -8,6 +8,7 @@ extension TaskRow {
             id: task.id, app: task.app, service: task.service, generation: task.generation, release: 0,
             node: task.node, goal: .run, address: task.address, image: service.spec.image,
             status: TaskStatus(state: .running, ready: true), createdAt: Timestamp(milliseconds: 0), endedAt: nil,
-            sequence: UInt64.max, version: 0, replica: task.replica, devices: task.devices ?? [], spec: service.spec)
+            sequence: UInt64.max, version: 0, replica: task.replica, devices: task.devices ?? [],
+            sharedSpec: SharedSpec(service.spec))
     }
 }

@@ -36,6 +36,9 @@ public struct Applied: Hashable, Sendable {
 /// Which objects a batch of commands touched: what to look at again.
 public struct Touched: Sendable {
     public var apps: Set<ObjectKey> = []
+    /// Those of `apps` whose tasks must all be read again. The other apps only had tasks assigned, stopped or reported,
+    /// and each such row has a new version.
+    public var rewrittenApps: Set<ObjectKey> = []
     public var tasks: Set<TaskID> = []
     public var volumes: Set<ObjectKey> = []
     /// The feature records that were written or deleted. `keys(_:)` selects those of one type.
@@ -58,6 +61,7 @@ public struct Touched: Sendable {
 
     public mutating func formUnion(_ other: Touched) {
         apps.formUnion(other.apps)
+        rewrittenApps.formUnion(other.rewrittenApps)
         tasks.formUnion(other.tasks)
         volumes.formUnion(other.volumes)
         records.formUnion(other.records)

@@ -169,6 +169,7 @@ private struct ApplyBatch {
             let events = applier.events.take()
             for event in events { try event.insert(into: db) }
             touched.formUnion(applier.touched)
+            if !command.change.writesSingleTasks { touched.rewrittenApps.formUnion(applier.touched.apps) }
             touched.events += events
             touched.changes.append(command.change)
         }
@@ -248,6 +249,14 @@ private struct ApplyBatch {
 }
 
 extension Change {
+    /// See `Touched.rewrittenApps`. False is always safe.
+    fileprivate var writesSingleTasks: Bool {
+        switch self {
+        case .assignTasks, .stopTasks, .recordTasks: true
+        default: false
+        }
+    }
+
     /// Whether it may be refused, or meet a row that contradicts it, after its first write. The others need no savepoint.
     fileprivate var mayUndo: Bool {
         switch self {

@@ -367,6 +367,11 @@ extension Command {
         hasHead(bytes) && bytes[2] == 0 && bytes[3] == 18
     }
 
+    /// Whether encoded bytes are a `recordTasks`.
+    public static func isTaskReport(_ bytes: [UInt8]) -> Bool {
+        hasHead(bytes) && bytes[2] == 0 && bytes[3] == 10
+    }
+
     private static func hasHead(_ bytes: [UInt8]) -> Bool {
         bytes.count >= headBytes && bytes[0] == UInt8(formatVersion >> 8) && bytes[1] == UInt8(formatVersion & 255)
     }

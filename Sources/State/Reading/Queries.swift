@@ -32,6 +32,18 @@ public struct StateView {
         try db.rows("SELECT member FROM nodes WHERE liveness = 'down' ORDER BY member").map { $0.index("member") }
     }
 
+    /// The nodes that are suspect or down.
+    public func silentNodes() throws -> [NodeID: NodeRow.Liveness] {
+        var silent: [NodeID: NodeRow.Liveness] = [:]
+        for row in try db.rows("SELECT id, liveness FROM nodes WHERE liveness != 'ready' ORDER BY id") {
+            guard let liveness = NodeRow.Liveness(rawValue: row.text("liveness")) else {
+                throw CorruptRow("nodes", row.text("liveness"))
+            }
+            silent[NodeID(row.text("id"))] = liveness
+        }
+        return silent
+    }
+
     /// The apps that have a task on this node, including tasks that have ended.
     public func appKeys(on node: NodeID) throws -> [ObjectKey] {
         try db.rows("SELECT DISTINCT namespace, app FROM tasks WHERE node = ? ORDER BY namespace, app", [node.raw])
@@ -110,6 +122,13 @@ public struct StateView {
         try taskRows(
             "\(try taskSelect()) WHERE t.namespace = ? AND t.app = ? ORDER BY t.sequence",
             [key.namespace, key.name])
+    }
+
+    /// The tasks of an app that were created or written after this index, oldest first.
+    public func tasks(app key: ObjectKey, changedAfter index: UInt64) throws -> [TaskRow] {
+        try taskRows(
+            "\(try taskSelect()) WHERE t.namespace = ? AND t.app = ? AND t.version > ? ORDER BY t.sequence",
+            [key.namespace, key.name, Int64(bitPattern: index)])
     }
 
     /// - Parameter ofJobs: false leaves out those that are copies of jobs.
@@ -340,7 +359,7 @@ public struct StateView {
             var namespace: String, app: String, service: String
             var number: Int
         }
-        var specs: [Generation: ServiceSpec] = [:]
+        var specs: [Generation: SharedSpec] = [:]
         let rows = try RowCursor(db, sql, arguments)
         var tasks: [TaskRow] = []
         while let row = try rows.next() {

@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import Model
+import Orchestrator
+import Raft
+import Store
 import Testing
 
 @testable import Replication
@@ -22,6 +26,34 @@ import Testing
             #expect(seen.suffix(100).allSatisfy { $0 == ApplyPace.intervalMilliseconds })
             now += 1_000
         }
+    }
+
+    private func proposal(_ token: UInt64, _ change: Change, term: UInt64? = nil) throws -> Proposal {
+        Proposal(token: token, payload: try Command(at: .epoch, change: change).encoded(), term: term)
+    }
+
+    @Test(arguments: [30, 100, 250])
+    func `more nodes do not cause more commits of task reports`(nodes: Int) throws {
+        let size = ClusterSize(nodes: nodes), report = try proposal(1, .recordTasks(RecordTasks(reports: [])))
+        var reports = HeldReports(), batches: [Int] = []
+        // Each node reports once a second, for ten seconds.
+        for number in 0..<10 * nodes {
+            let urgent = reports.hold(from: [report], in: size)
+            #expect(urgent.isEmpty)
+            batches.append(reports.release(at: Int64(number * 1_000 / nodes), in: size).count)
+        }
+        batches.append(reports.release(at: 10_000 + size.pauseMilliseconds, in: size).count)
+        #expect(batches.first == 1 && batches.reduce(0, +) == 10 * nodes)
+        #expect(batches.count { $0 > 0 } <= 10_000 / Int(size.pauseMilliseconds) + 6)
+    }
+
+    @Test func `only the reports of nodes wait, and only in a large cluster`() throws {
+        let change = Change.recordTasks(RecordTasks(reports: []))
+        let all = [try proposal(1, change), try proposal(2, change, term: 7), try proposal(3, .compareState)]
+        var reports = HeldReports()
+        let small = reports.hold(from: all, in: ClusterSize(nodes: 10))
+        let large = reports.hold(from: all, in: ClusterSize(nodes: 11))
+        #expect(small.map(\.token) == [1, 2, 3] && large.map(\.token) == [2, 3])
     }
 
     @Test func `transactions that ignore the pause do not lengthen it`() {

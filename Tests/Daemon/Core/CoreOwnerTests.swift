@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Logging
 import Model
+import Orchestrator
 import Raft
 import Store
 import Synchronization
@@ -98,6 +99,38 @@ import Testing
                 .scaleService(ScaleService(app: key, service: "web", replicas: 2)),
             ]
             for change in additions { #expect(try await code(change) == .noSpace, "\(change)") }
+        }
+    }
+
+    @Test func `a forwarded write stops waiting for a leader that was replaced`() async throws {
+        try await withCoreGroup { group in
+            for member: MemberID in 1...3 { try group.start(member, founders: [1, 2, 3]) }
+            try await group.leader().put("a", "first")
+            let observer = try group.start(4)
+            try await eventually("a known leader") {
+                observer.core.status.consensus.leader != nil
+            }
+            group.stall.withLock { $0.isWanted = true }
+            // On a busy machine, the election can outlast the write's deadline.
+            let write = Task { try? await observer.put("b", "second") }
+            let lost = try await eventually("a stalled write", within: .seconds(60)) {
+                group.stall.withLock { $0.member }
+            }
+            group.cut(lost)
+            await write.value
+            #expect(group.stall.withLock { $0.isCancelled })
+        }
+    }
+
+    @Test func `task reports that a large cluster holds back are committed`() async throws {
+        try await withCoreGroup { group in
+            try group.start(1, founders: [1])
+            let core = try await group.leader().core
+            core.consensus.size = ClusterSize(nodes: 100)
+            for _ in 0..<2 * HeldReports.burst {
+                try await core.propose(
+                    .recordTasks(RecordTasks(reports: [])), as: .duty("test"), deadline: .seconds(60))
+            }
         }
     }
 

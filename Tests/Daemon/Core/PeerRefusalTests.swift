@@ -150,6 +150,17 @@ struct PeerRefusalTests {
         }
     }
 
+    @Test func `a removed node without Raft connections learns it from a request`() async throws {
+        try await withPeers { world in
+            let a = try await knowing(world, removed: [3]), c = try await world.member(3, "c")
+            c.transport.replacePeers([try a.peer()], removed: [], members: [])
+            try await eventually("c knows") {
+                _ = try? await c.transport.forward([1], to: 1, deadline: .seconds(10))
+                return c.recorder.refused.contains(.removed)
+            }
+        }
+    }
+
     // MARK: - Certificates
 
     struct Certificate: Sendable, CustomTestStringConvertible {

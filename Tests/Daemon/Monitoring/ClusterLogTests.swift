@@ -65,7 +65,7 @@ import Testing
             status: TaskStatus(
                 state: state, pid: isRunning ? 7 : nil, restarts: restarts, startedAt: Timestamp(milliseconds: 1)),
             createdAt: Timestamp(milliseconds: 0), endedAt: nil, sequence: sequence, version: sequence,
-            replica: replica, spec: ServiceSpec(name: "db", image: "db"))
+            replica: replica, sharedSpec: SharedSpec(ServiceSpec(name: "db", image: "db")))
     }
 
     @Test func `ended tasks are shown when they are named, and what ran before when it is asked for`() throws {

@@ -18,7 +18,8 @@ import Testing
                 id: TaskID(id), app: app, service: "web", generation: 1, release: 2, node: "n1", goal: .run,
                 address: IPv4Address(value: 1), image: "web:2",
                 status: TaskStatus(state: .running, startedAt: started.map(time)), createdAt: time(created),
-                endedAt: nil, sequence: 1, version: 1, replica: 1, spec: ServiceSpec(name: "web", image: "web:2"))
+                endedAt: nil, sequence: 1, version: 1, replica: 1,
+                sharedSpec: SharedSpec(ServiceSpec(name: "web", image: "web:2")))
         }
         let tasks = [
             task("old", from: 1, started: 2), task("a", from: 11, started: 13), task("b", from: 12, started: nil),

@@ -14,7 +14,7 @@ import Testing
         return TaskRow(
             id: TaskID(id), app: ObjectKey(name: "shop"), service: "api", generation: 1, release: 1, node: "n1",
             goal: .run, address: IPv4Address(value: 0x0AD2_0005), image: "nginx", status: TaskStatus(state: state),
-            createdAt: .epoch, endedAt: nil, sequence: 1, version: 1, replica: 2, spec: spec)
+            createdAt: .epoch, endedAt: nil, sequence: 1, version: 1, replica: 2, sharedSpec: SharedSpec(spec))
     }
 
     @Test func `containers that run are found by the labels of their service`() throws {

@@ -9,6 +9,8 @@ import Testing
 struct Ground {
     let state: StateMachine
     var now = Timestamp(milliseconds: 1_000_000)
+    /// By all changes since a test last cleared it.
+    var touched = Touched()
     private var index: UInt64 = 0
     private var random = SplitMix64(seed: 7)
 
@@ -38,9 +40,10 @@ struct Ground {
 
     mutating func apply(_ change: Change) throws {
         index += 1
-        let (results, _) = try state.apply([
+        let (results, more) = try state.apply([
             .init(index: index, term: 1, command: Command(at: now, change: change))
         ])
+        touched.formUnion(more)
         if case .refused(let problem) = results.first?.outcome { throw problem }
     }
 

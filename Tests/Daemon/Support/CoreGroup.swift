@@ -86,6 +86,11 @@ final class CoreGroup: Sendable {
             guard let node = group.reached(member, from: own) else {
                 throw PeerError(.notConnected, "member \(member) is not there")
             }
+            if case .propose = PeerRequest(decoding: payload), group.stalls(at: member) {
+                try? await Task.sleep(for: .seconds(120))
+                group.stall.withLock { $0.isCancelled = Task.isCancelled }
+                throw PeerError(.cancelled, "member \(member) did not respond")
+            }
             let answer = await node.core.answer(payload, from: own, call: { _ in [] }, node: { _ in [] })
             // It ended while it worked on this.
             guard group.reached(member, from: own) != nil, let answer else {
@@ -114,7 +119,18 @@ final class CoreGroup: Sendable {
     fileprivate let nodes = Mutex<[MemberID: Node]>([:])
     private let away = Mutex<Set<MemberID>>([])
 
+    /// If `isWanted`, the next forwarded write gets no response, as from a `member` that lost power.
+    let stall = Mutex<(isWanted: Bool, member: MemberID?, isCancelled: Bool)>((false, nil, false))
+
     init() throws { directory = try TemporaryDirectory() }
+
+    fileprivate func stalls(at member: MemberID) -> Bool {
+        stall.withLock { stall in
+            guard stall.isWanted else { return false }
+            stall = (false, member, false)
+            return true
+        }
+    }
 
     fileprivate func reached(_ member: MemberID, from own: MemberID) -> Node? {
         let isAway = away.withLock { $0.contains(member) || $0.contains(own) }

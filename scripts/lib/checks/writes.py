@@ -16,6 +16,8 @@ DECIDING_ENUMS = {
 SAFE_DEFAULTS = (
     # Its `default` applies a new command in a savepoint, which is the safe choice.
     "var mayUndo: Bool {",
+    # After a new command, nodes read all tasks of its apps again, which is always correct.
+    "var writesSingleTasks: Bool {",
     # A user's request with a new command also writes an audit record, which starts the backup.
     "static func matters(_ change: Change) -> Bool {",
 )

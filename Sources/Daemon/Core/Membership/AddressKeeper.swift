@@ -45,6 +45,11 @@ package struct AddressKeeper: Service {
     }
 
     private func look(_ hints: inout [MemberID: PeerAddress]) async throws {
+        let status: ConsensusOwner.Status = core.consensus.status
+        if status.leader != nil, !status.isLeader, hints.isEmpty {
+            // The usual case needs no other node's row.
+            return try await correctOwnRow(try await state.read { [identity] in try $0.node(identity.id) })
+        }
         let (nodes, meta) = try await roster.current()
         // Older nodes would log a warning for each call. A hint is newer than the version in the state.
         let others: [NodeRow] = nodes.filter { (node: NodeRow) -> Bool in

@@ -52,6 +52,9 @@ package final class LeaderDuties: Service {
         changesInput.yield()
     }
 
+    /// The shortest pause between two questions that all nodes may repeat at the same time.
+    package var pollPause: Duration { .milliseconds(2 * core.consensus.size.pauseMilliseconds) }
+
     // MARK: - Calls
 
     /// Asks the leader.
@@ -463,15 +466,14 @@ package final class LeaderDuties: Service {
             await withDiscardingTaskGroup { group in
                 group.addTask { [self] in
                     while !Task.isCancelled {
+                        // Not in the loop below: a change of votes can take seconds, and lost nodes must not wait.
+                        await judge()
                         nodesChanged()
                         try? await Task.sleep(for: Self.lookInterval)
                     }
                 }
                 group.addTask { [self] in
-                    for await _ in changes {
-                        await judge()
-                        await steer()
-                    }
+                    for await _ in changes { await steer() }
                 }
             }
         }

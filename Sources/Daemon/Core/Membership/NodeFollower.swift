@@ -46,7 +46,6 @@ package final class NodeFollower: Service {
     private let news: AsyncStream<Void>
     private let newsInput: AsyncStream<Void>.Continuation
     private let inForce = Atomic<UInt64>(0)
-    private let nodeCount: Atomic<Int> = Atomic(1)
     private let sharedIPv6 = Mutex<(isShared: Bool, changed: @Sendable () -> Void)>((false, {}))
 
     package init(
@@ -161,15 +160,18 @@ package final class NodeFollower: Service {
         var refused: [RefusedNode] = []
         var prepared = overlayFault.withLock { $0 } == nil ? network : nil
         for await _ in changes {
+            // Each round reads all nodes, so the changes of a large cluster gather.
+            let pause: Int64 = core.consensus.size.pauseMilliseconds
+            if pause > 0 { try? await Task.sleep(for: .milliseconds(pause)) }
             do {
                 let known = try await read()
                 let (nodes, goneNow, membership) = (known.nodes, known.removed, known.membership)
                 ProxyExceptions.keep(nodes: nodes)
-                nodeCount.store(nodes.count, ordering: .relaxed)
+                core.consensus.size = ClusterSize(nodes: nodes.count)
                 // Before its first entry of a cluster a node knows only what it was told when it came.
                 if !known.isSucceeding, nodes.contains(where: { $0.id == own }) {
                     let now = Set(nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) })
-                    let membersNow = Set(membership.members)
+                    let membersNow = raftPeers(known)
                     if now != peers || goneNow != removed || membersNow != members {
                         let leaving = peers.filter { goneNow.contains($0.id) }
                         transport.replacePeers(
@@ -208,6 +210,12 @@ package final class NodeFollower: Service {
         }
     }
 
+    /// An observer's Raft connections carry only pings. In a large cluster, those would be most of the idle traffic.
+    private func raftPeers(_ known: Known) -> Set<MemberID> {
+        let isObserver: Bool = !known.membership.contains(cluster.own.id)
+        return isObserver && ClusterSize(nodes: known.nodes.count).isLarge ? [] : Set(known.membership.members)
+    }
+
     private func prepare(_ network: NodeNetwork) async throws {
         do { try await networking.prepare(network) } catch {
             overlayFault.withLock { $0 = reason(for: error).message }
@@ -227,7 +235,7 @@ package final class NodeFollower: Service {
                 transport.replacePeers(
                     known.nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) },
                     removed: known.removed,
-                    members: Set(known.membership.members))
+                    members: raftPeers(known))
             } catch {
                 log.warning(
                     "cannot update the peer list; removed nodes stay connected until the next change",
@@ -286,14 +294,22 @@ package final class NodeFollower: Service {
     /// Says that this node is there, as long as it is.
     private func report() async {
         var roundTrip: Int64?
+        var last: (certificate: NodeCertificate, term: UInt64)?
+        var repeats: Int = 0
         for await _ in news {
+            // The certificate is most of a report. Only a new leader needs it again, or one that failed to record it.
+            let certificate: NodeCertificate = transport.certificates.current.shown
+            let term: UInt64 = core.consensus.status.term
+            repeats = last?.certificate == certificate && last?.term == term ? repeats + 1 : 0
+            last = (certificate, term)
+            let showsCertificate: Bool = !core.consensus.size.isLarge || repeats < 3 || repeats % 10 == 0
             do {
                 let hasIPv6 = await networking.twins() != nil
                 let begun = Clock.monotonic()
                 let answer = try await duties.ask(
                     .report(
                         NodeReport(
-                            node: own, certificate: transport.certificates.current.shown,
+                            node: own, certificate: showsCertificate ? certificate : nil,
                             inForce: inForce.load(ordering: .relaxed), hasIPv6: hasIPv6 ? true : nil,
                             now: Clock.now().milliseconds, roundTrip: roundTrip)),
                     deadline: Self.reportInterval * 2)
@@ -302,7 +318,7 @@ package final class NodeFollower: Service {
             } catch {
                 log.debug("cannot report this node's status to the leader", metadata: ["error": "\(error)"])
             }
-            let pause: Int = ReportTally.pauseMilliseconds(nodes: nodeCount.load(ordering: .relaxed))
+            let pause: Int = ReportTally.pauseMilliseconds(nodes: core.consensus.size.nodes)
             try? await Task.sleep(for: .milliseconds(pause))
         }
     }

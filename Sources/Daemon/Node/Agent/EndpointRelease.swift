@@ -46,7 +46,7 @@ package final class EndpointRelease: Service {
                         break
                     }
                     let pause = pauses.count > 1 ? pauses.removeFirst() : pauses.first
-                    try? await Task.sleep(for: pause ?? .milliseconds(160))
+                    try? await Task.sleep(for: max(pause ?? .milliseconds(160), duties?.pollPause ?? .zero))
                 }
             }
         }

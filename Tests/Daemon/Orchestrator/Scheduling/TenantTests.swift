@@ -118,6 +118,7 @@ import Testing
             expiresAt: ground.now + 60_000)
         try ground.apply(.putAPIToken(token))
         #expect(try ground.state.read { try parts.update($0, apps: [], nodes: false, policies: true) })
-        #expect(parts.joined(index: 1).names.tenants == ["team"])
+        let joined = parts.joined(index: 1)
+        #expect(joined.names.tenants == ["team"])
     }
 }

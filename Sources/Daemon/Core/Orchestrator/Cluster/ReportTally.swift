@@ -16,8 +16,8 @@ public struct ReportTally: Sendable {
     public init() {}
 
     /// The pause after a node's report. Every change makes every node report, so the pause grows with the cluster:
-    /// the leader then gets about 500 reports a second at most.
-    public static func pauseMilliseconds(nodes: Int) -> Int { min(max(5, 2 * nodes - 5), 400) }
+    /// the leader then gets about 300 reports a second at most, up to a hundred nodes.
+    public static func pauseMilliseconds(nodes: Int) -> Int { min(max(5, 4 * nodes - 15), 400) }
 
     public mutating func setServing(_ nodes: [NodeID]) {
         serving = Set(nodes)

@@ -24,6 +24,9 @@ struct TableParts: Sendable {
     private let node: NodeID
     /// Sorted by app.
     private var parts: [Part] = []
+    /// The clients of all parts, sorted; nil after a change. They change far less often than endpoints do.
+    private var clients: [NameClient]?
+    private(set) var kept: KeptTasks = KeptTasks()
     private var silent: [NodeID: NodeRow.Liveness] = [:]
     private var rules = Reachability.Rules()
     private var externals: [ExternalName] = []
@@ -37,22 +40,29 @@ struct TableParts: Sendable {
 
     /// Everything anew.
     mutating func read(_ state: StateView) throws {
-        silent = try Self.silent(state)
+        silent = try state.silentNodes()
         rules = try Reachability.Rules(state)
         externals = try Tables.externals(state)
         tenants = try Tables.tenants(state)
         ranges = try state.meta().ranges
-        parts = try state.apps().map(\.key).sorted().compactMap { try part(state, $0) }
+        (kept, clients) = (KeptTasks(), nil)
+        let keys: [ObjectKey] = try state.apps().map(\.key).sorted()
+        let all: [Part] = try keys.compactMap { try part(state, $0) }
+        parts = all
     }
 
     /// - Parameters:
+    ///   - rewritten: as in `Touched`; nil for all of `apps`.
     ///   - nodes: whether something about nodes changed.
     ///   - policies: whether something about who may call whom did, or about names that lead out of the cluster.
     /// - Returns: whether the tables are other than before.
-    mutating func update(_ state: StateView, apps: Set<ObjectKey>, nodes: Bool, policies: Bool = false) throws -> Bool {
+    mutating func update(
+        _ state: StateView, apps: Set<ObjectKey>, rewritten: Set<ObjectKey>? = nil, nodes: Bool, policies: Bool = false
+    ) throws -> Bool {
+        kept.forget(rewritten ?? apps)
         var touched = apps
         if nodes {
-            let silent = try Self.silent(state)
+            let silent = try state.silentNodes()
             // A node's liveness matters only to the apps that have tasks on it.
             for id in Set(silent.keys).union(self.silent.keys) where silent[id] != self.silent[id] {
                 touched.formUnion(try state.appKeys(on: id))
@@ -80,6 +90,7 @@ struct TableParts: Sendable {
             let new: Part? = try part(state, key)
             if new?.names == old?.names, new?.balancing == old?.balancing, new?.members == old?.members { continue }
             if !isUrgent, let old { isUrgent = !old.endpoints.isSubset(of: new?.endpoints ?? []) }
+            if new?.names.clients ?? [] != old?.names.clients ?? [] { clients = nil }
             parts.replaceSubrange(position..<position + (old == nil ? 0 : 1), with: new.map { [$0] } ?? [])
             isChanged = true
         }
@@ -87,10 +98,10 @@ struct TableParts: Sendable {
     }
 
     /// As `Tables.make` gives it for the whole state.
-    func joined(index: UInt64) -> (names: NameTable, balancing: BalancingTable) {
-        var names = NameTable(
-            index: index, services: all { $0.names.services },
-            clients: Self.sorted(all { $0.names.clients }) { $0.address })
+    mutating func joined(index: UInt64) -> (names: NameTable, balancing: BalancingTable) {
+        let clients: [NameClient] = self.clients ?? Self.sorted(all { $0.names.clients }) { $0.address }
+        self.clients = clients
+        var names = NameTable(index: index, services: all { $0.names.services }, clients: clients)
         names.externals = externals
         names.tenants = tenants
         names.ranges = ranges
@@ -126,19 +137,13 @@ struct TableParts: Sendable {
     }
 
     /// Nil for an app that is gone.
-    private func part(_ state: StateView, _ key: ObjectKey) throws -> Part? {
-        let services = try state.services(of: key), tasks = try state.tasks(app: key)
+    private mutating func part(_ state: StateView, _ key: ObjectKey) throws -> Part? {
+        let services = try state.services(of: key), tasks = try kept.tasks(of: key, state)
         guard !services.isEmpty || !tasks.isEmpty else { return nil }
         let (names, balancing) = Tables.make(
             index: 0, node: node, services: services, tasks: tasks, ailing: try Tables.ailing(tasks, state),
             ports: try state.ports(of: key), aliases: try state.aliases(of: key), silent: silent,
             canaries: try CanaryWeight.all(services, tasks, state), roles: try state.roles(of: services))
         return Part(app: key, names: names, balancing: balancing, members: Tables.members(services, tasks))
-    }
-
-    private static func silent(_ state: StateView) throws -> [NodeID: NodeRow.Liveness] {
-        Dictionary(
-            try state.nodes().filter { $0.liveness != .ready }.map { ($0.id, $0.liveness) },
-            uniquingKeysWith: { first, _ in first })
     }
 }

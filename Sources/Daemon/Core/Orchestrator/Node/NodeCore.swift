@@ -380,7 +380,8 @@ public struct NodeCore {
         let isChanged: Bool = try state.read { view in
             if let touched {
                 return try tables.update(
-                    view, apps: touched.apps, nodes: touched.nodes, policies: touched.policies || touched.jobs)
+                    view, apps: touched.apps, rewritten: touched.rewrittenApps, nodes: touched.nodes,
+                    policies: touched.policies || touched.jobs)
             }
             try tables.read(view)
             return true

@@ -13,9 +13,8 @@ struct ApplyPace: Sendable {
     /// The earliest time for the next transaction. It lags behind the clock while commits are rare.
     private var nextAt: Int64 = .min
 
-    mutating func countTransaction(at now: Int64) {
-        let earliest: Int64 = now - Self.burstMax * Self.intervalMilliseconds
-        nextAt = min(max(nextAt, earliest), now) + Self.intervalMilliseconds
+    mutating func countTransaction(at now: Int64, interval: Int64 = intervalMilliseconds, burst: Int64 = burstMax) {
+        nextAt = min(max(nextAt, now - burst * interval), now) + interval
     }
 
     /// How long to wait before the next transaction; 0 for not at all.

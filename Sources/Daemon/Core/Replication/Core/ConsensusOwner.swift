@@ -98,6 +98,8 @@ package final class ConsensusOwner: Sendable {
         var gathered: [Proposal] = []
         /// Until then they wait for the batch before them.
         var gatherUntil: Int64 = 0
+        /// They join `gathered` in a later turn, at the latest with the tick after their pause.
+        var reports: HeldReports = HeldReports()
         /// Nothing is taken any more.
         var isOver = false
         var lastInputAt: Int64 = 0
@@ -106,7 +108,9 @@ package final class ConsensusOwner: Sendable {
 
         /// Ticks drive elections and heartbeats. An observer has neither, and nor has a leader that is the only member.
         func needsTicks(now: Int64) -> Bool {
-            guard now - lastInputAt >= ConsensusOwner.quietMilliseconds, gathered.isEmpty else { return true }
+            guard now - lastInputAt >= ConsensusOwner.quietMilliseconds, gathered.isEmpty, reports.isEmpty else {
+                return true
+            }
             guard let raft else { return false }
             return !raft.isReady || raft.commitIndex < raft.lastPosition.index
                 || raft.membership.membership.members.count > 1
@@ -125,6 +129,7 @@ package final class ConsensusOwner: Sendable {
     private let shared: Mutex<Status>
     private let ended = Signal()
     private let hasBegun = Atomic(false)
+    private let nodeCount: Atomic<Int> = Atomic(1)
     private let writer: LogWriter
     private let proposals: Proposals
     private let log: Logger
@@ -151,6 +156,12 @@ package final class ConsensusOwner: Sendable {
 
     private func knows(_ hasLeader: Bool) {
         leaderlessSince.withLock { since in since = hasLeader ? nil : since ?? Clock.monotonic() }
+    }
+
+    /// Counts observers too. Whoever follows the list of nodes sets it.
+    package var size: ClusterSize {
+        get { ClusterSize(nodes: nodeCount.load(ordering: .relaxed)) }
+        set { nodeCount.store(newValue.nodes, ordering: .relaxed) }
     }
 
     package var isObserver: Bool { shared.withLock { $0.isObserver } }
@@ -309,11 +320,15 @@ package final class ConsensusOwner: Sendable {
             proposals.expire(now: now)
         }
         guard core.raft != nil else { return refuse(inputs, sinks) }
+        let size: ClusterSize = size
         inputs.removeAll { input in
             guard case .propose(let proposals) = input else { return false }
-            core.gathered += proposals
+            let urgent: [Proposal] = core.reports.hold(from: proposals, in: size)
+            core.gathered += urgent
             return true
         }
+        let reports: [Proposal] = core.reports.release(at: now, in: size)
+        core.gathered += reports
         do {
             if !inputs.isEmpty { try step(&core, inputs, sinks) }
             guard !core.gathered.isEmpty, !core.gathers(now: now) else { return }

@@ -21,6 +21,8 @@ package final class LogFollower: Sendable {
     static let snapshotMilliseconds: Int64 = 5_000
     /// Until entries that have arrived are asked for again.
     static let applyMilliseconds: Int64 = 5_000
+    /// A member that answers is asked again for this long, because choosing one reads the state.
+    static let choiceMilliseconds: Int64 = 3_000
 
     private let node: NodeID
     private let state: StateMachine
@@ -67,12 +69,15 @@ package final class LogFollower: Sendable {
         /// Questions in a row that nobody answered in time.
         var timeouts: Int64 = 0
         var installs = 0
+        var chosenAt: Int64 = 0
+        var answering: MemberID?
         while !Task.isCancelled, consensus.isObserver {
             let installed = shared.withLock { $0.installed }
             if installed != installs { (position, installs) = (nil, installed) }
-            guard let at = await known(position), stateOwner.status.halted == nil,
-                let member = await next(&choice, link)
-            else {
+            var chosen: MemberID? = Clock.monotonic() - chosenAt < Self.choiceMilliseconds ? answering : nil
+            answering = nil
+            if chosen == nil { (chosen, chosenAt) = (await next(&choice, link), Clock.monotonic()) }
+            guard let at = await known(position), stateOwner.status.halted == nil, let member = chosen else {
                 lonely(since: heardAt)
                 await pause()
                 continue
@@ -84,6 +89,7 @@ package final class LogFollower: Sendable {
                 heardAt = Clock.monotonic()
                 timeouts = 0
                 position = await take(answer, of: member, at, &choice, link)
+                if case .entries = answer.outcome, position != nil { answering = member }
             } catch {
                 if error.code == .timeout { timeouts += 1 }
                 log.info(

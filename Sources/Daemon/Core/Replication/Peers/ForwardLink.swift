@@ -61,14 +61,21 @@ final class ForwardLink: Sendable {
         }
     }
 
-    init(_ peer: Peer, _ kind: StreamKind = .forward, loop: any EventLoop, environment: PeerEnvironment) {
+    /// - Parameter removed: called when the peer reports that this node was removed from the cluster.
+    init(
+        _ peer: Peer, _ kind: StreamKind = .forward, loop: any EventLoop, environment: PeerEnvironment,
+        removed: @escaping @Sendable () -> Void = {}
+    ) {
         self.peer = peer
         limits = environment.limits
         let stream = ForwardLinkStream(loop: loop)
         self.stream = stream
         dialler = Dialer(
             peer, kind, stream: stream, isEager: false, loop: loop, environment: environment,
-            failed: { stream.link?.attemptFailed($0) })
+            failed: { error in
+                if error.isOtherSide, error.refusal == .removed { removed() }
+                stream.link?.attemptFailed(error)
+            })
         stream.link = self
     }
 

@@ -39,7 +39,8 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
     private var unsent: [Reply] = []
     private var unsentBytes = 0
     private var connection: PeerConnection?
-    private var sweep: RepeatedTask?
+    /// The next look for late requests. There is none while no request can become late.
+    private var sweep: (at: NIODeadline, task: Scheduled<Void>)?
 
     init(_ peer: Peer, limits: PeerLimits, serve: @escaping Serve, ended: @escaping (PeerError?) -> Void) {
         self.peer = peer
@@ -50,12 +51,7 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
 
     var expected: Set<FrameKind> { [.request] }
 
-    func opened(_ connection: PeerConnection) {
-        self.connection = connection
-        sweep = connection.loop.scheduleRepeatedTask(initialDelay: .milliseconds(100), delay: .milliseconds(100)) {
-            [weak self] _ in self?.cancelLate()
-        }
-    }
+    func opened(_ connection: PeerConnection) { self.connection = connection }
 
     func received(_ frame: Frame, on connection: PeerConnection) throws(PeerError) {
         let (id, milliseconds, payload) = try ForwardedBody.split(frame.payload)
@@ -72,9 +68,10 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
         }
         let member = peer.id
         let task = Task { [serve] in self.finished(id, await serve(member, payload), on: connection) }
-        served[id] = Served(
-            task: task, deadline: .now() + .milliseconds(Int64(milliseconds)), bytes: payload.count)
+        let deadline: NIODeadline = .now() + .milliseconds(Int64(milliseconds))
+        served[id] = Served(task: task, deadline: deadline, bytes: payload.count)
         servedBytes += payload.count
+        planSweep(for: deadline)
     }
 
     func readCompleted(_ connection: PeerConnection) { writeReplies() }
@@ -82,7 +79,7 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
     func writabilityChanged(_ connection: PeerConnection) { writeReplies() }
 
     func closed(_ connection: PeerConnection, _ error: PeerError?) {
-        sweep?.cancel()
+        sweep?.task.cancel()
         outbox.withLock { $0.isClosed = true }
         for served in served.values { served.task.cancel() }
         served = [:]
@@ -142,11 +139,21 @@ final class ForwardReceiver: PeerStream, @unchecked Sendable {
         }
     }
 
+    /// Requests that expire within 100 ms of each other are cancelled together.
+    private func planSweep(for deadline: NIODeadline) {
+        let at: NIODeadline = max(deadline, .now() + .milliseconds(100))
+        guard let connection, sweep.map({ at < $0.at }) ?? true else { return }
+        sweep?.task.cancel()
+        sweep = (at, connection.loop.scheduleTask(deadline: at) { [weak self] in self?.cancelLate() })
+    }
+
     private func cancelLate() {
+        sweep = nil
         let now = NIODeadline.now()
         for (id, request) in served where !request.isLate && request.deadline <= now {
             served[id]?.isLate = true
             request.task.cancel()
         }
+        if let next = served.values.lazy.filter({ !$0.isLate }).map(\.deadline).min() { planSweep(for: next) }
     }
 }

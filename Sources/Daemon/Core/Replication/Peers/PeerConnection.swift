@@ -65,6 +65,8 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     private var deadline: Scheduled<Void>?
     private var pings: RepeatedTask?
     private var silentPings = 0
+    /// Since the last tick. Frames of the stream in both directions make a ping unnecessary.
+    private var traffic: (hasSent: Bool, hasReceived: Bool) = (false, false)
     package private(set) var peer: Peer?
     package private(set) var stream: StreamKind?
     private var cause: PeerError?
@@ -95,6 +97,11 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
 
     /// Whole frames, as `ByteWriter.putFrame` begins them.
     package func write(_ frames: [UInt8]) {
+        traffic.hasSent = true
+        put(frames)
+    }
+
+    private func put(_ frames: [UInt8]) {
         guard let context else { return }
         context.write(wrapOutboundOut(context.channel.allocator.buffer(bytes: frames)), promise: nil)
     }
@@ -125,7 +132,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     package func close() { context?.close(promise: nil) }
 
     private func send(_ kind: FrameKind, _ body: (inout ByteWriter) -> Void) {
-        write(ByteWriter.frame(kind, body))
+        put(ByteWriter.frame(kind, body))
     }
 
     // MARK: - Life
@@ -230,6 +237,7 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
             guard case .open(let stream) = phase else {
                 throw PeerError(.protocolFault, "unexpected \(frame.kind) frame during the handshake")
             }
+            traffic.hasReceived = true
             try stream.received(frame, on: self)
         }
     }
@@ -329,8 +337,10 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
             return fail(PeerError(.connectionLost, "no response to \(environment.limits.silentPings) pings"))
         }
         guard isDialler else { return }
+        let isBusy: Bool = traffic.hasSent && traffic.hasReceived
+        traffic = (false, false)
         // To a peer that does not read, more pings would only pile up.
-        if isWritable {
+        if isWritable, !isBusy {
             send(.ping) { $0.put(NIODeadline.now().uptimeNanoseconds) }
             flush()
         }

@@ -206,7 +206,7 @@ package final class PeerTransport: Service {
     /// The others as they are now. Connections with those gone are ended, new ones are dialled.
     /// - Parameters:
     ///   - removed: ids that never come back; they are told so when they knock.
-    ///   - members: those that take part in the log; nil: all. Others are dialled only to be asked something.
+    ///   - members: those that get a Raft connection; nil: all. Others are dialled only to be asked something.
     package func replacePeers(_ peers: [Peer], removed: Set<MemberID>, members: Set<MemberID>? = nil) {
         state.withLock { state in
             state.members = members
@@ -298,7 +298,9 @@ package final class PeerTransport: Service {
     private func makeLink(_ peer: Peer) -> Link {
         let loop = group.next()
         return Link(
-            forward: ForwardLink(peer, loop: loop, environment: environment),
+            forward: ForwardLink(peer, loop: loop, environment: environment) { [events] in
+                events.refused(peer.id, .removed)
+            },
             blobs: ForwardLink(peer, .blobs, loop: loop, environment: environment))
     }
 
