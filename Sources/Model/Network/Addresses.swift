@@ -11,8 +11,8 @@ public struct IPv4Address: Hashable, Comparable, Codable, Sendable, CustomString
         var value: UInt32 = 0
         var dots = 0
         var number: UInt32?
-        // Digit by digit: every row of a task has one.
-        for byte in text.utf8 {
+        // Every task and every line of the access log has an address, and a generic text is slow to read.
+        for byte in text.description.utf8 {
             switch (byte, number) {
             case (UInt8(ascii: "."), let whole?):
                 value = value << 8 | whole
