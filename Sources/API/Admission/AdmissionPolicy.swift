@@ -85,7 +85,7 @@ package struct AdmissionPolicy: Hashable, Codable, Sendable {
             faults.append(
                 ServedModelFault(
                     "", "the policy has no rules",
-                    hint: "add a rule; see `hivemind policy apply --help`"))
+                    hint: "add a rule; see `hivemind admission apply --help`"))
         }
         return faults
     }

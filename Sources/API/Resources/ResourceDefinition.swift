@@ -49,7 +49,8 @@ package struct ResourceDefinition: Hashable, Codable, Sendable {
             throw Problem(
                 .notFound, "no resource kind \(Validation.shown(text))",
                 hint: near.map { "kind \($0.kind) has the apiVersion \($0.apiVersion($0.versions[0]))" }
-                    ?? "run `hivemind resource kinds` to list the kinds, or `hivemind resource define` to add one")
+                    ?? "run `hivemind resource kind ls` to list the kinds, or `hivemind resource kind create` to add one"
+            )
         }
         guard found.count == 1 else {
             throw Problem(

@@ -17,7 +17,7 @@ extension AdminStopContainers: DaemonTool {
 
     func perform() async throws {
         let output = try options.result()
-        let limit = try DurationParser.milliseconds(limit, flag: "--limit")
+        let limit = try DurationParser.milliseconds(timeout, flag: "--timeout")
         let directory = try Self.directory(options.dataDir, output.terminal)
         let done: ContainerStop
         do {

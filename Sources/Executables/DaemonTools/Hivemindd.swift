@@ -34,7 +34,11 @@ struct Hivemindd: AsyncParsableCommand {
 
     private struct Cluster: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Recover a cluster or restore a snapshot.", subcommands: [Snapshot.self, ClusterRecover.self])
+            abstract: "Recover a cluster or restore a snapshot.", subcommands: [Backup.self, ClusterRecover.self])
+    }
+
+    private struct Backup: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Restore a snapshot.", subcommands: [Snapshot.self])
     }
 
     private struct Snapshot: ParsableCommand {
@@ -52,7 +56,9 @@ struct Hivemindd: AsyncParsableCommand {
         let terminal = Terminal.current
         let tool: any DaemonTool
         do {
-            var command = try parseAsRoot(arguments)
+            let words: [String] = OldSpellings.renamingCommand(arguments)
+            let verb: String = words.prefix { !$0.hasPrefix("-") }.joined(separator: " ")
+            var command = try parseAsRoot(OldSpellings.renamingFlags(words, of: verb))
             guard let found = command as? any DaemonTool else {
                 // The root, a noun or `help`: running it throws the request for its help.
                 try command.run()

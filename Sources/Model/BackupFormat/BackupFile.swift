@@ -82,7 +82,8 @@ public struct BackupCheck {
         guard start.prefix(mark.count) == mark[...] else {
             if total < UInt64(mark.count), start == Array(mark.prefix(start.count)) { throw Self.cut(name, total, nil) }
             throw Problem(
-                .conflict, "\(name) is not a cluster backup", hint: "specify a file created by `hivemind admin backup`")
+                .conflict, "\(name) is not a cluster backup",
+                hint: "specify a file created by `hivemind cluster backup export`")
         }
         let rest = start[mark.count...]
         guard let end = rest.firstIndex(of: UInt8(ascii: "\n")) else {

@@ -35,6 +35,16 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
     /// Every date comes within so many days, the 29th of February in 2100's neighbourhood too.
     private static let daysMax = 8 * 366
 
+    /// The expression for a period that divides an hour or a day, or is a week. Nil for other periods.
+    public static func expression(everyMilliseconds time: Int64) -> String? {
+        guard time > 0, time % 60_000 == 0 else { return nil }
+        let minutes: Int64 = time / 60_000
+        if minutes < 60 { return 60 % minutes == 0 ? "*/\(minutes) * * * *" : nil }
+        if minutes == 7 * 1_440 { return "0 0 * * 0" }
+        guard minutes % 60 == 0, 1_440 % minutes == 0 else { return nil }
+        return minutes == 1_440 ? "0 0 * * *" : "0 */\(minutes / 60) * * *"
+    }
+
     public init(_ text: String) throws(Fault) {
         let written = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let fields = (Self.words[written.lowercased()] ?? written).split(separator: " ").map(String.init)

@@ -101,14 +101,16 @@ extension RolloutView {
                 .waiting,
                 "release \(release) is healthy on \(updated) of \(plural(total, "replica")) and is waiting as a "
                     + "canary",
-                hint: "run `hivemind app promote \(app)` to update all replicas, or `hivemind app abort \(app)` to "
+                hint:
+                    "run `hivemind \(Spelling.promote) \(app)` to update all replicas, or `hivemind \(Spelling.abort) \(app)` to "
                     + "roll back")
         case .paused:
             let cause = reason.map { ": \($0.message)" } ?? ""
             return Reason(
                 reason?.code ?? .waiting,
                 "release \(release) is paused at \(updated) of \(plural(total, "replica"))\(cause)",
-                hint: "run `hivemind rollout resume \(app)` to continue, or `hivemind app abort \(app)` to roll "
+                hint:
+                    "run `hivemind rollout resume \(app)` to continue, or `hivemind \(Spelling.abort) \(app)` to roll "
                     + "back")
         }
     }

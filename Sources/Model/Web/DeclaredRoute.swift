@@ -2,7 +2,7 @@
 
 /// A web route that is part of a release, so that a rollback restores it.
 public struct DeclaredRoute: Hashable, Codable, Sendable {
-    /// The domain with an optional path, as in `hivemind route add`.
+    /// The domain with an optional path, as in `hivemind route create`.
     public var address: String
     /// Its `app` and `service` are those that declare the route.
     public var spec: WebRouteSpec

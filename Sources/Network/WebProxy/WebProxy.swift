@@ -225,7 +225,7 @@ actor WebProxy {
         let why = alert.split(separator: "]:", maxSplits: 1).last ?? alert
         let reason = Reason(
             .networkFailed, "cannot serve route `\(target.address)`:\(why.prefix(300))",
-            hint: "correct the route: hivemind route add \(target.address) --app \(target.spec.app)")
+            hint: "correct the route: hivemind route create \(target.address) --app \(target.spec.app)")
         return WebObstacle(domain: target.address.domain, reason: reason)
     }
 

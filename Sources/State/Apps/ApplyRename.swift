@@ -114,7 +114,7 @@ extension Applier {
                     was: "release \(rollout.release) of app `\(old)` is coming in"),
                 hint: rests
                     ? worded(
-                        "finish the rollout first: `hivemind app promote \(old.name)` or `hivemind app abort "
+                        "finish the rollout first: `hivemind \(Spelling.promote) \(old.name)` or `hivemind \(Spelling.abort) "
                             + "\(old.name)`",
                         was: "decide about it first: `hivemind app promote \(old.name)` or `hivemind app abort "
                             + "\(old.name)`")

@@ -47,8 +47,8 @@ extension Applier {
                         "node `\(existing.name)` (id \(existing.id)) is already in this cluster",
                         was: "node \(existing.id) (`\(existing.name)`) is a node of this cluster already"),
                     hint: worded(
-                        "run `hivemind node ls` to list the nodes; if its join never finished: hivemind node "
-                            + "remove \(existing.name)",
+                        "run `hivemind node ls` to list the nodes; if its join never finished: hivemind "
+                            + "\(Spelling.nodeRemove) \(existing.name)",
                         was: "`hivemind node ls` shows them; one that never came: hivemind node remove "
                             + "\(existing.name)")))
         }
@@ -106,7 +106,7 @@ extension Applier {
                 Problem(
                     .conflict, "no subnet is free for another node",
                     hint: worded(
-                        "remove unused nodes: hivemind node remove NAME",
+                        "remove unused nodes: hivemind \(Spelling.nodeRemove) NAME",
                         was: "remove nodes that are gone: hivemind node remove NAME")))
         }
         node.subnet = subnet
@@ -139,7 +139,7 @@ extension Applier {
                 hint:
                     worded(
                         "choose another --node-name; if the name is left from an unfinished join of this "
-                            + "machine, run this on a node of the cluster: hivemind node remove \(node.name)",
+                            + "machine, run this on a node of the cluster: hivemind \(Spelling.nodeRemove) \(node.name)",
                         was: "choose another --node-name; if it was an earlier attempt of this machine that did "
                             + "not end, remove it on a node of the cluster: hivemind node remove \(node.name)"))
         }

@@ -22,7 +22,7 @@ extension Applier {
                             "limit of \(count) registry logins reached",
                             was: "there are \(count) logins of registries already"),
                         hint: worded(
-                            "delete a login: hivemind image logout REGISTRY",
+                            "delete a login: hivemind \(Spelling.registryLogout) REGISTRY",
                             was: "take some away: hivemind image logout REGISTRY")))
             }
         }

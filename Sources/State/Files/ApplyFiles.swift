@@ -75,7 +75,7 @@ extension Applier {
                     hint:
                         worded(
                             "switch the backups to another secret first, or turn them off: hivemind volume "
-                                + "backup \(row.volume.name) --schedule off",
+                                + "backup \(row.volume.name) \(Spelling.off)",
                             was: "name another one there first, or end them: hivemind volume backup "
                                 + "\(row.volume.name) --schedule off")
                 ))

@@ -187,8 +187,11 @@ private struct ApplyBatch {
 
     /// Applies a change with the wording that all members of this feature level store.
     private func wordedOutcome(of change: Change) throws -> Applied.Outcome {
-        guard level < Wording.level else { return try outcome(of: change) }
-        return try Wording.$isReleased.withValue(true) { try outcome(of: change) }
+        guard level < .level7 else { return try outcome(of: change) }
+        return try Spelling.$isReleased.withValue(true) {
+            guard level < Wording.level else { return try outcome(of: change) }
+            return try Wording.$isReleased.withValue(true) { try outcome(of: change) }
+        }
     }
 
     /// A command that fails half way leaves nothing; a refusal is a value, an error stops the node.

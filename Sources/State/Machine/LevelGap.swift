@@ -52,7 +52,7 @@ public struct LevelGap: Sendable {
                         + "have it")
             } else if let first = away.first {
                 worded(
-                    "start the unreachable node, or remove it: hivemind node remove \(first)",
+                    "start the unreachable node, or remove it: hivemind \(Spelling.nodeRemove) \(first)",
                     was: "start what is away, or remove it: hivemind node remove \(first)")
             } else {
                 worded(

@@ -88,7 +88,7 @@ extension Applier {
                 was: "there is a policy `\(key)` already, which says something else"),
             hint: worded(
                 "choose another name (policies are additive), or delete the existing policy: "
-                    + "hivemind security network-policy delete \(key.name)",
+                    + "hivemind \(Spelling.networkPolicy) delete \(key.name)",
                 was: "several add up: give this one another name, or take that one away: hivemind "
                     + "security network-policy delete \(key.name)"))
     }
@@ -100,7 +100,7 @@ extension Applier {
             worded(
                 "limit of \(count) default-deny namespaces reached", was: "\(count) namespaces deny by default already"),
             hint: worded(
-                "reset the default of an unused namespace: hivemind security network-policy default "
+                "reset the default of an unused namespace: hivemind \(Spelling.networkPolicy) default "
                     + "allow\(flag) --namespace NAME",
                 was: "open those that are empty: hivemind security network-policy default allow\(flag) "
                     + "--namespace NAME"))

@@ -56,7 +56,7 @@ extension Applier {
                 Problem(
                     .notFound, "no network policy `\(change.policy)`",
                     hint: worded(
-                        "run `hivemind security network-policy ls` to list the policies",
+                        "run `hivemind \(Spelling.networkPolicy) ls` to list the policies",
                         was: "`hivemind security network-policy ls` shows what there is")))
         }
         try markPolicy(change.policy.namespace, change.policy.name, isTenants: false)

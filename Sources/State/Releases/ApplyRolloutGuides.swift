@@ -211,7 +211,7 @@ extension Applier {
                 was: "release \(rollout.release) of app `\(key)` is not on all replicas: a restart would "
                     + "bring it there"),
             hint: worded(
-                "finish the rollout first: `hivemind app promote \(key.name)` or `hivemind app abort "
+                "finish the rollout first: `hivemind \(Spelling.promote) \(key.name)` or `hivemind \(Spelling.abort) "
                     + "\(key.name)`",
                 was: "decide about it first: `hivemind app promote \(key.name)` or `hivemind app abort "
                     + "\(key.name)`"))
@@ -323,8 +323,8 @@ extension Applier {
                     was: "service `\(service.name)` of app `\(spec.key)` listens at port \(after) instead of "
                         + "\(before), and a canary is out: requests go to all replicas at one port"),
                 hint: worded(
-                    "promote or abort the canary first: `hivemind app promote \(spec.key.name)` or "
-                        + "`hivemind app abort \(spec.key.name)`",
+                    "promote or abort the canary first: `hivemind \(Spelling.promote) \(spec.key.name)` or "
+                        + "`hivemind \(Spelling.abort) \(spec.key.name)`",
                     was: "decide about the canary first: `hivemind app promote \(spec.key.name)` or `hivemind "
                         + "app abort \(spec.key.name)`"))
         }

@@ -86,7 +86,9 @@ extension Applier {
                             + "\(known.source.commit.prefix(12)), with \(plural(known.files.count, "file"))",
                         was: "model `\(key)` is there already: \(known.source.model) at "
                             + "\(known.source.commit.prefix(12)), with \(known.files.count) files"),
-                    hint: "choose another name with --name, or remove it first: hivemind model rm \(key.name)"))
+                    hint:
+                        "choose another name with --name, or remove it first: hivemind \(Spelling.modelUninstall) \(key.name)"
+                ))
         }
         guard known.volumes.contains(where: { $0.phase == .failed }) else { return .done(.unchanged) }
         for volume in known.volumes {
@@ -211,7 +213,7 @@ extension Applier {
                     worded(
                         "nothing to cancel: model `\(key)` is fully installed",
                         was: "model `\(key)` is all there: there is nothing to cancel"),
-                    hint: "to remove it: hivemind model rm \(key.name)"))
+                    hint: "to remove it: hivemind \(Spelling.modelUninstall) \(key.name)"))
         }
         // All of them or none.
         for volume in volumes where volume.node != nil {

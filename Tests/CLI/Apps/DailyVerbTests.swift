@@ -110,7 +110,7 @@ struct DailyVerbTests {
 
     @Test(arguments: [
         (["stop", "-t", "5s", "web"], "--stop-timeout"), (["inspect", "-f", "{{if .Name}}", "web"], "-o json"),
-        (["network", "create", "back"], "network-policy"), (["events", "--filter", "image=nginx"], "type=task"),
+        (["network", "create", "back"], "network policy"), (["events", "--filter", "image=nginx"], "type=task"),
     ])
     func `flags that are elsewhere here are led to`(words: [String], hint: String) async {
         let result = await hivemind(words)

@@ -167,7 +167,7 @@ struct DeployTests {
             .on("GET /v1/apps/web", .ok(Sample.app(rollout: rollout)))
         let result = await hivemind("app", "deploy", "web", "--image", "nginx", daemon: daemon)
         #expect(result.status == 0, "\(result.err)")
-        for words in ["on 1 of 3 replicas", "hivemind app promote web", "hivemind app abort web"] {
+        for words in ["on 1 of 3 replicas", "hivemind rollout promote web", "hivemind rollout abort web"] {
             #expect(result.err.contains(words), "\(result.err)")
         }
     }

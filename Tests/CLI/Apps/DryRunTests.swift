@@ -9,7 +9,7 @@ import Testing
 struct DryRunTests {
     /// They only read, or do what cannot be tried on the state.
     private static let without = """
-        ClusterBackup ClusterRisks DatabaseExport DatabaseImport
+        ClusterBackupExclude ClusterBackupInclude ClusterBackupExport ClusterRisks DatabaseExport DatabaseImport
         DatabaseShell HelmGet HelmHistory
         AdminAnswerNames AdminBackup AdminBundle AdminLogInspect AdminLogVerify AdminStopContainers AppBuild
         AdminProfile
@@ -18,24 +18,24 @@ struct DryRunTests {
         AppRecommend
         AuthCanI AuthTokenCreate AuthWhoAmI BuildCommand ClusterInit ClusterJoin ClusterLeave ClusterSet
         ClusterSnapshotRestore ClusterSnapshotSave ClusterTokenCreate ClusterTokenRotate ClusterTransferLeader
-        AuthLogout AuthOIDCRemove AuthOIDCSet AuthOIDCShow AuthTrustRemove AuthTrustSet
+        AuthLogout AuthOIDCSet AuthOIDCShow AuthTrustRemove AuthTrustSet
         CompletionCommand ConfigGet ContextAdd ContextExport ContextRemove ContextShow ContextUse CopyCommand
         CronHistory DaemonCommand DevClusterDown DevClusterUp DoctorCommand EventsCommand ExecCommand
-        ImageHistory ImageImport ImageInspect ImageLogin ImageLogins ImagePull ImagePush ImageRemove ImageSave
-        ImageSBOM ImageScanCommand ImageScannerDelete ImageScannerSet ImageScans
+        ImageHistory ImageImport ImageInspect ImageLogin ImagePull ImagePush ImageRemove ImageSave
+        ImageSBOM ImageScannerSet
         ImageTag InspectCommand JobLogs JobResult JobWait KillCommand LogTargetAdd LogTargetTest LoginCommand
         LogsCommand MetricsCommand ModelCancel ModelInstall ModelRefresh ModelRemove ModelSearch
         ModelServeActivate ModelServeApply ModelServeCall ModelServeDeactivate ModelServeDelete ModelServeDiff
         ModelServeInit ModelServePromote ModelServeValidate ModelUsage ModelVerify NetworkDoctor
         NetworkExposure NetworkIPAMCheck NetworkRelease NotifyAdd NotifyTest PauseCommand PortCommand
         PortForwardCommand PsCommand QueryCommand RouteCheck RouteLogs RunCommand SecurityCertsRenew
-        SecurityCertsRotateCA SecurityNetworkPolicyMatrix ShellCommand StatsCommand StatusCommand
+        SecurityCertsRotateCA NetworkPolicyMatrixCommand ShellCommand StatsCommand StatusCommand
         SystemDiskUse SystemPrune TimelineCommand TopCommand UICommand UninstallCommand UnpauseCommand
         VersionCommand VolumeBackup VolumeClone VolumeImport VolumeListFiles VolumePrune VolumeRestore
         VolumePutFile VolumeDeleteFile
         WaitCommand WhyCommand ModelExport PluginInstall PluginRemove AuthTokenRotate ContextSet FleetConnect
-        ResourceKinds ResourceExplain ResourceGet ResourceWatchCommand
-        FleetDisconnect NodeSetAddress SecretLink SecretRefresh SecretUnlink TemplateSourceAdd TemplateSourceUpdate
+        ResourceExplain ResourceGet ResourceWatchCommand
+        FleetDisconnect NodeSetAddress SecretLink SecretRefresh TemplateSourceAdd TemplateSourceUpdate
         """
 
     private static func would(_ change: String, _ kind: String, _ name: String) -> APIReply {

@@ -10,7 +10,7 @@ import Testing
         let daemon = FakeDaemon().on(
             "GET /v1/apps", .ok(Sample.list(Sample.app("web", rollout: rollout), Sample.app("db"))))
         let result = await hivemind("app", "ls", daemon: daemon)
-        #expect(result.err.contains("hivemind app promote web"), "\(result)")
+        #expect(result.err.contains("hivemind rollout promote web"), "\(result)")
         #expect(!result.err.contains("`db`"), "\(result)")
     }
 }

@@ -132,7 +132,7 @@ struct ContextTests {
             #expect(list.out.contains("prod.example:4483") && list.out.contains("local"), "\(list)")
             let json = await run("context", "ls", "-o", "json")
             let export = await run("context", "export", "test")
-            #expect(export.out == "hivemind context add test --address test.example:4483 --ca-digest \(digest)\n")
+            #expect(export.out == "hivemind context create test --address test.example:4483 --ca-digest \(digest)\n")
             for result in [list, json, export] { #expect(!result.out.contains(secret) && !result.err.contains(secret)) }
             #expect(await run("context", "export", "test", "--with-token").out.contains("--token \(token)"))
 

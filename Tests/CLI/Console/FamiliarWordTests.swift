@@ -172,8 +172,8 @@ struct FamiliarWordTests {
     }
 
     @Test(arguments: [
-        ("secret remove db", "secret rm db"), ("image delete a", nil), ("network inspect x", "network info x"),
-        ("model remove x", "model rm x"), ("remove web", "rm web"), ("delete pod web", nil), ("network remove x", nil),
+        ("secret remove db", "secret rm db"), ("image delete a", nil), ("network show x", "network info x"),
+        ("remove web", "rm web"), ("delete pod web", nil), ("network remove x", nil),
     ])
     func `other words for verbs are understood`(words: String, meaning: String?) {
         let renamed = UsageError.renamed(words.split(separator: " ").map(String.init), root: Hivemind.self)
@@ -263,7 +263,7 @@ struct FamiliarWordTests {
             ("route check", "a.example/api"), ("quota info", "team"), ("alert ack", "node_down/a"),
             ("auth token revoke", "t1"), ("cluster token revoke", "j1"), ("model rm", "qwen"),
             ("image push", "nginx:1"),
-            ("security network-policy rm", "db"), ("rollout pause", "web"), ("context use", "local"),
+            ("network policy rm", "db"), ("rollout pause", "web"), ("context use", "local"),
             ("service rm", "pay"), ("service info", "api"),
         ]
         await Terminal.$current.withValue(FakeTerminal().terminal(daemon, .init())) {

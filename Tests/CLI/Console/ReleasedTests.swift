@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import ArgumentParser
+import DaemonVerbs
 import Foundation
 import Model
 import TestSupport
@@ -11,20 +12,60 @@ import Testing
 @Suite struct ReleasedCommandTests {
     @Test(arguments: Released.versions)
     func `every command and flag of a release still exists`(version: String) throws {
-        let commands = HelpTests.commands(Hivemind.self, ["hivemind"])
-        let helps = Dictionary(
-            commands.map { ($0.path.joined(separator: "-"), Hivemind.helpMessage(for: $0.type, columns: 100)) },
-            uniquingKeysWith: { first, _ in first })
-        for line in try String(contentsOfFile: Released.file(version, "flags.txt"), encoding: .utf8).split(
-            separator: "\n")
-        {
-            let words = line.split(separator: " ").map(String.init)
-            let help = try #require(helps[words[0]], "the command \(words[0]) is gone")
+        for line in try Self.lines(version, "flags.txt") {
+            // The file joins the words of a command with dashes, which also occur inside words.
+            let spellings: [[String]] = line[0].split(separator: "-").dropFirst().reduce([[]]) { found, part in
+                found.map { $0 + [String(part)] }
+                    + found.compactMap { words in words.last.map { words.dropLast() + ["\($0)-\(part)"] } }
+            }
+            let words = try #require(spellings.first { Self.command($0) != nil }, "the command \(line[0]) is gone")
+            let command = try #require(Self.command(words))
+            let help = Hivemind.helpMessage(for: command.type, columns: 100)
             let flags = Set(help.split { " ,\n/<[](".contains($0) }.map(String.init))
-            #expect(
-                flags.isSuperset(of: words.dropFirst()),
-                "\(words[0]) lacks \(Set(words.dropFirst()).subtracting(flags))")
+            let wanted = Set(OldSpellings.renamingFlags(Array(line.dropFirst()), of: command.name))
+            #expect(flags.isSuperset(of: wanted), "\(line[0]) lacks \(wanted.subtracting(flags))")
         }
+    }
+
+    @Test func `every alias and flag of the last release still reaches the same verb, and takes a value if it did`()
+        throws
+    {
+        for line in try Self.lines("0.3.0", "spellings.txt") {
+            let path = line.prefix { !$0.hasPrefix("-") }
+            let spellings: [[String]] = path.reduce([[]]) { found, names in
+                names.split(separator: "|").flatMap { name in found.map { $0 + [String(name)] } }
+            }
+            let verb = try #require(Self.command(spellings[0]), "\(path) is gone")
+            for words in spellings.dropFirst() {
+                #expect(Self.command(words)?.name == verb.name, "\(words)")
+                #expect(Self.command(words)?.flags == verb.flags, "\(words)")
+            }
+            let flags = VerbFlags(verb.type)
+            for old in line.dropFirst(path.count) {
+                let flag = OldSpellings.renamingFlags([old.replacing("=", with: "")], of: verb.name)[0]
+                #expect(flags.takesValue[flag] == old.hasSuffix("="), "\(path) \(old)")
+            }
+        }
+    }
+
+    private static func lines(_ version: String, _ file: String) throws -> [[String]] {
+        try String(contentsOfFile: Released.file(version, file), encoding: .utf8).split(separator: "\n").map {
+            $0.split(separator: " ").map(String.init)
+        }
+    }
+
+    /// Today's command for the words, and the flags that they imply.
+    private static func command(_ old: [String]) -> (name: String, type: any ParsableCommand.Type, flags: [String])? {
+        let words = OldSpellings.renamingCommand(old)
+        var (names, type): ([String], any ParsableCommand.Type) = ([], Hivemind.self)
+        for word in words where !word.hasPrefix("-") {
+            let next = type.configuration.subcommands.first {
+                $0._commandName == word || $0.configuration.aliases.contains(word)
+            }
+            guard let next else { return nil }
+            (names, type) = (names + [next._commandName], next)
+        }
+        return (names.joined(separator: " "), type, words.filter { $0.hasPrefix("-") })
     }
 
     @Test(arguments: Released.versions)

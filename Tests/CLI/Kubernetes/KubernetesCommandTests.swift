@@ -51,7 +51,7 @@ import Testing
         let daemon = Self.daemon()
         let refused = await hivemind("import", "kube", "web.yaml", daemon: daemon, options: Self.options(text))
         #expect(refused.status == 2 && refused.err.contains("Certificate/tls"), "\(refused)")
-        #expect(refused.err.contains("--partly") && daemon.log.allSatisfy { $0.hasPrefix("GET ") })
+        #expect(refused.err.contains("--skip-unsupported") && daemon.log.allSatisfy { $0.hasPrefix("GET ") })
         let partly = await hivemind(
             "import", "kube", "web.yaml", "--partly", daemon: daemon, options: Self.options(text))
         #expect(partly.status == 0 && partly.err.contains("skipped: Certificate/tls"), "\(partly)")

@@ -263,7 +263,7 @@ import Testing
         #expect(plan.policies.map(\.spec.from) == [[.app("web", service: nil)]] && plan.refused.isEmpty)
         let first = try #require(plan.ranked.first)
         #expect(first.key == "spec.ingress[0].\(key)" && plan.impact(of: first) == .breaking)
-        #expect(first.message.contains("network-policy create"))
+        #expect(first.message.contains("network policy create"))
     }
 
     @Test(arguments: [

@@ -194,7 +194,7 @@ import Testing
 
     @Test func `who asks an app for least connections is sent to its route`() async {
         let result = await hivemind("app", "deploy", "web", "--image", "web:1", "--balance", "least-connections")
-        #expect(result.status == 2 && result.err.contains("route add DOMAIN"), "\(result)")
+        #expect(result.status == 2 && result.err.contains("route create DOMAIN"), "\(result)")
     }
 
     @Test func `routes that are exported and read again are the same`() throws {

@@ -49,7 +49,7 @@ import Testing
         (["image", "login", "-u", "ada"], "--password-stdin"), (["image", "login", "--password-stdin"], "-u USER"),
         (["image", "login", "a_b", "-u", "ada", "--password-stdin"], "registry.example:5000"),
         (["image", "login", "-u", "ada", "--password-stdin"], "nothing was changed"),
-        (["login", "reg.example", "-u", "ada"], "hivemind image login REGISTRY"),
+        (["login", "reg.example", "-u", "ada"], "hivemind registry login REGISTRY"),
     ])
     func `what is missing is said before anything is asked`(words: [String], hint: String) async {
         let daemon = FakeDaemon()
@@ -96,7 +96,7 @@ import Testing
         #expect(try sent(daemon) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
         let lines = result.err.split(separator: "\n").filter { $0.contains("requires a login: saved") }
         #expect(lines.count == 1)
-        for text in [file, "reg.example:5000", "`ada`", "hivemind image logout reg.example:5000"] {
+        for text in [file, "reg.example:5000", "`ada`", "hivemind registry logout reg.example:5000"] {
             #expect(lines.first?.contains(text) == true, "\(result.err)")
         }
         #expect(!result.err.contains("sesame"))

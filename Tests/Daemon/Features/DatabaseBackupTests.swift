@@ -16,6 +16,21 @@ import Testing
             repository: DatabaseRepository(url: url, bucket: bucket, authority: nil), everySeconds: 86_400, keep: 7)
     }
 
+    @Test func `a schedule and an interval replace each other`() throws {
+        var request = DatabaseBackupRequest(repository: nil, everySeconds: nil, keep: nil)
+        request.schedule = "0  */6 * * *"
+        let timed = try request.rule(replacing: Self.rule("s3://b/own"))
+        #expect(timed.schedule == "0 */6 * * *" && timed.everySeconds == 21_600)
+        #expect(
+            try DatabaseBackupRequest(repository: nil, everySeconds: nil, keep: 3).rule(replacing: timed).schedule
+                != nil)
+        #expect(
+            try DatabaseBackupRequest(repository: nil, everySeconds: 600, keep: nil).rule(replacing: timed).schedule
+                == nil)
+        request.everySeconds = 600
+        #expect(throws: Problem.self) { try request.rule(replacing: timed) }
+    }
+
     /// A database on three nodes that had data, with both kinds of targets.
     private struct Scene {
         var replicas = DatabaseTests.replicas(on: ["a", "b", "c"])

@@ -323,7 +323,8 @@ extension BlackBox {
                 try Document(path, below: "## Back up the state to a file"),
                 try Document(path, below: "## Restore the state from a file")
             )
-            try #require(make.script.contains("hivemind admin backup") && restore.script.contains("admin restore"))
+            try #require(
+                make.script.contains("hivemind cluster backup export") && restore.script.contains("admin restore"))
             try await withDevCluster("vault", nodes: 2, runtime: "simulated") { cluster in
                 let node = cluster.nodes[0]
                 try await node.cli("app", "deploy", "web", "--image", "example/web:1").checked()

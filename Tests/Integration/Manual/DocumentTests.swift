@@ -117,7 +117,7 @@ extension BlackBox {
                     for (place, other) in cluster.nodes.enumerated() {
                         script = script.replacing("10.0.0.\(place + 1)", with: other.address)
                     }
-                    if script.contains("node remove"), let gamma = machines["gamma"] {
+                    if script.contains("node rm"), let gamma = machines["gamma"] {
                         try await gamma.cli("cluster", "join", token, "--advertise", gamma.address).checked()
                         try await cluster.kill9(gamma)
                     }

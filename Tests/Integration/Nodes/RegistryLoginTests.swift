@@ -18,7 +18,7 @@ extension BlackBox {
                 }
                 let stranger = try await deploy("early")
                 #expect(stranger.status == 9, "\(stranger)")
-                #expect(stranger.stderr.contains("hivemind image login \(locked.address)"), "\(stranger)")
+                #expect(stranger.stderr.contains("hivemind registry login \(locked.address)"), "\(stranger)")
 
                 let login = ["image", "login", locked.address, "-u", user, "--password-stdin"]
                 let wrong = try await daemon.cli(login, input: "guess\n")
@@ -44,7 +44,7 @@ extension BlackBox {
                     #"{"auths": {"\#(locked.address)": {"username": "\#(user)", "password": "\#(password)"}}}"#,
                     to: "config.json")
                 let handed = try await deploy("late").checked()
-                #expect(handed.stderr.contains("hivemind image logout \(locked.address)"), "\(handed)")
+                #expect(handed.stderr.contains("hivemind registry logout \(locked.address)"), "\(handed)")
                 for app in ["web", "again", "late"] { try await daemon.delete(app) }
                 try await locked.stop()
             }

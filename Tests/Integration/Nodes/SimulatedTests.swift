@@ -60,7 +60,7 @@ struct SimulatedRuntime {
                 // A release that one of them has stays there, whatever becomes of the daemon, until somebody decides.
                 let canary = try await cli("app", "update", "web", "--image", "example/web:2", "--canary", "1")
                     .checked()
-                #expect(canary.stderr.contains("hivemind app promote web"), "\(canary)")
+                #expect(canary.stderr.contains("hivemind rollout promote web"), "\(canary)")
                 #expect(try await cli("app", "restart", "web").status == 7)
                 try await daemon.kill9()
                 daemon = try await launch()
@@ -72,7 +72,7 @@ struct SimulatedRuntime {
                 try await eventually("one has the release") {
                     try await images() == ["example/web:1", "example/web:1", "example/web:2"]
                 }
-                #expect(try await cli("why", "web").checked().unwrapped.contains("hivemind app abort web"))
+                #expect(try await cli("why", "web").checked().unwrapped.contains("hivemind rollout abort web"))
                 try await cli("app", "promote", "web").checked()
                 try await eventually("all have it") {
                     try await images() == ["example/web:2", "example/web:2", "example/web:2"]

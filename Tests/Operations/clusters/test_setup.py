@@ -54,7 +54,7 @@ class Contexts(NodeTest):
         self.assertEqual(self.server.json("app", "info", "web", "--namespace", "blue")["status"], "running")
         self.user.cli("app", "info", "web", "--namespace", "default", code=6)
         exported = self.user.cli("context", "export", "far").stdout
-        self.assertEqual(exported, "hivemind context add far --ssh edge --namespace blue\n")
+        self.assertEqual(exported, "hivemind context create far --ssh edge --namespace blue\n")
         self.assertIn("ssh -N -L 127.0.0.1:", self.user.cli("ui").stderr)
         self.user.cli("status", "--token", "hm_x", code=4)
 

@@ -141,7 +141,7 @@ class Helm(HelmTest):
         for text, flags, code, message in [
             ('{{ required "give a host" .Values.host }}', [], 2, "give a host"),
             ("a: [", [], 2, "templates/b.yaml"),
-            (webhook, [], 2, "--partly"),
+            (webhook, [], 2, "--skip-unsupported"),
             ("", ["-f", "missing.yaml"], 2, "missing.yaml"),
         ]:
             chart(self.path, {"a.yaml": good, "b.yaml": text})

@@ -20,7 +20,7 @@ class Templates(PageTest):
         page.press("confirm")
         page.shows("css dialog [aria-invalid=true][data-test=location]")
         page.fill("location", repo.url)
-        self.assertIn(f"template source add git {repo.url}", page.command())
+        self.assertIn(f"template source create git {repo.url}", page.command())
         page.inspect("template-source-form")
         page.press("confirm")
         page.shows("sources", "1 skipped")

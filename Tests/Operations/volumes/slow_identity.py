@@ -84,7 +84,7 @@ class Identity(NodeTest):
         eventually(lambda: volume(first, "shop-data").get("lost"))
         for done in shop.cli("down", "--timeout", "2s", code=None), shop.up(code=7):
             self.assertIn("node `node2`, which is down", done.stderr)
-            self.assertIn("hivemind node remove node2", done.stderr)
+            self.assertIn("hivemind node rm node2", done.stderr)
         home.start()
         eventually(lambda: first.http("GET", "/v1/apps/shop")[0] == 404, "the deletion")
         shop.up()

@@ -31,7 +31,7 @@ class Features(Apps):
     def test_a_canary_that_waits_and_a_release_that_fails(self):
         self.wait_running("staged")
         self.first.cli("app", "update", "staged", "--canary", "1", "--env", "STAGE=2")
-        self.assertIn("hivemind app promote staged", explain(self.first, "staged", code="release_waiting")["text"])
+        self.assertIn("hivemind rollout promote staged", explain(self.first, "staged", code="release_waiting")["text"])
         self.first.cli("app", "promote", "staged")
         self.assertEqual(self.first.json("why", "staged")["findings"], [])
         self.first.cli("app", "update", "staged", "--", "sh", "-c", "echo no quota; exit 3", code=8, timeout=300)

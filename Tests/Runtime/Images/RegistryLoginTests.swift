@@ -36,7 +36,7 @@ import Testing
         let image = "\(registry.host)/team/app:1"
         let stranger = await refusal(client, image)
         #expect(stranger?.reason.code == .registryDenied && stranger?.registryWithoutLogin == registry.host)
-        #expect(stranger?.reason.hint?.contains("hivemind image login \(registry.host)") == true)
+        #expect(stranger?.reason.hint?.contains("hivemind registry login \(registry.host)") == true)
 
         book[registry.host] = ada
         try await fetch(client, image)
@@ -185,8 +185,10 @@ import Testing
 
     @Test(
         arguments: [
-            (400, .registryDenied, "is an image registry"), (401, .registryDenied, "hivemind image login reg.example"),
-            (403, .registryDenied, "hivemind image login reg.example"), (404, .imageNotFound, "check the name and tag"),
+            (400, .registryDenied, "is an image registry"),
+            (401, .registryDenied, "hivemind registry login reg.example"),
+            (403, .registryDenied, "hivemind registry login reg.example"),
+            (404, .imageNotFound, "check the name and tag"),
             (429, .registryUnreachable, "wait and try again"), (500, .registryUnreachable, "on the registry's side"),
             (503, .registryUnreachable, "try again later"),
         ] as [(Int, Reason.Code, String)])
@@ -200,10 +202,10 @@ import Testing
 
     @Test func `against the limit of Docker Hub a login helps, to whoever has none`() throws {
         let anybody = try error(429, image: "nginx", retryAfter: 90)
-        #expect(anybody.reason.hint?.contains("hivemind image login docker.io") == true)
+        #expect(anybody.reason.hint?.contains("hivemind registry login docker.io") == true)
         #expect(anybody.reason.hint?.contains("wait 90 s") == true && anybody.retryAfterSeconds == 90)
         let known = try error(429, image: "nginx", visitor: RegistryVisitor(user: "ada"))
-        #expect(known.reason.hint?.contains("image login") == false)
+        #expect(known.reason.hint?.contains("registry login") == false)
     }
 
     @Test func `a registry whose host nobody knows is told from one that is away`() throws {

@@ -59,6 +59,15 @@ import Testing
         #expect((try other.digest() == fixture.state.digest()) == (level == .level7))
     }
 
+    @Test(arguments: [
+        (FeatureLevel.level6, "hivemind security network-policy ls"), (.level7, "hivemind network policy ls"),
+    ])
+    func `stored hints name the commands of their level`(level: FeatureLevel, command: String) throws {
+        let refusal = try fixture(at: level).refusal(
+            .removeNetworkPolicy(NetworkPolicyChange(policy: ObjectKey(name: "absent"))))
+        #expect(refusal?.hint?.contains(command) == true)
+    }
+
     @Test(arguments: [FeatureLevel.level6, .level7])
     func `stored text decides nothing from level 7 on`(level: FeatureLevel) throws {
         let fixture = try history(at: level)

@@ -45,8 +45,8 @@ def command_lines(tree: Tree, words: list[str]) -> Iterator[str]:
     sections = [section for section in rest.rstrip().split("\n\n") if re.match(r"[A-Z][^\n]*:\n", section)]
     subcommands = [entry for section in sections if "SUBCOMMANDS:\n" in section for entry in entries(section)]
     below = [line for label, _ in subcommands for line in command_lines(tree, [*words, re.split("[, ]", label)[0]])]
-    # `daemon` is a verb that also has subcommands.
-    if subcommands and words[1:] != ["daemon"]:
+    # These verbs also have subcommands.
+    if subcommands and words[1:] not in (["daemon"], ["cluster", "backup"], ["image", "scan"]):
         yield from below
         return
     sections = [section for section in sections if "SUBCOMMANDS:\n" not in section]

@@ -119,7 +119,7 @@ public struct SavedContexts: Hashable, Codable, Sendable {
             throw CLIError(
                 .notFound, "context `\(name)` does not exist",
                 hint: contexts.isEmpty
-                    ? "add it: hivemind context add \(name) --address HOST:4483 --token hm_…"
+                    ? "add it: hivemind context create \(name) --address HOST:4483 --token hm_…"
                     : "use one of: \(contexts.map(\.name).joined(separator: ", ")); run `hivemind context ls` for "
                         + "details")
         }

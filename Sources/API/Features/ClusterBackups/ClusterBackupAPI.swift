@@ -38,7 +38,7 @@ package struct ClusterBackupRule: Hashable, Codable, Sendable {
     package var zone: String?
     /// The number of scheduled backups that are kept of each piece of data.
     package var keep: Int
-    /// Set by `--schedule off`. The cluster then leaves the target alone.
+    /// Set by `--off`. The cluster then leaves the target alone.
     package var isOff: Bool?
 
     package init(target: ClusterTarget, schedule: String? = nil, zone: String? = nil, keep: Int = 7) {

@@ -100,6 +100,9 @@ package struct DatabaseBackupRule: Hashable, Codable, Sendable {
 package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
     package var repository: DatabaseRepository?
     package var everySeconds: Int64?
+    /// A cron expression instead of `everySeconds`, and its time zone.
+    package var schedule: String?
+    package var zone: String?
     package var keep: Int?
     /// See `DatabaseBackupRule.testSchedule`.
     package var testSchedule: String?
@@ -118,6 +121,7 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         }
         var rule: DatabaseBackupRule = old ?? DatabaseBackupRule(repository: chosen, everySeconds: 86_400, keep: 7)
         (rule.repository, rule.everySeconds, rule.keep) = (chosen, everySeconds ?? rule.everySeconds, keep ?? rule.keep)
+        try setSchedule(of: &rule)
         rule.testSchedule = testSchedule ?? rule.testSchedule
         if let testSchedule, testSchedule != DatabaseBackupRule.noTests {
             do throws(Schedule.Fault) { _ = try Schedule(testSchedule) } catch {
@@ -131,6 +135,27 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
             ).at((1...1_000).contains(rule.keep) ? "every_seconds" : "keep")
         }
         return rule
+    }
+
+    private func setSchedule(of rule: inout DatabaseBackupRule) throws(Problem) {
+        guard let schedule else {
+            guard zone == nil else {
+                throw Problem(.badRequest, "a time zone needs a schedule", hint: "add --schedule").at("zone")
+            }
+            if everySeconds != nil { (rule.schedule, rule.zone) = (nil, nil) }
+            return
+        }
+        guard everySeconds == nil else {
+            throw Problem(.badRequest, "cannot combine an interval and a schedule", hint: "use --every or --schedule")
+                .at("schedule")
+        }
+        let text: String
+        do throws(Schedule.Fault) { text = try Schedule(schedule).description } catch {
+            throw Problem(.badRequest, "invalid schedule: \(error.message)", hint: error.hint).at("schedule")
+        }
+        let timed = DatabaseBackupRule(
+            repository: rule.repository, schedule: text, zone: zone ?? rule.zone, keep: rule.keep)
+        (rule.schedule, rule.zone, rule.everySeconds) = (timed.schedule, timed.zone, timed.everySeconds)
     }
 }
 

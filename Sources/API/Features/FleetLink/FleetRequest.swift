@@ -50,7 +50,8 @@ package struct FleetRequest: Hashable, Codable, Sendable {
 
     private static func validate(ca: String, for address: String) throws(Problem) {
         guard address.hasPrefix("https:") else {
-            throw Problem(.badRequest, "a CA certificate needs an https:// URL", hint: "omit --ca, or use https://")
+            throw Problem(
+                .badRequest, "a CA certificate needs an https:// URL", hint: "omit --ca-file, or use https://")
         }
         // The CA is stored unencrypted, so it must not include a key.
         let headers: [Substring] = ca.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("-----BEGIN") }

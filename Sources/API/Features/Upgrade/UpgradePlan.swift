@@ -34,7 +34,7 @@ package enum UpgradePlan {
         if let node = view.nodes.first(where: { $0.state == "down" }) {
             throw Problem(
                 .conflict, "node `\(node.name)` is down, and an upgrade needs all nodes",
-                hint: "start its daemon, or remove it: hivemind node remove \(node.name)")
+                hint: "start its daemon, or remove it: hivemind node rm \(node.name)")
         }
     }
 

@@ -3,7 +3,7 @@ package import ArgumentParser
 
 package struct AdminLogInspect: DaemonVerb {
     package static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show the contents of the Raft log.",
+        commandName: "info", abstract: "Show the contents of the Raft log.",
         discussion: """
             Shows segments, terms, memberships and records. Reads the data directory of a
             stopped daemon, or a copy of it. `-o name` prints only the segment files.
@@ -12,7 +12,7 @@ package struct AdminLogInspect: DaemonVerb {
               hivemind admin log inspect
               hivemind admin log inspect --data-dir /mnt/copy --records 20
               hivemind admin log inspect -o json
-            """)
+            """, aliases: ["inspect"])
 
     @Option(help: ArgumentHelp("Number of most recent records to list.", valueName: "n"))
     package var records = 0

@@ -20,7 +20,7 @@ package struct AdminRestore: DaemonVerb {
               sudo hivemind admin restore cluster.backup --node alpha --recovery-code-file code.txt
             """)
 
-    @Argument(help: "Backup file created by `admin backup`.", completion: .file())
+    @Argument(help: "Backup file created by `cluster backup export`.", completion: .file())
     package var file: String
     @Flag(help: "Verify the backup and show its contents without restoring it.")
     package var dryRun = false

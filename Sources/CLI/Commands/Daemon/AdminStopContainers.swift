@@ -11,11 +11,11 @@ package struct AdminStopContainers: DaemonVerb {
 
             Examples:
               sudo hivemind admin stop-containers
-              sudo hivemind admin stop-containers --limit 5s
+              sudo hivemind admin stop-containers --timeout 5s
             """)
 
     @Option(help: ArgumentHelp("Maximum time to wait for a container to stop.", valueName: "time"))
-    package var limit = "30s"
+    package var timeout = "30s"
     @OptionGroup(title: "Common") package var options: OfflineOptions
 
     package init() {}

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+internal import Console
 
 package struct ClusterRecover: DaemonVerb {
     package static let configuration = CommandConfiguration(
@@ -31,7 +32,13 @@ package struct ClusterRecover: DaemonVerb {
                 + "key.",
             valueName: "file"), completion: .file())
     package var recoveryCodeFile: String?
+    @Flag(help: "Read the recovery code from standard input.")
+    package var recoveryCodeStdin: Bool = false
     @OptionGroup(title: "Common") package var options: OfflineOptions
 
     package init() {}
+
+    package mutating func validate() throws {
+        recoveryCodeFile = try SecretFlags.path("recovery-code", file: recoveryCodeFile, stdin: recoveryCodeStdin)
+    }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import ArgumentParser
+internal import Console
 
 /// What cannot be read from the file a cluster is restored from.
 package struct RestoreOptions: ParsableArguments {
@@ -25,6 +26,8 @@ package struct RestoreOptions: ParsableArguments {
                 + "terminal).",
             valueName: "file"), completion: .file())
     package var recoveryCodeFile: String?
+    @Flag(help: "Read the recovery code from standard input.")
+    package var recoveryCodeStdin: Bool = false
     @Flag(
         help: """
             Create a new certificate authority (CA) if the recovery code is lost. Join tokens and contexts stop \
@@ -34,7 +37,8 @@ package struct RestoreOptions: ParsableArguments {
 
     package init() {}
 
-    package func validate() throws {
+    package mutating func validate() throws {
+        recoveryCodeFile = try SecretFlags.path("recovery-code", file: recoveryCodeFile, stdin: recoveryCodeStdin)
         guard recoveryCodeFile == nil || !newAuthority else {
             throw ValidationError("--new-authority and --recovery-code-file cannot be used together")
         }

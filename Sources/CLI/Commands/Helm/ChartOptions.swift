@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ArgumentParser
+internal import Console
 
 /// Helm's flags that select a chart and its values.
 struct ChartOptions: ParsableArguments {
@@ -32,6 +33,8 @@ struct ChartOptions: ParsableArguments {
     var password: String?
     @Flag(help: "Read the password from standard input.")
     var passwordStdin: Bool = false
+    @Option(help: ArgumentHelp("Read the password from a file.", valueName: "file"), completion: .file())
+    var passwordFile: String?
     @Flag(help: "Also send the login to other hosts that the repository refers to.")
     var passCredentials: Bool = false
     @Option(help: ArgumentHelp("CA certificates for the repository's server.", valueName: "file"), completion: .file())
@@ -55,14 +58,15 @@ struct ChartOptions: ParsableArguments {
     @Option(help: ArgumentHelp("Additional API version that the templates see (repeatable).", valueName: "api"))
     var apiVersions: [String] = []
 
-    func validate() throws {
-        guard password == nil || !passwordStdin else {
-            throw ValidationError("use either --password or --password-stdin")
+    mutating func validate() throws {
+        passwordFile = try SecretFlags.path("password", file: passwordFile, stdin: passwordStdin)
+        guard password == nil || passwordFile == nil else {
+            throw ValidationError("use either --password or --password-stdin or --password-file")
         }
-        guard (username != nil) == (password != nil || passwordStdin) else {
+        guard (username != nil) == (password != nil || passwordFile != nil) else {
             throw ValidationError("a login needs --username, and --password or --password-stdin")
         }
-        guard !passwordStdin || !values.contains("-") else {
+        guard passwordFile != "-" || !values.contains("-") else {
             throw ValidationError("--password-stdin and `--values -` cannot both read standard input")
         }
     }

@@ -88,8 +88,8 @@ struct ChartSource: Sendable {
 
     private func login() throws -> (username: String, password: String)? {
         var password: String? = options.password
-        if options.passwordStdin {
-            let text: String = String(decoding: try terminal.readFile(.standardInput), as: UTF8.self)
+        if let path: String = options.passwordFile {
+            let text: String = String(decoding: try terminal.readFile(InputSource(argument: path)), as: UTF8.self)
             password = String(text.prefix { !$0.isNewline })
         }
         guard let username: String = options.username, let password else { return nil }

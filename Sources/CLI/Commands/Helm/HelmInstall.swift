@@ -84,7 +84,7 @@ struct ChartArguments: ParsableArguments {
     @Argument(help: "Directory, archive, REPOSITORY/NAME, URL or oci:// reference of the chart.", completion: .file())
     var chart: String
     @Flag(help: "Skip unsupported parts of the chart and deploy the rest.")
-    var partly: Bool = false
+    var skipUnsupported: Bool = false
     @Flag(help: "Also show differences from Kubernetes that need no action.")
     var all: Bool = false
     @OptionGroup var options: DeployOptions
@@ -121,7 +121,8 @@ struct ChartArguments: ParsableArguments {
         if isDerived { content.limits = previous?.content.limits }
         let target: HelmManifest = try await HelmManifest(rendered.chart, content, cluster)
         if !options.dryRun {
-            try KubeText.report(target.plan, all: all, partly: partly, cluster.output, refusal: "nothing was changed")
+            try KubeText.report(
+                target.plan, all: all, partly: skipUnsupported, cluster.output, refusal: "nothing was changed")
         }
         if let base, !options.dryRun, isUpgrade || isDerived {
             try await previous?.announceLimits(of: base, yes: options.yes)
@@ -132,7 +133,9 @@ struct ChartArguments: ParsableArguments {
             summary: options.description ?? (isUpgrade ? "Upgrade complete" : "Install complete"), options: options,
             wait: wait, showsAll: all
         ).run()
-        if options.dryRun, !partly, !target.plan.refused.isEmpty { throw ExitCode(CLIExitStatus.usage.rawValue) }
+        if options.dryRun, !skipUnsupported, !target.plan.refused.isEmpty {
+            throw ExitCode(CLIExitStatus.usage.rawValue)
+        }
     }
 
     /// A new random password would lock an app out of its own database.

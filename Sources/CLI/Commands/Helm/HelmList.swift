@@ -44,7 +44,7 @@ struct HelmList: AsyncParsableCommand {
 struct HelmStatus: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "status", abstract: "Show a release with its objects and notes.",
-        discussion: "Example:\n  hivemind helm status shop", aliases: ["info"])
+        discussion: "Example:\n  hivemind helm status shop", aliases: ["info", "inspect"])
 
     @Argument(help: ArgumentHelp("Name of the release.", valueName: "release"))
     var name: String

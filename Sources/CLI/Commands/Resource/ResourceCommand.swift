@@ -23,7 +23,7 @@ package struct ResourceCommand: ParsableCommand {
               spec: {replicas: 2}
             """,
         subcommands: [
-            ResourceDefine.self, ResourceKinds.self, ResourceExplain.self, ResourceUndefine.self, ResourceApply.self,
+            ResourceKindCommand.self, ResourceExplain.self, ResourceApply.self,
             ResourceGet.self, ResourceList.self, ResourceWatchCommand.self, ResourcePatch.self, ResourceSetStatus.self,
             ResourceOwn.self, ResourceDelete.self,
         ], aliases: ["resources"])

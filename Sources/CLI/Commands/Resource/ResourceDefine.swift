@@ -7,7 +7,7 @@ internal import ResourceAPI
 
 struct ResourceDefine: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "define", abstract: "Define a kind of resource with a JSON Schema or a Kubernetes CRD.",
+        commandName: "create", abstract: "Define a kind of resource with a JSON Schema or a Kubernetes CRD.",
         discussion: """
             A schema with the property `spec` describes the whole resource, including its
             status. Any other schema describes the spec. Defaults are filled in. Unknown
@@ -15,8 +15,8 @@ struct ResourceDefine: AsyncParsableCommand {
             checked gets a warning. A changed definition must fit all existing resources.
 
             Examples:
-              hivemind resource define Website --group example.com --schema website.json
-              hivemind resource define -f website-crd.yaml
+              hivemind resource kind create Website --group example.com --schema website.json
+              hivemind resource kind create -f website-crd.yaml
             """)
 
     @Argument(help: "Name of the kind, such as Website or websites.example.com. A CRD has its own.")
@@ -51,7 +51,8 @@ struct ResourceDefine: AsyncParsableCommand {
         } else {
             guard let name, !isFile else {
                 throw CLIError.usage(
-                    "a schema needs the name of its kind", hint: "run `hivemind resource define Website --schema FILE`")
+                    "a schema needs the name of its kind",
+                    hint: "run `hivemind resource kind create Website --schema FILE`")
             }
             documents = [request(name, schema: try ManifestFiles.one(documents))]
         }
@@ -80,7 +81,7 @@ struct ResourceDefine: AsyncParsableCommand {
         guard !isOther, shortName.isEmpty, [group, apiVersion, plural, scope].allSatisfy({ $0 == nil }) else {
             throw CLIError.usage(
                 "a CRD sets its own names, group, versions and scope",
-                hint: "pass only the file: hivemind resource define -f FILE")
+                hint: "pass only the file: hivemind resource kind create -f FILE")
         }
     }
 

@@ -10,15 +10,15 @@ internal import ResourceAPI
 
 struct ResourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete resources, and the resources and apps that they own.",
+        commandName: "rm", abstract: "Delete resources, and the resources and apps that they own.",
         discussion: """
             A resource with finalizers stays until its operator has removed them.
 
             Examples:
-              hivemind resource delete website blog --yes
-              hivemind resource delete website -l env=test --cascade foreground
-              hivemind resource delete -f blog.yaml --cascade orphan
-            """, aliases: ["rm"])
+              hivemind resource rm website blog --yes
+              hivemind resource rm website -l env=test --cascade foreground
+              hivemind resource rm -f blog.yaml --cascade orphan
+            """, aliases: ["delete"])
 
     private struct Target: Sendable {
         var kind: String
@@ -102,7 +102,7 @@ struct ResourceDelete: AsyncParsableCommand {
             let manifests: [ResourceManifest] = try ManifestFiles(terminal: output.terminal).manifests(
                 filename, namespace: scope.namespace)
             if manifests.contains(where: \.isDefinition) {
-                output.note("note: definitions stay; delete them with `hivemind resource undefine`")
+                output.note("note: definitions stay; delete them with `hivemind resource kind rm`")
             }
             return manifests.filter { !$0.isDefinition }.map {
                 Target(kind: $0.kind, name: $0.name, namespace: $0.namespace)

@@ -15,7 +15,7 @@ struct ResourceGet: AsyncParsableCommand {
               hivemind resource get website blog -o yaml
               hivemind resource get website/blog -o jsonpath='{.status.phase}'
               hivemind resource get websites -l tier=web
-            """, aliases: ["info"])
+            """, aliases: ["info", "inspect"])
 
     @Argument(
         help: ArgumentHelp("The kind, and optionally names.", valueName: "kind name"),
@@ -78,7 +78,7 @@ struct ResourceList: AsyncParsableCommand {
             kinds.removeAll { $0.scope == .cluster }
         }
         try await table.list(kinds.map(\.name), selector: selection.selector)
-        if kinds.isEmpty { output.next("resource define KIND --schema FILE", afterReading: true) }
+        if kinds.isEmpty { output.next("resource kind create KIND --schema FILE", afterReading: true) }
     }
 }
 

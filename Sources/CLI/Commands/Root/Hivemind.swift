@@ -46,7 +46,8 @@ struct Hivemind: AsyncParsableCommand {
             CommandGroup(
                 name: "Data and images",
                 subcommands: [
-                    VolumeCommand.self, ConfigCommand.self, SecretCommand.self, ImageCommand.self, BuildCommand.self,
+                    VolumeCommand.self, ConfigCommand.self, SecretCommand.self, ImageCommand.self, RegistryCommand.self,
+                    BuildCommand.self,
                     DatabaseCommand.self, ResourceCommand.self,
                 ]),
             CommandGroup(name: "Networking", subcommands: [RouteCommand.self, NetworkCommand.self]),
@@ -102,12 +103,15 @@ struct Hivemind: AsyncParsableCommand {
             Pager.print(helpMessage(), on: Terminal.current)
             return CLIExitStatus.ok.rawValue
         }
-        let given = DockerImport.translated(leading.rest) ?? HelmCommand.translated(leading.rest)
+        let given =
+            DockerImport.translated(leading.rest) ?? OldSpellings.renamingCommand(HelmCommand.translated(leading.rest))
         let isKnown = UsageError.isKnown(given, root: tree(for: given))
         let command = isKnown ? given : inOwnWords(given)
-        let verbWords = UsageError.verbWords(command, root: tree(for: command))
+        let verb: [String]? = UsageError.verbName(command, root: tree(for: command))
+        let verbWords: Int? = verb?.count
         let end = EndTime(command, verbWords: verbWords)
-        let moved: [String] = leading.moved(into: end.words, verbWords: verbWords)
+        let moved: [String] = OldSpellings.renamingFlags(
+            leading.moved(into: end.words, verbWords: verbWords), of: verb?.joined(separator: " ") ?? "")
         var terminal = Terminal.current
         let arguments: [String], server: Context?
         do {
@@ -151,7 +155,7 @@ struct Hivemind: AsyncParsableCommand {
     static func isCommand(_ name: String) -> Bool { UsageError.isKnown([name], root: tree(for: [name])) }
 
     private static func inOwnWords(_ given: [String]) -> [String] {
-        let words = DockerVerbs.translated(given) ?? given
+        let words = OldSpellings.renamingCommand(DockerVerbs.translated(given) ?? given)
         return UsageError.renamed(words, root: Hivemind.self) ?? words
     }
 
@@ -168,11 +172,21 @@ struct Hivemind: AsyncParsableCommand {
     /// Also returns the words that parsed: they differ from `arguments` if Docker's flags were translated.
     private static func parsed(_ arguments: [String]) async throws -> (any ParsableCommand, words: [String]) {
         if let command = await parsedAlone(arguments) { return (command, arguments) }
-        do { return (try await asyncParseAsRoot(arguments), arguments) } catch {
+        do { return (try await parsedInTree(arguments), arguments) } catch {
             guard !exitCode(for: error).isSuccess, let words = DockerFlags.translated(arguments) else { throw error }
             // What is wrong with the words as they were written is what helps.
-            do { return (try await asyncParseAsRoot(words), words) } catch _ { throw error }
+            do { return (try await parsedInTree(words), words) } catch _ { throw error }
         }
+    }
+
+    /// In the tree, `image scan` would take `ls` for an image, and `cluster backup ls` would ignore the flags of a backup.
+    private static func parsedInTree(_ words: [String]) async throws -> any ParsableCommand {
+        guard let verb = UsageError.verb(words, root: Hivemind.self), verb.words > 2, !words.contains("--version"),
+            UsageError.verb(Array(words.prefix(2)), root: Hivemind.self)?.words == 2
+        else { return try await asyncParseAsRoot(words) }
+        let command: any ParsableCommand = try verb.type.parseAsRoot(Array(words.dropFirst(verb.words)))
+        if ObjectIdentifier(type(of: command)) == ObjectIdentifier(verb.type) { return command }
+        return try await asyncParseAsRoot(["help"] + words.prefix(verb.words))
     }
 
     private static func run(_ command: any ParsableCommand) async throws {

@@ -13,7 +13,7 @@ enum ManagerArguments {
     ]
     /// Verbs whose first argument is a served model.
     private static let takeModel: Set<String> = [
-        "status", "info", "history", "promote", "delete", "activate", "deactivate", "call", "scale", "why",
+        "status", "info", "history", "promote", "undeploy", "activate", "deactivate", "call", "scale", "why",
     ]
 
     /// - Parameters:

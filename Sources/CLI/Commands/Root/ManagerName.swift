@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import ArgumentParser
+internal import DaemonVerbs
 internal import Glibc
 internal import Model
 
@@ -44,16 +45,17 @@ enum ManagerName {
     static let phrases = [
         Phrase("models", "model"), Phrase("models list", "model status"), Phrase("models ls", "model status"),
         Phrase("models get", "model status"), Phrase("models info", "model status"),
+        Phrase("models delete", "model undeploy"), Phrase("policy", "admission"),
         Phrase("models describe", "app info"), Phrase("models history", "app history"),
         Phrase("models apply", "model apply", watch: .always),
         Phrase("models promote", "model promote", watch: .always),
         Phrase("models rollout", "rollout"), Phrase("models rollout status", "rollout status", watch: .always),
         Phrase("rollout status", "rollout status", watch: .always),
         Phrase("weights rsync", "model export"), Phrase("cleanup orphaned-weights", "model prune"),
-        Phrase("notify set", "notify add"),
+        Phrase("notify set", "notify create"),
         Phrase("runtime scale", "app scale", watch: .always), Phrase("runtime exec", "exec"),
         Phrase("weights", "model"), Phrase("weights install", "model install", watch: .always),
-        Phrase("weights verify", "model verify", watch: .always), Phrase("weights delete", "model rm"),
+        Phrase("weights verify", "model verify", watch: .always), Phrase("weights delete", "model uninstall"),
         Phrase("jobs", "job"), Phrase("jobs get", "job info", watch: .verb("job watch")),
         Phrase("jobs describe", "job info", watch: .verb("job watch")),
         Phrase("jobs watch", "job watch", watch: .always), Phrase("jobs retry", "job retry", watch: .always),
@@ -64,11 +66,11 @@ enum ManagerName {
         Phrase("hf", "model"), Phrase("hf describe", "model info", watch: .always),
         Phrase("hf cache refresh", "model refresh"),
         Phrase("secrets", "secret"), Phrase("secrets get", "secret info"), Phrase("secrets describe", "secret info"),
-        Phrase("backup", "admin backup"), Phrase("backup create", "admin backup"),
-        Phrase("backup run", "cluster snapshot save"), Phrase("backup list", "cluster snapshot ls"),
-        Phrase("backup ls", "cluster snapshot ls"), Phrase("backups list", "cluster snapshot ls"),
+        Phrase("backup", "cluster backup export"), Phrase("backup create", "cluster backup export"),
+        Phrase("backup run", "cluster backup snapshot create"), Phrase("backup list", "cluster backup snapshot ls"),
+        Phrase("backup ls", "cluster backup snapshot ls"), Phrase("backups list", "cluster backup snapshot ls"),
         Phrase("backup restore", "admin restore"),
-        Phrase("config set-context", "context add"), Phrase("config use-context", "context use"),
+        Phrase("config set-context", "context create"), Phrase("config use-context", "context use"),
         Phrase("config current-context", "context show"), Phrase("config view", "context ls"),
         Phrase("config get-contexts", "context ls"), Phrase("config delete-context", "context rm"),
     ]
@@ -121,7 +123,7 @@ enum ManagerName {
         var options = options
         // What `backup run` makes has another form than what `backup create` writes.
         if ours == ["admin", "restore"], rest.contains(where: isSnapshot) {
-            ours = ["cluster", "snapshot", "restore"]
+            ours = ["cluster", "backup", "snapshot", "restore"]
         }
         // Without a revision, an id that has no owner would be the name of an installed model.
         if phrase.theirs == ["hf", "describe"], let id = parted(rest).rest.first, !id.contains("/"),
@@ -131,7 +133,7 @@ enum ManagerName {
         }
         // As in kubectl, an existing context keeps the settings that are not given.
         let flags: Set<Substring> = Set((options + rest).map { $0.prefix { $0 != "=" } })
-        if ours == ["context", "add"], flags.isDisjoint(with: ["--server", "--address", "--ssh", "--help", "-h"]) {
+        if ours == ["context", "create"], flags.isDisjoint(with: ["--server", "--address", "--ssh", "--help", "-h"]) {
             ours = ["context", "set"]
         }
         // With a target, the backup includes the data, and the daemon restores it.
@@ -168,6 +170,7 @@ enum ManagerName {
     }
 
     private static func command(_ words: [String], _ options: [String], typed: [String]) -> Reading {
+        let words: [String] = OldSpellings.renamingCommand(words)
         guard let verb = UsageError.verb(words, root: Hivemind.self) else { return .command(options + words) }
         let head: [String] = Array(words.prefix(verb.words))
         let rest: [String] = options + words.dropFirst(verb.words)
@@ -185,7 +188,7 @@ extension ManagerName {
     /// Those that all verbs have there, with how many words they take.
     private static let common = [
         "--context": 2, "--socket": 2, "--namespace": 2, "-n": 2, "--output": 2, "-o": 2, "--watch": 1,
-        "--server": 2, "--token": 2, "--ca": 2, "--ca-digest": 2,
+        "--server": 2, "--token": 2, "--ca-file": 2, "--ca": 2, "--ca-digest": 2,
     ]
 
     /// `-o json models --context prod list` without them, and what they were.
@@ -227,7 +230,7 @@ extension ManagerName {
             \(lines.joined(separator: "\n"))
 
             `backup run --to TARGET` is `cluster backup`, and `backup restore --from TARGET` is `cluster restore`.
-            Also: status, login, completion, policy, plugin, audit, notify. Any other command runs the plugin \(program)-NAME.
+            Also: status, login, completion, plugin, audit, notify. Any other command runs the plugin \(program)-NAME.
             Global flags: --context, --namespace, --server, --token, --watch, -o table|json|yaml|jsonpath=TEMPLATE.
 
             See '\(program) help models install' for help on one command, and 'hivemind help' for all commands.

@@ -8,7 +8,8 @@ internal import Glibc
 enum PluginLaunch {
     /// Includes the words of Docker, kubectl and `mllm` that are translated into commands.
     static func isBuiltIn(_ name: String) -> Bool {
-        ["help", "compose", "container", "get", "describe", "remove"].contains(name) || Hivemind.isCommand(name)
+        ["help", "compose", "container", "get", "describe", "remove", "policy"].contains(name)
+            || Hivemind.isCommand(name)
             || DockerVerbs.translated([name]) != nil
             || Output.program == ManagerName.program && ManagerName.phrases.contains { $0.theirs[0] == name }
     }

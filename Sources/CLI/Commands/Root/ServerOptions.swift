@@ -7,7 +7,7 @@ internal import Model
 
 /// `--server` and `--token`, which every verb accepts: a remote cluster without a saved context.
 struct ServerOptions {
-    static let names: Set<String> = ["--server", "--token", "--ca", "--ca-digest"]
+    static let names: Set<String> = ["--server", "--token", "--ca-file", "--ca", "--ca-digest"]
 
     private struct Untrusted: Error { var digest: String }
 
@@ -17,6 +17,8 @@ struct ServerOptions {
     /// Nil if neither the flags nor the environment name a server or a token.
     /// - Parameter values: by flag, including `--context` and `--socket`.
     init?(_ values: [String: String], _ terminal: Terminal) {
+        var values: [String: String] = values
+        if let path = values.removeValue(forKey: "--ca") { values["--ca-file"] = path }
         self.values = values
         self.terminal = terminal
         // A flag that chooses another daemon overrides the environment.
@@ -25,7 +27,7 @@ struct ServerOptions {
         {
             self.values["--server"] = server
             self.values["--token"] = values["--token"] ?? terminal.setting("HIVEMIND_TOKEN")
-            if values["--ca"] == nil {
+            if values["--ca-file"] == nil {
                 self.values["--ca-digest"] = values["--ca-digest"] ?? terminal.setting("HIVEMIND_CA_DIGEST")
             }
         }
@@ -85,7 +87,7 @@ struct ServerOptions {
         let saved: Context? = named ?? candidates.first { $0.addresses.contains(address) }
         var context: Context = Context(name: address, addresses: [address], token: saved?.token, digest: "")
         let authority: ClusterAuthority
-        if let path = values["--ca"] {
+        if let path = values["--ca-file"] {
             let text: String = String(decoding: try terminal.readFile(.file(path)), as: UTF8.self)
             authority = try ClusterAuthority.read(text, from: path)
         } else if values["--ca-digest"] == nil, let saved, saved.authority != nil {
@@ -147,7 +149,7 @@ extension ServerOptions {
         if own.first == "--help" || own.first == "-h" { return (head + rest, nil) }
         if flags.has("--address"), flags.has("--ca-digest") {
             guard let server = values["--server"] else { return (arguments, nil) }
-            // `login` and `context add` verify the server themselves, and ask about an unknown authority.
+            // `login` and `context create` verify the server themselves, and ask about an unknown authority.
             rest += ["--address", try address(server)]
             if !own.contains(where: { $0.hasPrefix("--ca") }),
                 let options = ServerOptions(["--server": server], terminal),

@@ -7,6 +7,7 @@ internal import Console
 internal import DaemonVerbs
 internal import NetworkCommands
 internal import Parse
+internal import StorageCommands
 
 /// What the argument parser found wrong, in our form.
 enum UsageError {
@@ -79,11 +80,11 @@ enum UsageError {
         }
         if path.last != RouteAdd.self, message.contains("--balance"), message.contains("'least") {
             hint =
-                "least-connections balancing is a route option: `hivemind route add DOMAIN --app NAME --balance "
+                "least-connections balancing is a route option: `hivemind route create DOMAIN --app NAME --balance "
                 + "least-connections`"
         }
         if path.last == LoginCommand.self, isStranger {
-            hint = "to log in to a registry, use `hivemind image login REGISTRY -u USER`; \(help)"
+            hint = "to log in to a registry, use `hivemind registry login REGISTRY -u USER`; \(help)"
         }
         message = message.prefix(1).lowercased() + message.dropFirst()
         return .usage(message.replacingQuotes, hint: hint)
@@ -100,7 +101,7 @@ enum UsageError {
 
     /// Other words for verbs. A noun that has one of that name keeps it.
     private static let synonyms = [
-        "remove": "rm", "delete": "rm", "inspect": "info", "describe": "info", "show": "info",
+        "remove": "rm", "describe": "info", "show": "info",
     ]
 
     /// `secret remove db` gives `secret rm db`.
@@ -131,20 +132,26 @@ enum UsageError {
         return last.configuration.subcommands.flatMap { [$0._commandName] + $0.configuration.aliases }
     }
 
-    /// How many words name the verb; nil where they name none.
-    static func verbWords(_ arguments: [String], root: any ParsableCommand.Type) -> Int? {
-        verb(arguments, root: root)?.words
+    /// The words that name the verb, without aliases; nil where they name none.
+    static func verbName(_ arguments: [String], root: any ParsableCommand.Type) -> [String]? {
+        verbPath(arguments, root)?.dropFirst().map { $0._commandName }
     }
 
     /// The verb, and how many words name it; nil where they name none.
     static func verb(
         _ arguments: [String], root: any ParsableCommand.Type
     ) -> (type: any ParsableCommand.Type, words: Int)? {
+        guard let path = verbPath(arguments, root), let last = path.last else { return nil }
+        return (last, path.count - 1)
+    }
+
+    private static func verbPath(_ arguments: [String], _ root: any ParsableCommand.Type) -> [any ParsableCommand.Type]?
+    {
         let (path, unknown) = walk(arguments, root)
         guard unknown == nil, let last = path.last else { return nil }
-        // `daemon` is a verb that also has subcommands.
-        guard last.configuration.subcommands.isEmpty || last == DaemonCommand.self else { return nil }
-        return (last, path.count - 1)
+        if last.configuration.subcommands.isEmpty { return path }
+        // These verbs also have subcommands.
+        return last == DaemonCommand.self || last == ClusterBackup.self || last == ImageScanCommand.self ? path : nil
     }
 
     /// The commands the arguments name, and the first word that should name one and does not.
@@ -157,7 +164,7 @@ enum UsageError {
             let next = last.configuration.subcommands.first {
                 $0._commandName == argument || $0.configuration.aliases.contains(argument)
             }
-            guard let next else { return (path, argument) }
+            guard let next else { return (path, last == ImageScanCommand.self ? nil : argument) }
             path.append(next)
         }
         return (path, nil)

@@ -72,7 +72,7 @@ package struct KubeData: Sendable {
             findings.say(
                 .changed, object.node,
                 "logins apply to the whole cluster, so this one is saved only if an image of these files needs it; "
-                    + "to save it yourself: hivemind image login REGISTRY")
+                    + "to save it yourself: hivemind registry login REGISTRY")
             return []
         }
         let entries = contents.sorted { $0.key < $1.key }.map { key, content in

@@ -40,10 +40,12 @@ package struct KubeObject: Sendable {
         "StorageClass": (.ignored, "volumes are directories on the nodes"),
         "IngressClass": (.ignored, "there is only one ingress controller, the built-in one"),
         "HTTPRoute": (
-            .refused, "convert it to an Ingress, or add the route after the import: hivemind route add DOMAIN --app APP"
+            .refused,
+            "convert it to an Ingress, or add the route after the import: hivemind route create DOMAIN --app APP"
         ),
         "IngressRoute": (
-            .refused, "convert it to an Ingress, or add the route after the import: hivemind route add DOMAIN --app APP"
+            .refused,
+            "convert it to an Ingress, or add the route after the import: hivemind route create DOMAIN --app APP"
         ),
         "PriorityClass": (.ignored, "all containers have the same priority"),
         "RuntimeClass": (.ignored, "all containers run with runc"),

@@ -25,7 +25,7 @@ extension KubeSection {
         "hostUsers": .ignored("containers share the node's user namespace", .flag),
         "securityContext": .done(.map(.podSecurity)),
         "imagePullSecrets": .changed(
-            "logins belong to the cluster, not to a pod; if an image cannot be pulled, log in once: hivemind image login REGISTRY"
+            "logins belong to the cluster, not to a pod; if an image cannot be pulled, log in once: hivemind registry login REGISTRY"
         ),
         "hostname": .done(.text), "subdomain": .done(.text),
         "setHostnameAsFQDN": .changed("`hostname` prints the short name, `hostname -f` the full one", .flag),
@@ -135,7 +135,7 @@ extension KubeSection {
         "loadBalancerIP": .changed("the Service's ports are published on every node"),
         "loadBalancerSourceRanges": .refused(
             "not supported, and the Service would be open to all addresses; remove the key, and restrict access "
-                + "before the import: hivemind security network-policy create NAME --to APP --from RANGE"),
+                + "before the import: hivemind network policy create NAME --to APP --from RANGE"),
         "loadBalancerClass": .ignored("every node acts as a load balancer"), "sessionAffinity": .done(.text),
         "sessionAffinityConfig": .ignored("only sessionAffinity applies"),
         "externalTrafficPolicy": .changed("every node forwards traffic to every replica"),

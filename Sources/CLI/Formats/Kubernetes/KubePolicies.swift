@@ -77,7 +77,7 @@ struct KubePolicies: Sendable {
             draft.warn(
                 spec,
                 "the policy selects no app in these files; import it with its app, or run hivemind security "
-                    + "network-policy create NAME \(command)"
+                    + "network policy create NAME \(command)"
             )
         }
         for subject in selected where isEgress || subject.app != nil {

@@ -97,7 +97,7 @@ struct KubePolicyRules: Sendable {
         if let block = peer["ipBlock"] { return ranges(block, &draft) }
         let own = space(object.namespace), pods = KubeSelector(peer["podSelector"])
         let command =
-            "hivemind security network-policy create NAME "
+            "hivemind network policy create NAME "
             + (isEgress ? "--egress --from APP --to" : "--to APP --from")
         var namespaces = [own]
         if let place = peer["namespaceSelector"] {

@@ -38,12 +38,12 @@ struct KubeProxyWishes: Sendable {
                 word = (
                     .refused,
                     "this access control annotation is not supported; remove it and restrict the route instead: "
-                        + "hivemind route add DOMAIN --app APP --users SECRET"
+                        + "hivemind route create DOMAIN --app APP --users SECRET"
                 )
             } else {
                 word = (
                     .changed,
-                    "the annotation is not applied; see `hivemind route add --help` for the options of a route"
+                    "the annotation is not applied; see `hivemind route create --help` for the options of a route"
                 )
             }
             draft.say(word.verdict, node, word.message)

@@ -29,11 +29,7 @@ enum KubeSchedule {
     }
 
     private static func every(_ duration: String) -> String? {
-        guard let time = try? DurationText.milliseconds(duration), time > 0, time % 60_000 == 0 else { return nil }
-        let minutes = time / 60_000
-        if minutes < 60 { return 60 % minutes == 0 ? "*/\(minutes) * * * *" : nil }
-        guard minutes % 60 == 0, 1440 % minutes == 0 else { return nil }
-        return minutes == 1440 ? "0 0 * * *" : "0 */\(minutes / 60) * * *"
+        (try? DurationText.milliseconds(duration)).flatMap(Schedule.expression(everyMilliseconds:))
     }
 
     /// When both are restricted, either day or weekday must match. Kubernetes counts `*/2` as restricted; a crontab does not.

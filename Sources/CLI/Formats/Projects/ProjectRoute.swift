@@ -92,7 +92,7 @@ package struct RouteMapping: Sendable {
             guard !rule.addresses.isEmpty else {
                 say(
                     .changed, key,
-                    "this label needs a Traefik that mounts the Docker socket; without Traefik, see `hivemind route add`",
+                    "this label needs a Traefik that mounts the Docker socket; without Traefik, see `hivemind route create`",
                     at: place)
                 continue
             }
@@ -111,7 +111,7 @@ package struct RouteMapping: Sendable {
     }
 }
 
-/// One entry: a domain with its path, or a map with the words of `hivemind route add`.
+/// One entry: a domain with its path, or a map with the words of `hivemind route create`.
 private struct RouteEntry {
     private(set) var route: ProjectRoute
     private let names: [String: String]
@@ -257,7 +257,7 @@ private struct RouteEntry {
 }
 
 extension ProjectRoute {
-    /// Services of the app by their names, others as `route add` has them.
+    /// Services of the app by their names, others as `route create` has them.
     private var weights: JSONValue? {
         guard spec.shares != nil else { return nil }
         var weights: [String: JSONValue] = [:]

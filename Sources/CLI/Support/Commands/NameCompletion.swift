@@ -26,8 +26,8 @@ package enum NameCompletion {
         "database": (DatabaseAPI.list.description, .name),
         "quota": (QuotaAPI.list.description, .namespace),
         "alert": (AlertAPI.list.description, .id), "network": (NetworkAPI.list.description, .name),
-        "network-policy": (NetworkPolicyAPI.list.description, .name),
-        "policy": (AdmissionAPI.list.description, .name),
+        "network policy": (NetworkPolicyAPI.list.description, .name),
+        "admission": (AdmissionAPI.list.description, .name),
         "task": (TaskAPI.list.description, .id),
         // Of apps there are others.
         "service rm": (ExternalServiceAPI.list.description, .name),

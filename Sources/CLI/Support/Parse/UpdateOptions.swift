@@ -8,7 +8,7 @@ package import Model
 package struct UpdateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Deploy to only this many replicas, as a canary, until you run `hivemind app promote` or `abort`.",
+            "Deploy to only this many replicas, as a canary, until you run `hivemind rollout promote` or `abort`.",
             valueName: "10%|n"))
     package var canary: String?
 

@@ -137,7 +137,7 @@ final class HubConnection: Sendable {
         let cause: String = (error.code == .timeout ? "timeout: " : "") + shown(String(parts.last ?? ""))
         let hint: String? =
             switch error.code {
-            case .tls: "check the hub's TLS certificate; for a private CA, connect with --ca FILE"
+            case .tls: "check the hub's TLS certificate; for a private CA, connect with --ca-file FILE"
             case .libraryMissing: error.hint
             default: "check that the hub is running, and that the leader can reach it"
             }

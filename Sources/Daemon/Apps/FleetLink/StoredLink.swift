@@ -41,7 +41,7 @@ struct StoredLink: Codable, Sendable {
         var flags: String = "--name \(name) --role operator"
         if let namespace { flags += " --namespace \(namespace)" }
         if url.hasPrefix("http:") { flags += " --allow-http" }
-        let repeated: [String] = [ca.map { _ in "--ca" }, labels.map { _ in "--label" }].compactMap { $0 }
+        let repeated: [String] = [ca.map { _ in "--ca-file" }, labels.map { _ in "--label" }].compactMap { $0 }
         return "on the cluster, run `hivemind fleet connect \(url) \(flags) --token-stdin` with its token"
             + (repeated.isEmpty ? "" : ", and repeat your \(repeated.joined(separator: " and "))")
             + "; to replace a lost token, run `hivemind-fleet token revoke` and `hivemind-fleet token create`"

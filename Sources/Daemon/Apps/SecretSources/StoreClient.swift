@@ -131,7 +131,7 @@ struct StoreClient: Sendable {
             case .connectionLost: throw fault("closed the connection, or does not speak HTTP", .busy, hint: hint)
             case .tls:
                 throw fault(
-                    "has no trusted TLS certificate", hint: "check the host name, or give its CA with --store-ca")
+                    "has no trusted TLS certificate", hint: "check the host name, or give its CA with --ca-file")
             case .badRequest, .libraryMissing, .tooManyRedirects, .status:
                 let text: String = error.message.replacing(request.url, with: source.shownURL)
                 throw Problem(error.code == .badRequest ? .badRequest : .internal, text, hint: error.hint)

@@ -98,7 +98,7 @@ extension StateView {
         throw Problem(
             .notFound, "template \(Validation.shown(name)) does not exist",
             hint: sources.isEmpty
-                ? "add a source first: hivemind template source add NAME LOCATION"
+                ? "add a source first: hivemind template source create NAME LOCATION"
                 : near.map { "did you mean `\($0)`?" } ?? "list the templates with `hivemind template ls`"
         ).at("template")
     }

@@ -29,12 +29,13 @@ extension ComplianceFacts {
         report.check("encryption.log-targets", "Logs leave the node over TLS", logTargets) { (target: LogTargetView) in
             let isLocal: Bool = target.host == "localhost" || IPAddress(target.host)?.isLoopback == true
             guard !isLocal, ![LogProtocol.syslogTLS, .lokiTLS, .otlpTLS].contains(target.kind) else { return [] }
-            var words: [String] = ["log-target", "add", target.name, "--to", "-"]
+            var words: [String] = ["log-target", "create", target.name, "--to", "-"]
             words += target.audit == true ? ["--audit"] : target.traces ? ["--traces"] : []
             for app in target.apps { words += ["--app", app] }
             for namespace in target.namespaces { words += ["--namespace", namespace] }
             let fix: Fix = Fix(
-                "Enter a URL with TLS on standard input. Repeat --headers if the target needs them.", [command(words)],
+                "Enter a URL with TLS on standard input. Repeat --headers-file if the target needs them.",
+                [command(words)],
                 isManual: true)
             let evidence: String = "it sends to \(target.host) by \(target.kind.rawValue), without TLS"
             return [Finding(.medium, "log-target \(target.name)", evidence, fix: fix)]
@@ -59,7 +60,7 @@ extension ComplianceFacts {
         guard mode == .off || (mode == .auto && !isTrusted) else { return [] }
         let evidence: String =
             mode == .off ? "HTTPS is off" : "it also serves HTTP, because it has no certificate that browsers trust"
-        let words: [String] = ["route", "add", route.address.description, "--namespace", route.namespace]
+        let words: [String] = ["route", "create", route.address.description, "--namespace", route.namespace]
         let fix: Fix = Fix("Redirect HTTP to HTTPS.", [command(words + ["--https", "only"])])
         return [Finding(mode == .off ? .medium : .low, "route \(route.address)", evidence, fix: fix)]
     }

@@ -137,7 +137,7 @@ extension ComplianceFacts {
             let upgrade: String = level >= .level6 ? "" : "Upgrade all nodes first. "
             let fix: Fix = Fix(
                 upgrade + "Enter the URL of a log server on standard input. `audit export` saves the existing entries.",
-                ["hivemind log-target add audit --audit --to -"], isManual: true)
+                ["hivemind log-target create audit --audit --to -"], isManual: true)
             let evidence: String =
                 "no log target receives the whole audit log" + (retention.text.map { "; \($0)" } ?? "")
             return [Finding(retention.text == nil ? .medium : .high, "cluster \(id)", evidence, fix: fix)]
@@ -167,7 +167,7 @@ extension ComplianceFacts {
     private func unconfirmed(_ target: LogTargetView, _ progress: LogTargetProgress, _ repair: Fix) -> [Finding] {
         let subject: String = "log-target \(target.name)"
         if target.kind == .syslogUDP {
-            var words: [String] = ["log-target", "add", target.name, "--audit", "--to", "-"]
+            var words: [String] = ["log-target", "create", target.name, "--audit", "--to", "-"]
             for namespace in target.namespaces { words += ["--namespace", namespace] }
             let fix: Fix = Fix("Enter a URL without UDP on standard input.", [command(words)], isManual: true)
             return [Finding(.medium, subject, "UDP does not show whether entries arrive", fix: fix, status: .unknown)]

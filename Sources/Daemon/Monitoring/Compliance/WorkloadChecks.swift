@@ -114,7 +114,7 @@ extension ComplianceFacts {
             guard !closedNamespaces.contains(name) else { return [] }
             let fix: Fix = Fix(
                 "Deny connections by default. First allow the necessary ones with network policies.",
-                [command(["security", "network-policy", "default", "deny", "--namespace", name])])
+                [command(["network", "policy", "default", "deny", "--namespace", name])])
             let evidence: String = "its default is `allow`: every container can connect to its apps that have no policy"
             return [Finding(.medium, "namespace \(name)", evidence, fix: fix)]
         }

@@ -141,7 +141,7 @@ package struct WhySubject: Sendable {
     /// The error for a name that none of the subjects has.
     package static func unknown(_ kind: String?, _ key: ObjectKey, among subjects: [WhySubject]) -> Problem {
         let wanted: [WhySubject] = subjects.filter { $0.object.kind == kind ?? $0.object.kind }
-        let lists: [String: String] = ["schedule": "cron", "source": "app source", "policy": "security network-policy"]
+        let lists: [String: String] = ["schedule": "cron", "source": "app source", "policy": "network policy"]
         let noun: String = kind ?? "app"
         var hint: String =
             "run `hivemind \(lists[noun] ?? noun) ls` to list the \(noun == "policy" ? "policie" : noun)s"

@@ -56,7 +56,7 @@ package final class RegistryLogins: Sendable {
             throw LoginFault(
                 "no node can decrypt the login for registry \(row.registry)\(fault.text)",
                 hint:
-                    "if the cluster key is lost, log in again: hivemind image login \(ScopedName(row.registry).name) "
+                    "if the cluster key is lost, log in again: hivemind registry login \(ScopedName(row.registry).name) "
                     + "-u \(row.username)"
             )
         }

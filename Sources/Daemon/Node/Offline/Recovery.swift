@@ -96,7 +96,7 @@ private struct Survivor {
         plan = try directory.plan()
         if let plan, plan.verb != .recover {
             throw Problem(
-                .conflict, "`hivemind cluster snapshot restore` was interrupted in `\(directory.path)`",
+                .conflict, "`hivemind cluster backup snapshot restore` was interrupted in `\(directory.path)`",
                 hint: "run that command again first")
         }
         identity = try NodeFile.read(directory.path)
@@ -105,7 +105,9 @@ private struct Survivor {
                 .conflict,
                 "`\(directory.path)` is in quarantine: it may have lost votes or log entries that it "
                     + "acknowledged",
-                hint: "choose another surviving node, or restore a snapshot: hivemind cluster snapshot restore FILE")
+                hint:
+                    "choose another surviving node, or restore a snapshot: hivemind cluster backup snapshot restore FILE"
+            )
         }
         do {
             state = try StateMachine(path: directory.path + "/state.sqlite")
@@ -127,7 +129,9 @@ private struct Survivor {
         } catch let error as LogError {
             throw Problem(
                 .conflict, "cannot recover the cluster from this node: \(error.message)",
-                hint: "choose another surviving node, or restore a snapshot: hivemind cluster snapshot restore FILE")
+                hint:
+                    "choose another surviving node, or restore a snapshot: hivemind cluster backup snapshot restore FILE"
+            )
         }
     }
 

@@ -9,7 +9,7 @@ internal import RaftLog
 internal import Replication
 internal import Store
 
-/// What `cluster snapshot restore` and `admin restore` made.
+/// What `cluster backup snapshot restore` and `admin restore` made.
 public struct RestorationReport: Encodable, Sendable {
     public var directory: String
     public var snapshot: String
@@ -79,7 +79,7 @@ public enum Restoration {
         return try restore(source, dataDirectory: dataDirectory, options)
     }
 
-    /// - Parameter backup: as `admin backup` wrote it.
+    /// - Parameter backup: as `cluster backup export` wrote it.
     /// - Throws: `Problem`; interrupted anywhere, it is to be run again.
     public static func restore(
         backup: String, dataDirectory: String, options: RestorationOptions

@@ -134,7 +134,7 @@ package final class SimulatedRuntime: Runtime {
         guard name.isPrivate, try await logins(name.scopedRegistry, nil) == nil else { return }
         var error = SimulatedError(
             .registryDenied, "registry \(name.registry) requires a login to pull `\(name.text)`",
-            hint: "log in: hivemind image login \(name.registry) -u USER")
+            hint: "log in: hivemind registry login \(name.registry) -u USER")
         error.registryWithoutLogin = name.registry
         throw error
     }

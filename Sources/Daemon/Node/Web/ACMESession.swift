@@ -124,7 +124,7 @@ struct ACMESession {
             if isRequired, request.externalAccountBinding == nil, !fault.isTransient {
                 fault.message +=
                     " (the ACME server requires external account binding: "
-                    + "`hivemind route authority --eab-kid ID --eab-secret SECRET`)"
+                    + "`hivemind route acme --eab-kid ID --eab-secret SECRET`)"
             }
             throw fault
         }

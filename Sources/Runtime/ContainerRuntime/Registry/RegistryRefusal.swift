@@ -26,7 +26,7 @@ struct RegistryRefusal {
     var visitor = RegistryVisitor()
 
     private var source: String { mirror.map { "mirror \($0)" } ?? "registry \(registry)" }
-    private var login: String { "hivemind image login \(RegistryName.canonical(registry)) -u USER" }
+    private var login: String { "hivemind registry login \(RegistryName.canonical(registry)) -u USER" }
     private var isHub: Bool { RegistryName.canonical(registry) == RegistryName.hub }
 
     /// - Parameter what: was asked for, `manifest 1.0`.

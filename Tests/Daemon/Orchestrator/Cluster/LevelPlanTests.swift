@@ -44,7 +44,7 @@ import Testing
         #expect(both.detail.hasSuffix("`node2` runs 0.1.0, `node3` is not responding"))
         #expect(both.hint?.contains("upgrade those nodes to 0.2.0") == true)
         let away = LevelPlan.gap(to: .level5, meta, [nodes[0], nodes[2]]).problem
-        #expect(away.hint?.contains("hivemind node remove node3") == true)
+        #expect(away.hint?.contains("hivemind node rm node3") == true)
         let gap = LevelPlan.gap(to: .level5, meta, [nodes[0]])
         #expect(gap.isClosing && gap.problem.code == .busy)
     }

@@ -91,7 +91,7 @@ import Testing
             ),
             ("controller_failing", "failed 3 times in a row", { $0.observed.controllerFailures = [failure] }),
             (
-                "release_waiting", "`hivemind app abort shop --namespace team`",
+                "release_waiting", "`hivemind rollout abort shop --namespace team`",
                 { $0.observed.rollouts[$0.key] = paused }
             ),
             (

@@ -114,7 +114,8 @@ private struct Scene {
         var scene = try Scene()
         try scene.expectNothing()
         scene.listen(scene.web, 80)
-        try scene.expect("route_port_unreachable", "listens on port 80", command: "hivemind route add a.test --port 80")
+        try scene.expect(
+            "route_port_unreachable", "listens on port 80", command: "hivemind route create a.test --port 80")
         scene.listen(scene.web, 3000, .loopback)
         try scene.expect("route_port_unreachable", "127.0.0.1")
         scene.listen(scene.web, 3000, .ipv6Only)
@@ -147,7 +148,7 @@ private struct Scene {
             try scene.expect("route_errors", "relation users")
         }
         try scene.answer([504, 504], .appSilent)
-        try scene.expect("route_errors", "timeout of 300 s", command: "hivemind route add a.test --timeout 600s")
+        try scene.expect("route_errors", "timeout of 300 s", command: "hivemind route create a.test --timeout 600s")
         scene.log = ["http: TLS handshake error: client sent an HTTP request to an HTTPS server"]
         try scene.answer([400, 400])
         try scene.expect("route_errors", "expects HTTPS")
@@ -173,7 +174,7 @@ private struct Scene {
         try scene.expectNothing()
         scene.call(scene.ledger.address, 80)
         let words = "policy `books` blocks the calls from `web` to port 80 of `ledger`"
-        let create = "hivemind security network-policy create"
+        let create = "hivemind network policy create"
         try scene.expect("call_blocked", words, command: "\(create) web-to-ledger --to ledger:80 --from web")
         scene.visibleNamespace = "default"
         try scene.expect("call_blocked", "ask the owner")

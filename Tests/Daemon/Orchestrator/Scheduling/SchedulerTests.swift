@@ -266,7 +266,7 @@ private let obstacles: [(node: NodeRow, service: ServiceRow, code: Reason.Code, 
         ),
         (
             node(1, liveness: .down), service(), .nodeDown, "is down",
-            "start its daemon, or if the node is permanently lost: hivemind node remove node-001"
+            "start its daemon, or if the node is permanently lost: hivemind node rm node-001"
         ),
         (
             node(1, availability: .cordoned), service(), .nodeCordoned, "is cordoned", "hivemind node uncordon node-001"

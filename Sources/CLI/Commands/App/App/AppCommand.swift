@@ -10,7 +10,6 @@ package struct AppCommand: ParsableCommand {
             AppDeploy.self, AppPlan.self, AppUpdate.self, AppList.self, AppInfo.self, AppScale.self, AppAutoscale.self,
             AppRecommend.self, AppAutosize.self, AppStop.self,
             AppStart.self,
-            AppPromote.self, AppAbort.self,
             AppRestart.self, AppHistory.self, AppDiff.self, AppRollback.self, AppRebalance.self, AppLogs.self,
             AppRename.self, AppDelete.self, AppRun.self, AppBuild.self, AppConfig.self, AppCheck.self, AppExport.self,
             AppSchema.self, SourceCommand.self,

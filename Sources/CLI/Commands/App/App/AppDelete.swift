@@ -8,8 +8,8 @@ internal import Model
 
 package struct AppDelete: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Stop and delete apps, but keep their volumes.",
-        discussion: "Example:\n  hivemind app delete web --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Stop and delete apps, but keep their volumes.",
+        discussion: "Example:\n  hivemind app rm web --yes", aliases: ["delete"])
 
     @OptionGroup package var apps: AppNamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

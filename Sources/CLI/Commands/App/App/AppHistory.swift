@@ -58,7 +58,7 @@ struct AppHistory: AsyncParsableCommand {
                 var words = (release.changes ?? []).map(Format.change)
                 if let number = release.rollbackTo { words.insert("rollback to \(number)", at: 0) }
                 if release.state == .running {
-                    let command = "waiting for `app promote` or `app abort`"
+                    let command = "waiting for `rollout promote` or `rollout abort`"
                     if let canary = release.canary { words.append("canary of \(canary): \(command)") }
                     if release.rest == .paused { words.append("paused: waiting for `rollout resume`") }
                 }

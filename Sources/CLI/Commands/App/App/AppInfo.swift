@@ -9,7 +9,7 @@ internal import Model
 package struct AppInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show an app, its last rollout and its tasks.",
-        discussion: "Example:\n  hivemind app info web")
+        discussion: "Example:\n  hivemind app info web", aliases: ["inspect"])
 
     @OptionGroup package var apps: NamesArgument
     @OptionGroup package var watch: WatchOption

@@ -18,7 +18,7 @@ struct ImportKube: AsyncParsableCommand {
             Creates apps, jobs, schedules, configs, secrets, routes, autoscalers, network
             policies and custom resources, and reports where Hivemind behaves
             differently. If anything is unsupported, the import fails before it writes
-            anything; --partly skips the unsupported parts instead. Run it again to apply
+            anything; --skip-unsupported skips the unsupported parts instead. Run it again to apply
             changes. Render charts and overlays first, with `helm template` or
             `kubectl kustomize`.
 
@@ -35,7 +35,7 @@ struct ImportKube: AsyncParsableCommand {
     @Flag(help: "Show what would be created, without creating it.")
     var dryRun = false
     @Flag(help: "Skip unsupported parts and import the rest.")
-    var partly = false
+    var skipUnsupported = false
     @Flag(
         name: [.customShort("a"), .long],
         help: "Also show differences that need no action; with --dry-run, show every key.")
@@ -81,13 +81,13 @@ struct ImportKube: AsyncParsableCommand {
             try KubeText.show(plan, all: all, output)
             if refusal?.exit == .connection {
                 output.note("note: the cluster cannot be reached, so the files were not compared with its apps")
-            } else if let refusal, plan.refused.isEmpty || partly {
+            } else if let refusal, plan.refused.isEmpty || skipUnsupported {
                 throw refusal
             }
-            if !plan.refused.isEmpty, !partly { throw ExitCode(CLIExitStatus.usage.rawValue) }
+            if !plan.refused.isEmpty, !skipUnsupported { throw ExitCode(CLIExitStatus.usage.rawValue) }
             return
         }
-        try KubeText.report(plan, all: all, partly: partly, output, refusal: "nothing was imported")
+        try KubeText.report(plan, all: all, partly: skipUnsupported, output, refusal: "nothing was imported")
         guard !plan.isEmpty else {
             if plan.hasSkippedHooks, plan.refused.isEmpty {
                 output.note("note: nothing was imported: the files contain no object that Hivemind runs")

@@ -119,7 +119,7 @@ package enum KubeText {
             let more: String = refused.count > 20 ? "\nand \(refused.count - 20) more; use --dry-run to list all" : ""
             throw CLIError.usage(
                 "\(refusal): \(refused.prefix(20).joined(separator: "\n"))\(more)",
-                hint: "change the manifests, or add --partly to skip the unsupported parts")
+                hint: "change the manifests, or add --skip-unsupported to skip the unsupported parts")
         }
         for line in notes(plan, all: all) { output.note(line) }
         for line in refused { output.terminal.note("skipped: \(line)") }

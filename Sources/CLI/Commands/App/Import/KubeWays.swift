@@ -104,7 +104,7 @@ struct KubeWays: Sendable {
             }).prefix(Self.othersMax) {
                 output.note(
                     "note: policy `\(other.name)` also allows connections to `\(other.to)`; to delete that policy: "
-                        + "hivemind security network-policy delete \(other.name)")
+                        + "hivemind network policy rm \(other.name)")
             }
         }
         for namespace in plan.closed {

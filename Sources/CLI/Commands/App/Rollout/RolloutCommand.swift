@@ -10,8 +10,10 @@ package struct RolloutCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "rollout", abstract: "Wait for, pause or resume a rollout.",
-        subcommands: [RolloutStatus.self, RolloutPause.self, RolloutResume.self])
+        commandName: "rollout", abstract: "Wait for, pause, resume, promote or abort a rollout.",
+        subcommands: [
+            RolloutStatus.self, RolloutPause.self, RolloutResume.self, RolloutPromote.self, RolloutAbort.self,
+        ])
 }
 
 /// What all verbs do that say how a release goes on.

@@ -9,7 +9,7 @@ internal import Model
 struct ServiceInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show a service's image, endpoints, settings and tasks.",
-        discussion: "Example:\n  hivemind service info web")
+        discussion: "Example:\n  hivemind service info web", aliases: ["inspect"])
 
     @OptionGroup var services: NamesArgument
     @Option(

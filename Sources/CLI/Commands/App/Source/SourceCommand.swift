@@ -41,7 +41,7 @@ struct SourceList: AsyncParsableCommand {
 struct SourceInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show an app's deployed commit, drift, errors and previews.",
-        discussion: "Example:\n  hivemind app source info shop", aliases: ["status", "show"])
+        discussion: "Example:\n  hivemind app source info shop", aliases: ["inspect"])
 
     @OptionGroup var app: AppNameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -83,13 +83,13 @@ struct SourceSync: AsyncParsableCommand {
 
 struct SourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Stop deploying an app from git.",
+        commandName: "rm", abstract: "Stop deploying an app from git.",
         discussion: """
             The app keeps running. Its previews are deleted with their data.
 
             Example:
               hivemind app source rm shop
-            """, aliases: ["rm"])
+            """, aliases: ["delete"])
 
     @OptionGroup var app: AppNameArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before deleting previews.")

@@ -42,7 +42,7 @@ struct SourceSet: AsyncParsableCommand {
         completion: .file())
     var envFile: String?
     @Option(help: ArgumentHelp("Time between two polls (default: 15s).", valueName: "duration"))
-    var interval: String?
+    var every: String?
     @Option(help: ArgumentHelp("Accept webhooks that are signed with the secret of this name.", valueName: "secret"))
     var webhookSecret: String?
     @Option(help: ArgumentHelp("Name of a secret with a token, USER:PASSWORD or an SSH key.", valueName: "secret"))
@@ -53,7 +53,7 @@ struct SourceSet: AsyncParsableCommand {
     var knownHosts: String?
     @Option(
         help: ArgumentHelp("PEM file with the git server's CA certificate.", valueName: "file"), completion: .file())
-    var gitCa: String?
+    var caFile: String?
     @Option(help: ArgumentHelp("Time limit for building and deploying a commit (default: 30m).", valueName: "duration"))
     var deployTimeout: String?
     @Option(help: ArgumentHelp("Memory limit of a build (default: 2g).", valueName: "size"))
@@ -83,9 +83,9 @@ struct SourceSet: AsyncParsableCommand {
         func list(_ values: [String]) -> [String]? { values.isEmpty ? nil : values.filter { !$0.isEmpty } }
         var body = SourceSettings(git: git)
         if let git, git.hasPrefix(".") { body.git = watch.output.terminal.absolutePath(git) }
-        (body.branch, body.path, body.interval, body.deployTimeout) = (branch, path, interval, deployTimeout)
+        (body.branch, body.path, body.interval, body.deployTimeout) = (branch, path, every, deployTimeout)
         (body.credentials, body.webhookSecret) = (credentials, webhookSecret)
-        (body.knownHosts, body.ca) = (try text(knownHosts), try text(gitCa))
+        (body.knownHosts, body.ca) = (try text(knownHosts), try text(caFile))
         (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
         (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
         body.domains = list(domain)

@@ -51,7 +51,8 @@ struct TemplateList: AsyncParsableCommand {
             Table(["NAME", "SOURCE", "CATEGORY", "DESCRIPTION"], rows).rendered($0)
         }
         output.next(
-            items.first.map { "template info \($0.name)" } ?? "template source add NAME LOCATION", afterReading: true)
+            items.first.map { "template info \($0.name)" } ?? "template source create NAME LOCATION", afterReading: true
+        )
     }
 }
 
@@ -59,7 +60,7 @@ struct TemplateInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show a template's images and variables.",
         discussion: "With -o json, it includes the Compose file.\n\nExample:\n  hivemind template info ghost",
-        aliases: ["show"])
+        aliases: ["inspect"])
 
     @OptionGroup var template: TemplateArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

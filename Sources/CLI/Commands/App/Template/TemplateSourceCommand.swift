@@ -48,16 +48,16 @@ struct TemplateSourceCommand: ParsableCommand {
 
 struct TemplateSourceAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Add or replace a source of templates.",
+        commandName: "create", abstract: "Add or replace a source of templates.",
         discussion: """
             The location has Compose files named NAME.yaml in Coolify's format, or a JSON
             catalogue of Coolify or Portainer. The cluster keeps a copy of the templates,
             and reads the location again only for `template source update`.
 
             Examples:
-              hivemind template source add coolify https://github.com/coollabsio/coolify.git
-              hivemind template source add team ./templates
-            """, aliases: ["set"])
+              hivemind template source create coolify https://github.com/coollabsio/coolify.git
+              hivemind template source create team ./templates
+            """, aliases: ["add"])
 
     @Argument(help: "Name of the source.")
     var name: String
@@ -115,7 +115,7 @@ struct TemplateSourceList: AsyncParsableCommand {
         try output.show(json: answer.body, names: items.map(\.name)) {
             Table(["NAME", "KIND", "TEMPLATES", "COMMIT", "LOCATION"], rows).rendered($0)
         }
-        output.next(items.isEmpty ? "template source add NAME LOCATION" : "template ls", afterReading: true)
+        output.next(items.isEmpty ? "template source create NAME LOCATION" : "template ls", afterReading: true)
     }
 }
 
@@ -153,9 +153,9 @@ struct TemplateSourceUpdate: AsyncParsableCommand {
 
 struct TemplateSourceDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a source and its templates.",
+        commandName: "rm", abstract: "Delete a source and its templates.",
         discussion: "Apps from its templates keep running.\n\nExample:\n  hivemind template source rm coolify",
-        aliases: ["rm"])
+        aliases: ["delete"])
 
     @Argument(help: "Name of the source.")
     var name: String

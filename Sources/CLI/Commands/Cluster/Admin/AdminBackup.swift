@@ -6,9 +6,9 @@ internal import Console
 internal import Glibc
 internal import Model
 
-struct AdminBackup: AsyncParsableCommand {
+struct ClusterBackupExport: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backup", abstract: "Back up the cluster state to a file.",
+        commandName: "export", abstract: "Back up the cluster state to a file.",
         discussion: """
             Works through any node while the cluster is running. The file contains apps,
             configs, volume definitions (not their data), hashed tokens and the cluster's
@@ -20,10 +20,27 @@ struct AdminBackup: AsyncParsableCommand {
             the connected node.
 
             Examples:
-              hivemind admin backup /backup/cluster.backup
-              hivemind admin backup - | ssh vault 'cat > cluster.backup'
+              hivemind cluster backup export /backup/cluster.backup
+              hivemind cluster backup export - | ssh vault 'cat > cluster.backup'
             """)
 
+    @OptionGroup var export: StateExport
+
+    func run() async throws { try await export.run() }
+}
+
+/// The counterpart of `admin restore`.
+struct AdminBackup: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "backup", abstract: "Same as `cluster backup export`.",
+        discussion: "Example:\n  hivemind cluster backup export /backup/cluster.backup")
+
+    @OptionGroup var export: StateExport
+
+    func run() async throws { try await export.run() }
+}
+
+struct StateExport: ParsableArguments {
     @Argument(help: "File to write, or - for standard output.", completion: .file())
     var file: String
     @Flag(help: "Overwrite the file if it exists.")

@@ -10,17 +10,24 @@ internal import Parse
 struct AuthOIDCCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "oidc", abstract: "Set up single sign-on with OpenID Connect.",
-        subcommands: [AuthOIDCSet.self, AuthOIDCShow.self, AuthOIDCRemove.self, AuthTrustCommand.self])
+        subcommands: [AuthOIDCSet.self, AuthOIDCShow.self, AuthTrustCommand.self])
 }
 
 /// The flags that name an OIDC issuer.
 struct IssuerOptions: ParsableArguments {
-    @Option(help: ArgumentHelp("Issuer URL, as in the `iss` claim of its tokens.", valueName: "url")) var issuer: String
+    @Option(help: ArgumentHelp("Issuer URL, as in the `iss` claim of its tokens.", valueName: "url")) var issuer:
+        String?
     @Option(
+        name: .customLong("ca-file"),
         help: ArgumentHelp("CA certificate to trust for the issuer, in PEM format.", valueName: "file"),
         completion: .file())
     var ca: String?
     @Flag(help: "Accept an http:// issuer on another machine. Only for a trusted network.") var allowHttp = false
+
+    func requiredIssuer() throws(CLIError) -> String {
+        guard let issuer else { throw .usage("no issuer specified", hint: "add --issuer URL") }
+        return issuer
+    }
 
     func authorities(_ terminal: Terminal) throws -> String? {
         try ca.map { try TextFile.text(try terminal.readFile(.file($0)), name: $0) }
@@ -45,20 +52,25 @@ struct AuthOIDCSet: AsyncParsableCommand {
             At the provider, allow the device flow and the authorization code flow, with
             the redirect URI https://NODE:4483/oidc/callback.
 
-            Example:
+            Examples:
               hivemind auth oidc set --issuer https://login.example.com --client-id hivemind \\
                 --group platform=admin --group shop-team=operator:shop --group staff=viewer
+              hivemind auth oidc set --off
             """)
 
     @OptionGroup var source: IssuerOptions
-    @Option(help: ArgumentHelp("ID of the client at the provider.", valueName: "id")) var clientId: String
+    @Option(help: ArgumentHelp("ID of the client at the provider.", valueName: "id")) var clientId: String?
     @Flag(help: "Read the client secret from standard input.") var clientSecretStdin = false
+    @Option(help: ArgumentHelp("Read the client secret from a file.", valueName: "file"), completion: .file())
+    var clientSecretFile: String?
     @Flag(help: "Remove the stored client secrets.") var noClientSecret = false
     @Option(
         help: ArgumentHelp("ID of the client for `login --sso`, if the provider needs another one.", valueName: "id"))
     var deviceClientId: String?
     @Option(help: ArgumentHelp("File with the secret of that client.", valueName: "file"), completion: .file())
     var deviceClientSecretFile: String?
+    @Flag(help: "Read the secret of that client from standard input.")
+    var deviceClientSecretStdin: Bool = false
     @Option(
         help: ArgumentHelp(
             "Give the members of a group a role, optionally in one namespace. Can be repeated.",
@@ -77,16 +89,30 @@ struct AuthOIDCSet: AsyncParsableCommand {
     var groupsClaim: String?
     @Option(help: ArgumentHelp("Lifetime of a session, at most 24h (default 8h).", valueName: "duration"))
     var ttl: String?
+    @Flag(help: "Remove the provider and end its sessions. API tokens and trust rules stay.") var off: Bool = false
+    @Flag(name: [.customShort("y"), .long], help: "With --off, do not ask for confirmation.") var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+
+    mutating func validate() throws {
+        clientSecretFile = try SecretFlags.path("client-secret", file: clientSecretFile, stdin: clientSecretStdin)
+        deviceClientSecretFile = try SecretFlags.path(
+            "device-client-secret", file: deviceClientSecretFile, stdin: deviceClientSecretStdin)
+        guard clientSecretFile != "-" || deviceClientSecretFile != "-" else {
+            throw ValidationError("cannot read both secrets from standard input")
+        }
+    }
 
     func run() async throws {
         let output: Output = try global.result()
+        if off { return try await turnOff(output) }
+        let issuer: String = try source.requiredIssuer()
+        guard let clientId else { throw CLIError.usage("no client specified", hint: "add --client-id ID") }
         let mappings: [GroupMapping] = try group.map { try Self.mapping($0) }
-        var provider = OIDCProvider(issuer: source.issuer, clientId: clientId, mappings: mappings)
+        var provider = OIDCProvider(issuer: issuer, clientId: clientId, mappings: mappings)
         provider.clientSecret = try secret(output.terminal)
         provider.deviceClientId = deviceClientId
         if let path: String = deviceClientSecretFile {
-            let text: String = try TextFile.text(try output.terminal.readFile(.file(path)), name: path)
+            let text: String = try TextFile.text(try output.terminal.readFile(InputSource(argument: path)), name: path)
             provider.deviceClientSecret = Secret(text.trimmed)
         } else if noClientSecret, deviceClientId != nil {
             provider.deviceClientSecret = Secret("")
@@ -99,6 +125,24 @@ struct AuthOIDCSet: AsyncParsableCommand {
         let answer: Answer<OIDCProvider> = try await global.client().call(OIDCAPI.put, body: provider)
         try AuthOIDCShow.show(answer, output)
         output.note("people can now log in with: hivemind login --sso --address HOST:4483")
+    }
+
+    private func turnOff(_ output: Output) async throws {
+        let settings: [String?] = [
+            source.issuer, source.ca, clientId, clientSecretFile, deviceClientId, deviceClientSecretFile, usernameClaim,
+            groupsClaim, ttl, group.first, scope.first,
+        ]
+        guard settings.allSatisfy({ $0 == nil }), !noClientSecret, !source.allowHttp else {
+            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
+        }
+        let client: Client = global.client()
+        let before: Answer<OIDCProvider> = try await client.call(OIDCAPI.get)
+        let issuer: String = before.value.issuer
+        try output.terminal.confirm("remove \(issuer) and end its sessions", yes: yes || !output.terminal.canAsk)
+        _ = try await client.send(OIDCAPI.delete)
+        try output.show(json: before.body, names: [issuer]) { _ in
+            "identity provider \(issuer) removed; its sessions have ended\n"
+        }
     }
 
     /// The name of a group may contain `=`, as those from LDAP do.
@@ -116,17 +160,18 @@ struct AuthOIDCSet: AsyncParsableCommand {
     }
 
     private func secret(_ terminal: Terminal) throws -> Secret? {
-        guard clientSecretStdin else { return noClientSecret ? Secret("") : nil }
+        guard let clientSecretFile else { return noClientSecret ? Secret("") : nil }
         guard !noClientSecret else {
             throw CLIError.usage(
-                "cannot use both --client-secret-stdin and --no-client-secret", hint: "specify only one of them")
+                "cannot use both a client secret and --no-client-secret", hint: "specify only one of them")
         }
         let text: String
-        if terminal.canAsk {
+        let input: InputSource = InputSource(argument: clientSecretFile)
+        if terminal.canAsk, input == .standardInput {
             terminal.writeError(Array("client secret: ".utf8))
             text = terminal.readSecret() ?? ""
         } else {
-            text = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input")
+            text = try TextFile.text(try terminal.readFile(input), name: input.name)
         }
         guard !text.trimmed.isEmpty else {
             throw CLIError.usage("the client secret is empty", hint: "for a public client, omit --client-secret-stdin")
@@ -137,8 +182,8 @@ struct AuthOIDCSet: AsyncParsableCommand {
 
 struct AuthOIDCShow: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "show", abstract: "Show the identity provider and its group mappings.",
-        discussion: "Example:\n  hivemind auth oidc show", aliases: ["info"])
+        commandName: "info", abstract: "Show the identity provider and its group mappings.",
+        discussion: "Example:\n  hivemind auth oidc info", aliases: ["inspect"])
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 
@@ -168,32 +213,5 @@ struct AuthOIDCShow: AsyncParsableCommand {
         }
         block.add("Groups", Table(["GROUP", "ROLE", "NAMESPACE"], rows))
         try output.show(json: answer.body, names: [provider.issuer]) { block.rendered($0) }
-    }
-}
-
-struct AuthOIDCRemove: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Remove the identity provider and end its sessions.",
-        discussion: """
-            API tokens and trust rules are not affected. On a terminal, the command prompts
-            for confirmation.
-
-            Example:
-              hivemind auth oidc rm
-            """, aliases: ["delete", "remove"])
-
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-
-    func run() async throws {
-        let output: Output = try global.result()
-        let client: Client = global.client()
-        let before: Answer<OIDCProvider> = try await client.call(OIDCAPI.get)
-        let issuer: String = before.value.issuer
-        try output.terminal.confirm("remove \(issuer) and end its sessions", yes: yes || !output.terminal.canAsk)
-        _ = try await client.send(OIDCAPI.delete)
-        try output.show(json: before.body, names: [issuer]) { _ in
-            "identity provider \(issuer) removed; its sessions have ended\n"
-        }
     }
 }

@@ -9,7 +9,7 @@ internal import Model
 struct AuthTokenRevoke: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revoke", abstract: "Revoke API tokens immediately.",
-        discussion: "Example:\n  hivemind auth token revoke ID", aliases: ["rm"])
+        discussion: "Example:\n  hivemind auth token revoke ID", aliases: ["rm", "delete"])
 
     @Argument(help: "Token IDs, as shown by `auth token ls`.", completion: .custom(completeNames))
     var ids: [String]

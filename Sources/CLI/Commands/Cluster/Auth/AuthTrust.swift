@@ -26,7 +26,7 @@ struct AuthTrustSet: AsyncParsableCommand {
               hivemind auth oidc trust set shop --issuer https://token.actions.githubusercontent.com \\
                 --audience hivemind-prod --claim repository=acme/shop \\
                 --claim ref=refs/heads/main --role operator --namespace shop
-            """, aliases: ["add"])
+            """)
 
     @Argument(help: "Name of the rule.") var name: String
     @OptionGroup var source: IssuerOptions
@@ -47,7 +47,7 @@ struct AuthTrustSet: AsyncParsableCommand {
 
     func run() async throws {
         let output: Output = try global.result()
-        var rule = TrustRule(issuer: source.issuer, audience: audience)
+        var rule = TrustRule(issuer: try source.requiredIssuer(), audience: audience)
         (rule.subject, rule.namespace, rule.ttl) = (subject, namespace, ttl)
         rule.claims = claim.isEmpty ? nil : try claims()
         rule.role = try IssuerOptions.role(role)
@@ -112,7 +112,7 @@ struct AuthTrustList: AsyncParsableCommand {
 struct AuthTrustRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Delete trust rules and end their sessions.",
-        discussion: "Example:\n  hivemind auth oidc trust rm shop", aliases: ["delete", "remove"])
+        discussion: "Example:\n  hivemind auth oidc trust rm shop", aliases: ["delete"])
 
     @Argument(help: "Names of the rules.") var names: [String]
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes = false

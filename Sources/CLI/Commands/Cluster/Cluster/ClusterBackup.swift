@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
 internal import APIModel
-internal import ArgumentParser
+package import ArgumentParser
 internal import Console
 internal import FeatureAPI
 internal import Model
+internal import Parse
 
-struct ClusterBackup: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
+package struct ClusterBackup: AsyncParsableCommand {
+    package init() {}
+
+    package static let configuration = CommandConfiguration(
         commandName: "backup", abstract: "Back up the whole cluster, once or on a schedule.",
+        usage: "hivemind cluster backup [<options>]\nhivemind cluster backup <subcommand>",
         discussion: """
             Backs up the state with its secrets, every volume and database, and every image
             that no registry has. Everything is encrypted before it leaves a node. To
@@ -20,9 +24,6 @@ struct ClusterBackup: AsyncParsableCommand {
             later, the state is saved about a minute after each change, and the backups
             are tested daily. An alert fires if a backup or a test fails.
 
-            `ls` shows the backups. `exclude VOLUME` leaves a volume out, and
-            `include VOLUME` undoes that.
-
             Examples:
               hivemind cluster backup --to s3://backups/prod --credentials backup-keys --schedule @daily --now
               hivemind cluster backup --to /mnt/backup
@@ -30,10 +31,12 @@ struct ClusterBackup: AsyncParsableCommand {
               hivemind cluster backup ls
               hivemind cluster backup --test
               hivemind cluster backup exclude cache
-              hivemind cluster backup --schedule off
-            """)
-
-    enum Action: String, CaseIterable, ExpressibleByArgument { case ls, exclude, include }
+              hivemind cluster backup --off
+            """,
+        subcommands: [
+            ClusterBackupList.self, ClusterBackupExclude.self, ClusterBackupInclude.self, ClusterBackupExport.self,
+            ClusterSnapshotCommand.self,
+        ])
 
     struct Options: ParsableArguments {
         @Option(
@@ -43,9 +46,15 @@ struct ClusterBackup: AsyncParsableCommand {
         var to: String?
         @Option(
             help: ArgumentHelp(
-                "Back up on a cron schedule (minute, hour, day, month, weekday), or `off` to stop the backups.",
+                "Back up on a cron schedule (minute, hour, day, month, weekday).",
                 valueName: "0 3 * * *"))
         var schedule: String?
+        @Option(
+            help: ArgumentHelp(
+                "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
+        var every: String?
+        @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
+        var off: Bool = false
         @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
         var keep: Int?
         @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
@@ -89,10 +98,6 @@ struct ClusterBackup: AsyncParsableCommand {
         }
     }
 
-    @Argument(help: "List the backups, or exclude or include a volume.")
-    var action: Action?
-    @Argument(help: "Volume to exclude or include.")
-    var volume: String?
     @Flag(help: "Read the newest backup of each piece of data back from the target.")
     var test = false
     @Flag(help: "Return when the backup or test has started.")
@@ -101,18 +106,17 @@ struct ClusterBackup: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    package func run() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
         let report: ClusterBackupReport = ClusterBackupReport(client: client, output: output)
+        var options: Options = options
+        options.schedule = try BackupPeriod.schedule(every: options.every, schedule: options.schedule, off: options.off)
         let hasOptions: Bool = options.hasDetails || options.to != nil || options.schedule != nil
-        guard [action != nil, test, hasOptions].count(where: \.self) <= 1, action != .ls || volume == nil else {
+        guard !test || !hasOptions else {
             throw CLIError.usage(
-                "cannot combine `ls`, `exclude`, `include`, --test and the options of a backup",
-                hint: "run them as separate commands")
+                "cannot combine --test and the options of a backup", hint: "run them as separate commands")
         }
-        if action == .ls { return try await report.list() }
-        if let action { return try await setExclusion(action == .exclude, client, output) }
         if test { return try await report.follow(try await client.call(ClusterBackupAPI.test), waits: !noWait) }
         if options.schedule == "off" { return try await turnOff(client, output) }
         let request: ClusterBackupRequest = try options.request(namespace: client.namespace)
@@ -139,7 +143,7 @@ struct ClusterBackup: AsyncParsableCommand {
 
     private func turnOff(_ client: Client, _ output: Output) async throws {
         guard !options.hasDetails else {
-            throw CLIError.usage("--schedule off accepts only --to", hint: "hivemind cluster backup --schedule off")
+            throw CLIError.usage("--off accepts only --to", hint: "hivemind cluster backup --off")
         }
         let target: ClusterTarget = try await client.call(ClusterBackupAPI.get).value.rule.target
         if let to = options.to, (try? ClusterTarget(url: to).validated())?.url != target.url {
@@ -149,17 +153,6 @@ struct ClusterBackup: AsyncParsableCommand {
         let reply = try await client.send(ClusterBackupAPI.delete)
         try output.show(json: reply.body, names: [target.url]) { _ in
             "backups of the cluster to `\(target)` stopped; existing backups are kept\n"
-        }
-    }
-
-    private func setExclusion(_ isExcluded: Bool, _ client: Client, _ output: Output) async throws {
-        guard let volume else {
-            throw CLIError.usage(
-                "the name of the volume is missing", hint: "run `hivemind volume ls` to list the volumes")
-        }
-        let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, volume)
-        try output.show(json: reply.body, names: [volume]) { _ in
-            "cluster backups now \(isExcluded ? "leave out" : "include") volume `\(volume)`\n"
         }
     }
 }

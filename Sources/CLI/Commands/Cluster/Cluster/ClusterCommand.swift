@@ -9,7 +9,7 @@ package struct ClusterCommand: ParsableCommand {
         commandName: "cluster", abstract: "Create, join and manage a cluster.",
         subcommands: [
             ClusterInit.self, ClusterJoin.self, ClusterLeave.self, ClusterTokenCommand.self, ClusterStatus.self,
-            ClusterSet.self, ClusterTransferLeader.self, ClusterSnapshotCommand.self, ClusterBackup.self,
+            ClusterSet.self, ClusterTransferLeader.self, ClusterBackup.self,
             ClusterRestore.self, ClusterRisks.self,
             ClusterRecover.self,
             ClusterUpgrade.self, ClusterDiscoveryCommand.self,

@@ -37,6 +37,8 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
     var metadataFormat: MetadataSource.Format?
     @Flag(help: "Stop reading the metadata service. The labels stay.")
     var noMetadata: Bool = false
+    @Flag(help: "Turn off both mDNS and the metadata service.")
+    var off: Bool = false
     @Option(help: ArgumentHelp("Set or remove a metadata service for this node only.", valueName: "name"))
     var node: String?
     @Flag(help: "Do not wait until the nodes have applied the settings.")
@@ -58,8 +60,11 @@ struct ClusterDiscoverySet: AsyncParsableCommand {
 
     private func patch() throws -> DiscoveryPatch {
         var patch: DiscoveryPatch = DiscoveryPatch()
-        patch.mdns = mdns
-        patch.removeMetadata = noMetadata ? true : nil
+        guard !off || mdns == nil && metadataUrl == nil && metadataFormat == nil && node == nil else {
+            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
+        }
+        patch.mdns = off ? false : mdns
+        patch.removeMetadata = noMetadata || off ? true : nil
         if let metadataUrl, let metadataFormat {
             patch.metadata = MetadataSource(url: metadataUrl, format: metadataFormat)
         } else if metadataUrl != nil || metadataFormat != nil {

@@ -39,6 +39,8 @@ struct ClusterRestore: AsyncParsableCommand {
             "File with the old cluster's recovery code, or - for standard input (default: prompt on a terminal).",
             valueName: "file"), completion: .file())
     var recoveryCodeFile: String?
+    @Flag(help: "Read the recovery code from standard input.")
+    var recoveryCodeStdin: Bool = false
     @Option(
         help: ArgumentHelp(
             "Backup of the state to restore; --dry-run lists them (default: the newest). The data is still the newest.",
@@ -72,6 +74,8 @@ struct ClusterRestore: AsyncParsableCommand {
                 "File with the target's keys, such as ~/.aws/credentials, or - for standard input.", valueName: "file"),
             completion: .file())
         var credentialsFile: String?
+        @Flag(help: "Read the target's keys from standard input.")
+        var credentialsStdin: Bool = false
         @Option(
             help: ArgumentHelp(
                 "URL of an S3-compatible service such as MinIO, Ceph, R2 or B2 (default: Amazon S3).", valueName: "URL")
@@ -90,6 +94,12 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     private static let inputBytesMax: Int = 16 << 10
+
+    mutating func validate() throws {
+        recoveryCodeFile = try SecretFlags.path("recovery-code", file: recoveryCodeFile, stdin: recoveryCodeStdin)
+        bucket.credentialsFile = try SecretFlags.path(
+            "credentials", file: bucket.credentialsFile, stdin: bucket.credentialsStdin)
+    }
 
     func run() async throws {
         let output: Output = try global.result(namespace: scope.namespace)

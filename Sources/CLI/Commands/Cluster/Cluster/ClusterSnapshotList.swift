@@ -10,11 +10,11 @@ struct ClusterSnapshotList: AsyncParsableCommand {
         commandName: "ls", abstract: "List the snapshots on the connected node.",
         discussion: """
             KIND shows why a snapshot was taken. `scheduled` snapshots are taken daily, and
-            seven are kept. `manual` snapshots come from `cluster snapshot save`. The node
+            seven are kept. `manual` snapshots come from `cluster backup snapshot create`. The node
             takes `log` snapshots automatically to compact its Raft log.
 
             Example:
-              hivemind cluster snapshot ls
+              hivemind cluster backup snapshot ls
             """, aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
@@ -40,6 +40,6 @@ struct ClusterSnapshotList: AsyncParsableCommand {
                 ]
             })
         try output.show(json: list.body, names: list.value.items.map(\.name)) { table.rendered($0) }
-        if list.value.items.isEmpty { output.next("cluster snapshot save") }
+        if list.value.items.isEmpty { output.next("cluster backup snapshot create") }
     }
 }

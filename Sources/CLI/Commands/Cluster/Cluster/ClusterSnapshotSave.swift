@@ -7,7 +7,7 @@ internal import Model
 
 struct ClusterSnapshotSave: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "save", abstract: "Save a snapshot of the cluster state.",
+        commandName: "create", abstract: "Save a snapshot of the cluster state.",
         discussion: """
             The snapshot is stored on the connected node. Writes continue while it is
             taken. The two newest manual snapshots are kept, in addition to the scheduled
@@ -15,7 +15,7 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
             another location.
 
             Example:
-              hivemind cluster snapshot save
+              hivemind cluster backup snapshot create
             """)
 
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -30,6 +30,6 @@ struct ClusterSnapshotSave: AsyncParsableCommand {
             "snapshot `\(snapshot.name)` saved to \(snapshot.path) (\(Format.bytes(snapshot.bytes)), Raft index "
                 + "\(snapshot.index))\n"
         }
-        output.next("cluster snapshot ls")
+        output.next("cluster backup snapshot ls")
     }
 }

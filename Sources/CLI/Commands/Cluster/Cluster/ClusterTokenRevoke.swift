@@ -11,7 +11,7 @@ struct ClusterTokenRevoke: AsyncParsableCommand {
         commandName: "revoke", abstract: "Revoke join tokens.",
         discussion:
             "Nodes that already joined with a revoked token stay in the cluster.\n\nExample:\n  hivemind cluster "
-            + "token revoke ID", aliases: ["rm"])
+            + "token revoke ID", aliases: ["rm", "delete"])
 
     @Argument(help: "Token IDs, as shown by `cluster token ls`.", completion: .custom(completeNames))
     var ids: [String]

@@ -18,15 +18,12 @@ struct ClusterAccessOptions: ParsableArguments {
             "Digest of the cluster's CA certificate, as printed by `auth token create`.", valueName: "hex"))
     var caDigest: String?
     @Option(
+        name: .customLong("ca-file"),
         help: ArgumentHelp(
             "PEM file with the cluster's CA certificate, as an alternative to --ca-digest.", valueName: "file"),
         completion: .file())
     var ca: String?
-    @Option(
-        help: ArgumentHelp(
-            "API token. Other users of this machine can see it while the command runs.", valueName: "hm_…"))
-    var token: String?
-    @Flag(help: "Read the token from standard input.") var tokenStdin = false
+    @OptionGroup var token: TokenOptions
     @Option(
         help: ArgumentHelp(
             "Connect to a node over SSH, without a token or an open port.", valueName: "user@host[:port]"))
@@ -45,7 +42,7 @@ struct ClusterAccessOptions: ParsableArguments {
                 throw CLIError.usage(error.detail, hint: error.hint)
             }
         }
-        try signOn.check(hasOther: ssh != nil || token != nil || tokenStdin)
+        try signOn.check(hasOther: ssh != nil || token.isGiven)
         var context: Context
         if let ssh {
             context = try sshContext(name, ssh)
@@ -67,7 +64,7 @@ struct ClusterAccessOptions: ParsableArguments {
     }
 
     private func sshContext(_ name: String, _ text: String) throws(CLIError) -> Context {
-        guard address.isEmpty, caDigest == nil, ca == nil, token == nil, !tokenStdin else {
+        guard address.isEmpty, caDigest == nil, ca == nil, !token.isGiven else {
             throw .usage(
                 "cannot use --ssh with an address, a certificate or a token",
                 hint: "specify only --ssh: the SSH login grants access")
@@ -92,7 +89,7 @@ struct ClusterAccessOptions: ParsableArguments {
                 try TextFile.text(try terminal.readFile(.file(ca)), name: ca), from: ca)
             if let digest, digest != authority.digest {
                 throw CLIError.usage(
-                    "the certificate in --ca does not match --ca-digest", hint: "specify only one of them")
+                    "the certificate in --ca-file does not match --ca-digest", hint: "specify only one of them")
             }
         } else {
             authority = try await ClusterAuthority.fetch(addresses, digest: digest, remote: terminal.remote) { found in
@@ -115,12 +112,9 @@ struct ClusterAccessOptions: ParsableArguments {
 
     private func readToken(_ terminal: Terminal) throws -> APIToken {
         let text: String
-        switch (token, tokenStdin) {
-        case (_?, true):
-            throw CLIError.usage("cannot use both --token and --token-stdin", hint: "specify only one of them")
-        case (let given?, false): text = given
-        case (nil, true): text = terminal.readLine() ?? ""
-        case (nil, false):
+        if let given: String = try token.text(terminal) {
+            text = given
+        } else {
             guard terminal.isInputTTY, terminal.isErrorTTY else {
                 throw CLIError.usage(
                     "no token specified, and cannot prompt for one without a terminal",

@@ -7,7 +7,7 @@ internal import Model
 
 struct ContextAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Add or replace a context for a remote cluster.",
+        commandName: "create", abstract: "Add or replace a context for a remote cluster.",
         discussion: """
             The first context that you add becomes the current context. The token is sent
             only after the cluster's CA certificate is verified against the digest. If you
@@ -19,9 +19,9 @@ struct ContextAdd: AsyncParsableCommand {
             password. For another socket, use --ssh ssh://user@host/PATH.
 
             Examples:
-              hivemind context add prod --ssh root@10.0.0.1
-              hivemind context add prod --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
-              hivemind context add prod --address a.example --address b.example --ca ca.pem
+              hivemind context create prod --ssh root@10.0.0.1
+              hivemind context create prod --address 10.0.0.1:4483 --ca-digest 3f… --token-stdin <token
+              hivemind context create prod --address a.example --address b.example --ca-file ca.pem
             """)
 
     @Argument(help: "Name of the context.") var name: String

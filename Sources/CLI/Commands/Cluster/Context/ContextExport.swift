@@ -39,7 +39,7 @@ struct ContextExport: AsyncParsableCommand {
             token: withToken ? context.token : nil, namespace: context.namespace)
         let line: String =
             context.sshDestination.map {
-                "hivemind context add \(name) --ssh \($0.contains("[") ? $0.singleQuoted : $0)"
+                "hivemind context create \(name) --ssh \($0.contains("[") ? $0.singleQuoted : $0)"
             }
             ?? Self.line(name: name, addresses: context.addresses, digest: context.digest, token: exported.token)
         try output.show(json: Array(try JSON.encode(exported)), names: [name]) { _ in
@@ -49,6 +49,6 @@ struct ContextExport: AsyncParsableCommand {
 
     static func line(name: String, addresses: [String], digest: String, token: String?) -> String {
         let flags = addresses.map { "--address \($0)" }.joined(separator: " ")
-        return "hivemind context add \(name) \(flags) --ca-digest \(digest)\(token.map { " --token \($0)" } ?? "")"
+        return "hivemind context create \(name) \(flags) --ca-digest \(digest)\(token.map { " --token \($0)" } ?? "")"
     }
 }

@@ -9,7 +9,7 @@ struct ContextRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Delete contexts and their stored tokens.",
         discussion: "A token stays valid in its cluster until you revoke it.\n\nExample:\n  hivemind context rm prod",
-        aliases: ["remove", "delete"])
+        aliases: ["delete"])
 
     @Argument(help: "Names of the contexts.", completion: .custom(completeNames)) var names: [String]
     @OptionGroup(title: "Common") var shown: ShowOptions

@@ -9,7 +9,7 @@ struct ContextSet: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "set", abstract: "Change the namespace or the token of a context.",
         discussion: """
-            To change a context's addresses, run `hivemind context add` again.
+            To change a context's addresses, run `hivemind context create` again.
 
             Examples:
               hivemind context set prod --namespace ai
@@ -20,10 +20,7 @@ struct ContextSet: AsyncParsableCommand {
     @Flag(help: "Change the current context.") var current: Bool = false
     @Option(help: ArgumentHelp("Namespace of commands that specify none; empty for no default.", valueName: "ns"))
     var namespace: String?
-    @Option(
-        help: ArgumentHelp(
-            "API token. Other users of this machine can see it while the command runs.", valueName: "hm_…"))
-    var token: String?
+    @OptionGroup var credential: TokenOptions
     @OptionGroup(title: "Common") var shown: ShowOptions
 
     func run() async throws {
@@ -37,6 +34,7 @@ struct ContextSet: AsyncParsableCommand {
             throw CLIError.usage("specify one saved context", hint: "run `hivemind context ls` to list them")
         }
         var context: Context = try list.required(name)
+        let token: String? = try credential.text(output.terminal)
         guard namespace != nil || token != nil else {
             throw CLIError.usage("nothing to change", hint: "specify --namespace or --token")
         }

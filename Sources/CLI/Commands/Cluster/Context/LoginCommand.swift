@@ -9,7 +9,7 @@ package struct LoginCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "login", abstract: "Log in to a remote cluster.",
         discussion: """
-            Prompts for an API token and stores it. This is the same as `context add`
+            Prompts for an API token and stores it. This is the same as `context create`
             followed by `context use`.
 
             With --sso, you log in through the cluster's identity provider instead. A CI

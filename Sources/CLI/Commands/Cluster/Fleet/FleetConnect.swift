@@ -31,14 +31,22 @@ struct FleetConnect: AsyncParsableCommand {
     @Argument(help: "URL of the hub. It must be https://, except for a loopback address.") var url: String
     @Option(help: ArgumentHelp("Name of this cluster in the hub.", valueName: "name")) var name: String
     @Flag(help: "Read the hub's token for this cluster from standard input.") var tokenStdin = false
+    @Option(help: ArgumentHelp("Read that token from a file.", valueName: "file"), completion: .file())
+    var tokenFile: String?
     @Option(help: ArgumentHelp("Role that the hub's commands run with.", valueName: "role")) var role: Role = .viewer
     @Option(help: ArgumentHelp("Limit the hub to this namespace.", valueName: "ns")) var namespace: String?
     @Option(help: ArgumentHelp("Label of this cluster in the hub. Can be repeated.", valueName: "key=value"))
     var label: [String] = []
-    @Option(help: ArgumentHelp("CA certificate to trust for the hub, in PEM format.", valueName: "file"))
+    @Option(
+        name: .customLong("ca-file"),
+        help: ArgumentHelp("CA certificate to trust for the hub, in PEM format.", valueName: "file"))
     var ca: String?
     @Flag(help: "Accept an http:// URL of another machine. Only for a trusted network.") var allowHttp = false
     @OptionGroup(title: "Common") var global: GlobalOptions
+
+    mutating func validate() throws {
+        tokenFile = try SecretFlags.path("token", file: tokenFile, stdin: tokenStdin)
+    }
 
     func run() async throws {
         let output: Output = try global.result()
@@ -95,11 +103,11 @@ struct FleetConnect: AsyncParsableCommand {
 
     private func token(_ terminal: Terminal) throws -> Secret {
         let text: String
-        if terminal.canAsk {
+        if terminal.canAsk, (tokenFile ?? "-") == "-" {
             terminal.writeError(Array("token: ".utf8))
             text = terminal.readSecret() ?? ""
-        } else if tokenStdin {
-            text = try TextFile.text(try terminal.readFile(.standardInput), name: "standard input")
+        } else if let source = tokenFile.map(InputSource.init(argument:)) {
+            text = try TextFile.text(try terminal.readFile(source), name: source.name)
         } else {
             throw CLIError.usage(
                 "no token specified, and cannot prompt for one without a terminal", hint: "add --token-stdin <FILE")

@@ -10,7 +10,7 @@ internal import MonitoringCommands
 package struct NodeInfo: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show details of a node.",
-        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info")
+        discussion: "Without a name, shows the connected node.\n\nExample:\n  hivemind node info", aliases: ["inspect"])
 
     @OptionGroup package var nodes: NamesArgument
     @OptionGroup(title: "Common") package var global: GlobalOptions

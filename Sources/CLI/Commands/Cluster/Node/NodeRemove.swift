@@ -9,7 +9,7 @@ internal import Model
 
 struct NodeRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Permanently remove a node from the cluster.",
+        commandName: "rm", abstract: "Permanently remove a node from the cluster.",
         discussion: """
             This also works for a node that is down. Its tasks are started on other nodes,
             and its IDs are never reused. If the node comes back, it is notified that it
@@ -20,8 +20,8 @@ struct NodeRemove: AsyncParsableCommand {
             `hivemind cluster risks --node NAME` does.
 
             Example:
-              hivemind node remove beta --yes
-            """, aliases: ["rm"])
+              hivemind node rm beta --yes
+            """, aliases: ["delete"])
 
     @OptionGroup var nodes: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

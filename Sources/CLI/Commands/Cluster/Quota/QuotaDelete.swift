@@ -8,8 +8,8 @@ internal import Model
 
 struct QuotaDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete the quota of a namespace.",
-        discussion: "Example:\n  hivemind quota rm team --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete the quota of a namespace.",
+        discussion: "Example:\n  hivemind quota rm team --yes", aliases: ["delete"])
 
     @OptionGroup var quota: QuotaArguments
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

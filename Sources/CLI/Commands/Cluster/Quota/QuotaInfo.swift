@@ -9,7 +9,8 @@ internal import Model
 struct QuotaInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show the quota and usage of a namespace, by service.",
-        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team")
+        discussion: "Also shows the usage of a namespace that has no quota.\n\nExample:\n  hivemind quota info team",
+        aliases: ["inspect"])
 
     @OptionGroup var quota: QuotaArguments
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,8 +8,8 @@ internal import Model
 
 struct CronDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a schedule and keep its jobs.",
-        discussion: "Example:\n  hivemind cron delete backup --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete a schedule and keep its jobs.",
+        discussion: "Example:\n  hivemind cron rm backup --yes", aliases: ["delete"])
 
     @OptionGroup var crons: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

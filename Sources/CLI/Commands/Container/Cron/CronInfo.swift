@@ -9,7 +9,7 @@ internal import Model
 struct CronInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show the details of a schedule.",
-        discussion: "Example:\n  hivemind cron info backup")
+        discussion: "Example:\n  hivemind cron info backup", aliases: ["inspect"])
 
     @OptionGroup var crons: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

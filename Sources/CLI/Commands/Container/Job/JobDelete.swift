@@ -8,8 +8,8 @@ internal import Model
 
 struct JobDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a finished job and its output.",
-        discussion: "Example:\n  hivemind job delete import-512 --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete a finished job and its output.",
+        discussion: "Example:\n  hivemind job rm import-512 --yes", aliases: ["delete"])
 
     @OptionGroup var jobs: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

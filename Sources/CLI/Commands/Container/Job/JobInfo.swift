@@ -15,7 +15,7 @@ struct JobInfo: AsyncParsableCommand {
 
             Example:
               hivemind job info migrate
-            """)
+            """, aliases: ["inspect"])
 
     @OptionGroup var jobs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -8,18 +8,38 @@ internal import Model
 
 struct AlertRuleCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rule", abstract: "List, enable or disable alert rules.",
-        subcommands: [AlertRuleList.self, AlertRuleEnable.self, AlertRuleDisable.self])
+        commandName: "rule", abstract: "List alert rules, or turn them on or off.",
+        subcommands: [AlertRuleList.self, AlertRuleSet.self])
 }
 
-/// The rules a verb is about, one or more.
-struct AlertRulesArgument: ParsableArguments {
+struct AlertRuleSet: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Turn alert rules on or off for the whole cluster.",
+        discussion: """
+            With --off, the rule's active alerts are resolved without a notification. To
+            mute a single alert for a limited time, use `hivemind alert silence`.
+
+            Examples:
+              hivemind alert rule set schedule_held --off
+              hivemind alert rule set schedule_held --on
+            """)
+
+    enum State: EnumerableFlag {
+        case on, off
+
+        static func help(for value: State) -> ArgumentHelp? { "Turn the rules on or off." }
+    }
+
     @Argument(
         help: "One or more rule names, as shown by `hivemind alert rule ls`.",
         completion: .list(AlertRule.allCases.map(\.rawValue)))
     var names: [String]
+    @Flag var state: State = .on
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var dry: DryRunOption
 
-    func set(enabled: Bool, _ global: GlobalOptions) async throws {
+    func run() async throws {
+        let enabled: Bool = state == .on
         let output = try global.result()
         let client = global.client()
         try await EachOf.run(names) { name in

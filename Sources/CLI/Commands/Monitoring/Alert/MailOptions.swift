@@ -20,6 +20,8 @@ struct MailOptions: ParsableArguments {
         help: ArgumentHelp("File with the SMTP password, or - for standard input.", valueName: "path"),
         completion: .file())
     var passwordFile: String?
+    @Flag(help: "Read the SMTP password from standard input.")
+    var passwordStdin: Bool = false
     @Option(
         help: ArgumentHelp(
             "SMTP encryption: starttls, tls or none, which sends mail unencrypted (default: tls on port 465, "
@@ -27,12 +29,16 @@ struct MailOptions: ParsableArguments {
             valueName: "kind"))
     var tls: MailTarget.Encryption?
 
+    mutating func validate() throws {
+        passwordFile = try SecretFlags.path("password", file: passwordFile, stdin: passwordStdin)
+    }
+
     func target(_ terminal: Terminal) throws -> MailTarget {
         guard let smtp, let from, !to.isEmpty else {
             throw CLIError.usage(
                 "a mail target requires --to, --from and --smtp",
                 hint:
-                    "hivemind notify add mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com"
+                    "hivemind notify create mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com"
             )
         }
         guard user != nil || passwordFile == nil else { throw CLIError.usage("an SMTP password requires --user NAME") }

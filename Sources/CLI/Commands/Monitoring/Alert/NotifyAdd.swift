@@ -7,7 +7,7 @@ internal import Model
 
 struct NotifyAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Send alerts to a webhook, Slack or email.",
+        commandName: "create", abstract: "Send alerts to a webhook, Slack or email.",
         discussion: """
             One node sends a notification when an alert fires and when it is resolved. A
             webhook receives `{"event": "alert.began", "alert": {…}}`. A slack target
@@ -22,11 +22,11 @@ struct NotifyAdd: AsyncParsableCommand {
             terminal prompt, a file or standard input.
 
             Examples:
-              hivemind notify add webhook https://ops.example.com/hook
-              hivemind notify add webhook https://ci.example.com/hook --name ci --events jobs
-              hivemind notify add slack - --name team <address.txt
-              hivemind notify add mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com:587 --user hivemind
-            """)
+              hivemind notify create webhook https://ops.example.com/hook
+              hivemind notify create webhook https://ci.example.com/hook --name ci --events jobs
+              hivemind notify create slack - --name team <address.txt
+              hivemind notify create mail ops --to ops@example.com --from hivemind@example.com --smtp smtp.example.com:587 --user hivemind
+            """, aliases: ["add"])
 
     @Argument(help: "Type of target: webhook, slack or mail.")
     var kind: NotifyKind

@@ -8,9 +8,8 @@ internal import Model
 
 struct NotifyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a notification target.",
-        discussion: "Example:\n  hivemind notify delete team",
-        aliases: ["rm"])
+        commandName: "rm", abstract: "Delete a notification target.",
+        discussion: "Example:\n  hivemind notify rm team", aliases: ["delete"])
 
     @OptionGroup var targets: NamesArgument
     /// Nothing is asked; scripts say it to every verb that deletes.

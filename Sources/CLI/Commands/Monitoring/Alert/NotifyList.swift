@@ -36,6 +36,6 @@ struct NotifyList: AsyncParsableCommand {
         try output.show(json: targets.body, names: targets.value.items.map(\.name)) {
             Table(["NAME", "KIND", "HOST", "EVENTS", "AGE", "REASON"], rows).rendered($0)
         }
-        if targets.value.items.isEmpty { output.next("notify add webhook URL") }
+        if targets.value.items.isEmpty { output.next("notify create webhook URL") }
     }
 }

@@ -54,7 +54,7 @@ struct AuditExport: AsyncParsableCommand {
         let retention: AuditRetention = try await client.call(ComplianceAPI.auditRetention).value
         if let through = retention.prunedThrough, let text = retention.text, from ?? through <= through {
             terminal.note("warning: \(text)")
-            terminal.note("hint: to keep all entries, run `hivemind log-target add NAME --audit --to URL`")
+            terminal.note("hint: to keep all entries, run `hivemind log-target create NAME --audit --to URL`")
         }
         if let file, file != "-" { terminal.note("exported the audit log to `\(file)`") }
     }

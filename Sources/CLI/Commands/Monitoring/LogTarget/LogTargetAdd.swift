@@ -10,7 +10,7 @@ internal import Parse
 
 struct LogTargetAdd: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Forward container logs to a log server.",
+        commandName: "create", abstract: "Forward container logs to a log server.",
         discussion: """
             Each node forwards the new log lines of its own containers, in order. After an
             outage of the target, it resumes where it stopped. The URL starts with
@@ -24,10 +24,10 @@ struct LogTargetAdd: AsyncParsableCommand {
             After a restart or a change of leader, it resumes without losing entries.
 
             Examples:
-              hivemind log-target add syslog --to syslog+tls://logs.example.com
-              hivemind log-target add loki --to loki+http://10.0.0.9:3100 --app shop --app db
-              hivemind log-target add cloud --to otlp+https://otlp.example.com --headers token.txt
-              hivemind log-target add siem --audit --to syslog+tls://siem.example.com
+              hivemind log-target create syslog --to syslog+tls://logs.example.com
+              hivemind log-target create loki --to loki+http://10.0.0.9:3100 --app shop --app db
+              hivemind log-target create cloud --to otlp+https://otlp.example.com --headers-file token.txt
+              hivemind log-target create siem --audit --to syslog+tls://siem.example.com
             """)
 
     @Argument(help: "Name of the log target.")
@@ -49,14 +49,20 @@ struct LogTargetAdd: AsyncParsableCommand {
                 + "input.",
             valueName: "path"),
         completion: .file())
-    var headers: String?
+    var headersFile: String?
+    @Flag(help: "Read the headers from standard input.")
+    var headersStdin: Bool = false
     @Flag(help: "Send traces of routes, API requests and deploys instead of logs (OTLP only).") var traces = false
     @Flag(help: "Send the audit log instead of container logs.") var audit: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
+    mutating func validate() throws {
+        headersFile = try SecretFlags.path("headers", file: headersFile, stdin: headersStdin)
+    }
+
     func run() async throws {
         let output = try global.result()
-        guard to != "-" || headers != "-" else {
+        guard to != "-" || headersFile != "-" else {
             throw CLIError.usage(
                 "cannot read both the URL and the headers from standard input", hint: "put the headers in a file")
         }
@@ -66,7 +72,8 @@ struct LogTargetAdd: AsyncParsableCommand {
                 "warning: other users of this machine can see a password in command arguments; use --to -")
         }
         var request = LogTargetRequest(
-            url: Secret(address), headers: try headers.map { try lines(of: $0, output.terminal).map { Secret($0) } },
+            url: Secret(address),
+            headers: try headersFile.map { try lines(of: $0, output.terminal).map { Secret($0) } },
             apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
             traces: traces ? true : nil)
         request.audit = audit ? true : nil

@@ -8,8 +8,8 @@ internal import Model
 
 struct LogTargetDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a log target.",
-        discussion: "Example:\n  hivemind log-target delete loki", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete a log target.",
+        discussion: "Example:\n  hivemind log-target rm loki", aliases: ["delete"])
 
     @OptionGroup var targets: NamesArgument
     /// Nothing is asked; scripts say it to every verb that deletes.

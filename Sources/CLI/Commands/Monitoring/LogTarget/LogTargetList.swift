@@ -57,6 +57,6 @@ struct LogTargetList: AsyncParsableCommand {
         for node in items.first?.silent ?? [] {
             output.note("note: cannot get the forwarding status of node `\(node.node)`: \(node.why)")
         }
-        if items.isEmpty { output.next("log-target add NAME --to loki+http://HOST:3100") }
+        if items.isEmpty { output.next("log-target create NAME --to loki+http://HOST:3100") }
     }
 }

@@ -6,9 +6,10 @@ package struct NetworkCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "network", abstract: "Inspect and troubleshoot the cluster network.",
+        commandName: "network", abstract: "Manage network policies, and troubleshoot the cluster network.",
         subcommands: [
-            NetworkList.self, NetworkInfo.self, NetworkIPAMCommand.self, NetworkDoctor.self, NetworkExposure.self,
+            NetworkList.self, NetworkInfo.self, NetworkPolicyCommand.self, NetworkIPAMCommand.self, NetworkDoctor.self,
+            NetworkExposure.self,
             NetworkRelease.self,
         ])
 }
@@ -16,4 +17,13 @@ package struct NetworkCommand: ParsableCommand {
 struct NetworkIPAMCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ipam", abstract: "Check IP address allocation.", subcommands: [NetworkIPAMCheck.self])
+}
+
+struct NetworkPolicyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "policy", abstract: "Manage network policies.",
+        subcommands: [
+            NetworkPolicyCreate.self, NetworkPolicyListCommand.self, NetworkPolicyDelete.self,
+            NetworkPolicyMatrixCommand.self, NetworkPolicyDefaultCommand.self,
+        ])
 }

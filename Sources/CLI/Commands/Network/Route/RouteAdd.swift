@@ -10,7 +10,7 @@ internal import Projects
 
 package struct RouteAdd: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Add or update a route from a domain to an app.",
+        commandName: "create", abstract: "Add or update a route from a domain to an app.",
         discussion: """
             Every node serves the route on ports 80 and 443. Point the domain's DNS record
             at any node. The app does not need to publish a port. A request uses the route
@@ -20,16 +20,16 @@ package struct RouteAdd: AsyncParsableCommand {
 
             The cluster's own certificate authority (CA) issues a certificate immediately.
             For a certificate that browsers trust, run
-            `hivemind route authority --email YOU` to get one automatically, or supply your
+            `hivemind route acme --email YOU` to get one automatically, or supply your
             own with --certificate.
 
             Examples:
-              hivemind route add shop.example.com --app shop
-              hivemind route add shop.example.com/api --app api --port 8080 --strip-path
-              hivemind route add old.example.com --app shop --redirect https://shop.example.com
-              hivemind route add shop.example.com --app web --weight web=80 --weight web-next=20
-              hivemind route add shop.example.com --match-header 'X-Canary: always' --app web-next
-            """)
+              hivemind route create shop.example.com --app shop
+              hivemind route create shop.example.com/api --app api --port 8080 --strip-path
+              hivemind route create old.example.com --app shop --redirect https://shop.example.com
+              hivemind route create shop.example.com --app web --weight web=80 --weight web-next=20
+              hivemind route create shop.example.com --match-header 'X-Canary: always' --app web-next
+            """, aliases: ["add"])
 
     @OptionGroup package var target: RouteArgument
     @Option(
@@ -144,7 +144,7 @@ package struct RouteAdd: AsyncParsableCommand {
             output.note("warning: the daemon ignored the tracing options; upgrade it to 0.3.0 or later")
         }
         if answer.value.traceState == .propagating {
-            output.note("note: spans are not exported; add a collector with `hivemind log-target add --traces`")
+            output.note("note: spans are not exported; add a collector with `hivemind log-target create --traces`")
         }
         for warning in RouteWarnings.all(address, wanted, among: routes.value.items) {
             output.note("warning: \(warning)")

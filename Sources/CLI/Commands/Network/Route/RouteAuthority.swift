@@ -8,11 +8,11 @@ internal import Parse
 
 struct RouteAuthority: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "authority", abstract: "Show or set the certificate authority for domains.",
+        commandName: "acme", abstract: "Show or set the certificate authority for domains.",
         discussion: """
             Without options, shows the current settings. With --email, the cluster requests
             a certificate for every public domain from Let's Encrypt or another ACME
-            certificate authority (CA). A private ACME CA (--ca) is used for all domains.
+            certificate authority (CA). A private ACME CA (--ca-file) is used for all domains.
             Setting a CA accepts its terms of service.
 
             The CA must be able to reach port 80 of the nodes through the domain. With
@@ -27,13 +27,13 @@ struct RouteAuthority: AsyncParsableCommand {
             and pass --eab-kid and --eab-secret.
 
             Settings that you do not specify stay unchanged, with two exceptions: a new
-            --directory clears --ca and the account binding, and a new --dns-hook clears
+            --directory clears --ca-file and the account binding, and a new --dns-hook clears
             --dns-secret.
 
             Examples:
-              hivemind route authority --email ops@example.com
-              hivemind route authority --email ops@example.com --dns-hook https://dns.example.com/acme --dns-secret dns-login
-              hivemind route authority --pem >hivemind.pem
+              hivemind route acme --email ops@example.com
+              hivemind route acme --email ops@example.com --dns-hook https://dns.example.com/acme --dns-secret dns-login
+              hivemind route acme --pem >hivemind.pem
             """)
 
     @Option(help: ArgumentHelp("Contact email address for the ACME account.", valueName: "address"))
@@ -41,6 +41,7 @@ struct RouteAuthority: AsyncParsableCommand {
     @Option(help: ArgumentHelp("ACME directory URL (default: Let's Encrypt).", valueName: "url"))
     var directory: String?
     @Option(
+        name: .customLong("ca-file"),
         help: ArgumentHelp("PEM file with the CA certificate that verifies a private ACME server.", valueName: "file"),
         completion: .file())
     var ca: String?
@@ -84,7 +85,7 @@ struct RouteAuthority: AsyncParsableCommand {
             guard let text = view.localAuthority else {
                 throw CLIError(
                     .notFound, "the cluster's CA has not issued any domain certificate yet",
-                    hint: "hivemind route add DOMAIN --app NAME")
+                    hint: "hivemind route create DOMAIN --app NAME")
             }
             return output.terminal.write(Array("\(text)\n".utf8))
         }
@@ -95,7 +96,7 @@ struct RouteAuthority: AsyncParsableCommand {
                 + (view.acme?.dnsHook.map { "DNS hook: \($0)\n" } ?? "")
                 + binding + "cluster CA: \(view.localAuthority == nil ? "no certificates issued yet" : "see --pem")\n"
         }
-        if view.acme == nil { output.next("route authority --email YOU") } else { output.next("route ls") }
+        if view.acme == nil { output.next("route acme --email YOU") } else { output.next("route ls") }
     }
 
     private var isChange: Bool {
@@ -105,7 +106,7 @@ struct RouteAuthority: AsyncParsableCommand {
 
     /// - Parameters:
     ///   - current: nil where no authority is asked yet.
-    ///   - authority: what `--ca` holds.
+    ///   - authority: what `--ca-file` holds.
     private func changed(_ current: ACMESettings?, authority: String?) throws -> ACMESettings {
         guard current != nil || email != nil || directory != nil else {
             throw CLIError.usage(

@@ -8,8 +8,8 @@ internal import Model
 
 struct RouteDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete routes.",
-        discussion: "Example:\n  hivemind route delete shop.example.com/api --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete routes.",
+        discussion: "Example:\n  hivemind route rm shop.example.com/api --yes", aliases: ["delete"])
 
     @OptionGroup var targets: RoutesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

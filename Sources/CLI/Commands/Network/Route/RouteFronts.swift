@@ -7,7 +7,7 @@ internal import Model
 
 struct RouteFronts: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "fronts", abstract: "Show or set the trusted proxies in front of the nodes.",
+        commandName: "trusted-proxies", abstract: "Show or set the trusted proxies in front of the nodes.",
         discussion: """
             A trusted proxy, such as a load balancer, can report the address of the real
             client. The X-Forwarded-For and X-Forwarded-Proto headers are accepted from
@@ -19,9 +19,9 @@ struct RouteFronts: AsyncParsableCommand {
             stay unchanged.
 
             Examples:
-              hivemind route fronts --trusted-ips 10.0.5.0/24
-              hivemind route fronts --proxy-protocol 10.0.6.7
-              hivemind route fronts --off
+              hivemind route trusted-proxies --trusted-ips 10.0.5.0/24
+              hivemind route trusted-proxies --proxy-protocol 10.0.6.7
+              hivemind route trusted-proxies --off
             """)
 
     @Option(
@@ -58,7 +58,7 @@ struct RouteFronts: AsyncParsableCommand {
             return "X-Forwarded-For trusted from: \(text(fronts.trustedIps))\nPROXY protocol: "
                 + "\(text(fronts.proxyProtocol))\n"
         }
-        output.next(fronts.isEmpty ? "route fronts --trusted-ips 10.0.5.0/24" : "route logs -f")
+        output.next(fronts.isEmpty ? "route trusted-proxies --trusted-ips 10.0.5.0/24" : "route logs -f")
     }
 
     private static func ranges(_ texts: [String], _ flag: String) throws(CLIError) -> [IPSubnet] {

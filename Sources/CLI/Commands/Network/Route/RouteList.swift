@@ -56,7 +56,7 @@ struct RouteList: AsyncParsableCommand {
             output.note("note: \(reason.message)")
             if let hint = reason.hint { output.note("hint: \(hint)") }
         }
-        guard let first = items.first else { return output.next("route add DOMAIN --app NAME") }
+        guard let first = items.first else { return output.next("route create DOMAIN --app NAME") }
         output.next("route check \(first.address)", afterReading: true)
     }
 

@@ -5,17 +5,9 @@ package struct SecurityCommand: ParsableCommand {
     package init() {}
 
     package static let configuration = CommandConfiguration(
-        commandName: "security", abstract: "Manage certificates and network policies.",
-        subcommands: [SecurityCertsCommand.self, SecurityNetworkPolicyCommand.self])
-}
-
-struct SecurityNetworkPolicyCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "network-policy", abstract: "Manage network policies.",
-        subcommands: [
-            SecurityNetworkPolicyCreate.self, SecurityNetworkPolicyList.self, SecurityNetworkPolicyDelete.self,
-            SecurityNetworkPolicyMatrix.self, SecurityNetworkPolicyDefault.self,
-        ])
+        commandName: "security", abstract: "Manage the certificates of nodes.",
+        discussion: "For network policies, see `hivemind network policy`.",
+        subcommands: [SecurityCertsCommand.self])
 }
 
 struct SecurityCertsCommand: ParsableCommand {

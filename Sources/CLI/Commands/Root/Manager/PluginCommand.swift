@@ -39,7 +39,7 @@ struct PluginList: AsyncParsableCommand {
 struct PluginRemove: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "rm", abstract: "Remove a plugin that was installed with `plugin install`.",
-        discussion: "Example:\n  hivemind plugin rm report", aliases: ["remove", "uninstall"])
+        discussion: "Example:\n  hivemind plugin rm report", aliases: ["delete"])
 
     @Argument(help: "Name of the plugin.") var name: String
     /// Accepted because other verbs that remove something require it in scripts.

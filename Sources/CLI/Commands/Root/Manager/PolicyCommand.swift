@@ -10,8 +10,8 @@ internal import Projects
 
 package struct PolicyCommand: ParsableCommand {
     package static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "policy", abstract: "Limit the models and images that may be installed and deployed.",
-        discussion: "For network policies, see `hivemind security network-policy`.",
+        commandName: "admission", abstract: "Limit the models and images that may be installed and deployed.",
+        discussion: "For network policies, see `hivemind network policy`.",
         subcommands: [PolicyApply.self, PolicyList.self, PolicyInfo.self, PolicyDelete.self])
 
     package init() {}
@@ -48,8 +48,8 @@ struct PolicyApply: AsyncParsableCommand {
             scan or with an outdated one; see `hivemind image scan`.
 
             Examples:
-              hivemind policy apply -f policy.yaml --dry-run
-              hivemind policy apply -f policy.yaml
+              hivemind admission apply -f policy.yaml --dry-run
+              hivemind admission apply -f policy.yaml
             """)
 
     @Option(
@@ -111,7 +111,8 @@ struct PolicyApply: AsyncParsableCommand {
 
 struct PolicyList: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "ls", abstract: "List policies.", discussion: "Example:\n  hivemind policy ls", aliases: ["list"])
+        commandName: "ls", abstract: "List policies.", discussion: "Example:\n  hivemind admission ls",
+        aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -130,14 +131,14 @@ struct PolicyList: AsyncParsableCommand {
         try output.show(json: list.body, names: list.value.items.compactMap(\.name)) {
             Table(["NAME", "NAMESPACES", "RULES"], rows).rendered($0)
         }
-        if rows.isEmpty { output.next("policy apply -f policy.yaml", afterReading: true) }
+        if rows.isEmpty { output.next("admission apply -f policy.yaml", afterReading: true) }
     }
 }
 
 struct PolicyInfo: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "get", abstract: "Show the rules of a policy.",
-        discussion: "Example:\n  hivemind policy get approved -o yaml > policy.yaml", aliases: ["info"])
+        commandName: "info", abstract: "Show the rules of a policy.",
+        discussion: "Example:\n  hivemind admission info approved -o yaml > policy.yaml", aliases: ["inspect"])
 
     @OptionGroup var policy: NameArgument
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -157,9 +158,8 @@ struct PolicyInfo: AsyncParsableCommand {
 
 struct PolicyDelete: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete policies.",
-        discussion: "Example:\n  hivemind policy rm approved --yes",
-        aliases: ["rm"])
+        commandName: "rm", abstract: "Delete policies.",
+        discussion: "Example:\n  hivemind admission rm approved --yes", aliases: ["delete"])
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

@@ -5,6 +5,9 @@
 enum DockerFlags {
     private static let lists: Set = ["ps", "ls", "list"]
     private static let ends: Set = ["rm", "delete", "remove", "prune"]
+    private static let otherEnds: [[String]] = [
+        ["model", "uninstall"], ["model", "undeploy"], ["image", "scanner", "set"], ["auth", "oidc", "set"],
+    ]
     private static let looks: Set = ["inspect", "info"]
     /// There `--output` names a file.
     private static let archive = ["image", "save"]
@@ -14,9 +17,13 @@ enum DockerFlags {
     /// - Returns: nil when there is nothing to put in another way.
     static func translated(_ words: [String]) -> [String]? {
         let end = words.firstIndex(of: "--") ?? words.count
-        // A verb stands before all flags, and at most two nouns before it.
-        let verbs = words[..<end].prefix { !$0.hasPrefix("-") }.prefix(3)
-        let (isList, isEnd) = (verbs.contains(where: lists.contains), verbs.contains(where: ends.contains))
+        // The verb comes before all flags, and after its nouns.
+        let verbs = words[..<end].prefix { !$0.hasPrefix("-") }.prefix(
+            words.starts(with: ["cluster", "backup"]) ? 4 : 3)
+        let (isList, isEnd) = (
+            verbs.contains(where: lists.contains),
+            verbs.contains(where: ends.contains) || otherEnds.contains { words.starts(with: $0) }
+        )
         let isLook = !isEnd && verbs.contains(where: looks.contains)
         let isArchive = verbs.starts(with: archive)
         var changed: [String] = []

@@ -8,14 +8,13 @@ internal import Parse
 enum DockerVerbs {
     static let same: [String: String] = [
         "images": "image ls", "pull": "image pull", "push": "image push", "tag": "image tag", "save": "image save",
-        "rmi": "image rm", "logout": "image logout", "log": "logs", "update": "app update", "scale": "app scale",
+        "rmi": "image rm", "logout": "registry logout", "log": "logs", "update": "app update", "scale": "app scale",
         "info": "status", "system info": "status", "system events": "events", "volumes": "volume ls",
-        "volume inspect": "volume info", "node inspect": "node info", "secret inspect": "secret info",
-        "config inspect": "config get", "volume usage": "volume ls --size",
+        "volume usage": "volume ls --size",
         "service logs": "logs", "service ps": "ps",
         "service scale": "app scale",
         "service update": "app update", "service rollback": "rollback", "service restart": "restart",
-        "service inspect": "service info", "app ps": "ps", "app inspect": "app info", "app exec": "exec",
+        "app ps": "ps", "app exec": "exec",
         "container ls": "ps", "container list": "ps", "container update": "app update",
         "cordon": "node cordon", "uncordon": "node uncordon", "drain": "node drain", "taint": "node taint",
         "prune": "system prune",

@@ -17,7 +17,7 @@ enum DockerWords {
             "use `hivemind up`, `down`, `exec` or `app run SERVICE -- COMMAND` in the directory of the Compose "
                 + "file"
         case "network create", "network connect", "network disconnect", "network rm":
-            "apps reach each other by name; use `hivemind security network-policy` to restrict connections"
+            "apps reach each other by name; use `hivemind network policy` to restrict connections"
         case "stack": "use `hivemind app deploy -f compose.yaml`"
         case "swarm": "use `hivemind cluster init` or `hivemind cluster join TOKEN`"
         case "commit": "build an image from a Dockerfile instead: `hivemind build`"

@@ -4,6 +4,8 @@
 /// are moved behind the verb, which knows them. Pure.
 struct LeadingOptions: Hashable, Sendable {
     static let names: Set<String> = Set(["--socket", "--context", "--namespace", "-n"]).union(ServerOptions.names)
+    /// Some verbs have these flags with another meaning.
+    private static let unambiguous: [Substring: String] = ["-n": "--namespace", "--ca-file": "--ca"]
 
     private(set) var words: [String] = []
     /// What they stood before; begins with one of them only where it is without a value or a command.
@@ -16,7 +18,9 @@ struct LeadingOptions: Hashable, Sendable {
             let isWhole = Self.names.contains { word.hasPrefix("\($0)=") }
             let count = isWhole ? 1 : 2
             guard isWhole || Self.names.contains(word), rest.count > count else { return }
-            words += word == "-n" ? ["--namespace", rest[1]] : Array(rest.prefix(count))
+            let name: Substring = word.prefix { $0 != "=" }
+            words +=
+                [(Self.unambiguous[name] ?? String(name)) + word[name.endIndex...]] + rest.prefix(count).dropFirst()
             rest.removeFirst(count)
         }
     }

@@ -8,8 +8,8 @@ internal import Model
 
 struct ConfigDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete configs.",
-        discussion: "Example:\n  hivemind config delete greeting --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete configs.",
+        discussion: "Example:\n  hivemind config rm greeting --yes", aliases: ["delete"])
 
     @OptionGroup var configs: NamesArgument
     @Option(

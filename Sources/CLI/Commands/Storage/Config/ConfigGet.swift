@@ -14,7 +14,7 @@ struct ConfigGet: AsyncParsableCommand {
 
             Example:
               hivemind config get nginx/site.conf > site.conf
-            """)
+            """, aliases: ["info", "inspect"])
 
     @OptionGroup var configs: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

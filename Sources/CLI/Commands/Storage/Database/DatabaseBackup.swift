@@ -25,6 +25,13 @@ struct DatabaseBackup: AsyncParsableCommand {
     @OptionGroup var name: NameArgument
     @Option(help: ArgumentHelp("Destination of the backups.", valueName: "s3://bucket/prefix")) var to: String?
     @Option(help: ArgumentHelp("Time between full backups (default: 24h).", valueName: "duration")) var every: String?
+    @Option(
+        help: ArgumentHelp(
+            "Make full backups on a cron schedule instead (minute, hour, day, month, weekday).", valueName: "0 3 * * *")
+    )
+    var schedule: String?
+    @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
+    var zone: String?
     @Option(help: ArgumentHelp("Number of full backups to keep (default: 7).", valueName: "count")) var keep: Int?
     @Option(
         help: ArgumentHelp("When to run `database verify`, or `off` (default: daily at 05:00 UTC).", valueName: "cron"))
@@ -42,9 +49,10 @@ struct DatabaseBackup: AsyncParsableCommand {
         var request: DatabaseBackupRequest = DatabaseBackupRequest(
             repository: try await bucket.repository(to, flag: "--to", of: name, watch.client),
             everySeconds: try every.map { try DurationParser.milliseconds($0, flag: "--every") / 1_000 }, keep: keep)
+        (request.schedule, request.zone) = (schedule == "off" ? nil : schedule, zone)
         request.testSchedule = testSchedule
-        if off {
-            guard to == nil, every == nil, keep == nil, testSchedule == nil else {
+        if off || schedule == "off" {
+            guard to == nil, every == nil, request.schedule == nil, zone == nil, keep == nil, testSchedule == nil else {
                 throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
             }
             let reply: APIReply = try await watch.client.send(DatabaseAPI.endBackups, name)

@@ -8,12 +8,12 @@ internal import Model
 
 struct ImageInspect: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "inspect", abstract: "Show details of an image on this node.",
+        commandName: "info", abstract: "Show details of an image on this node.",
         discussion: """
             Examples:
-              hivemind image inspect nginx:1.27
-              hivemind image inspect nginx:1.27 -o jsonpath='{.labels}'
-            """, aliases: ["info"])
+              hivemind image info nginx:1.27
+              hivemind image info nginx:1.27 -o jsonpath='{.labels}'
+            """, aliases: ["inspect"])
 
     @OptionGroup var images: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -16,8 +16,8 @@ struct ImageLogin: AsyncParsableCommand {
             uses the login.
 
             Examples:
-              hivemind image login -u anna
-              hivemind image login registry.example:5000 -u ci --password-stdin <token
+              hivemind registry login -u anna
+              hivemind registry login registry.example:5000 -u ci --password-stdin <token
             """)
 
     @OptionGroup var argument: RegistryArgument
@@ -27,10 +27,17 @@ struct ImageLogin: AsyncParsableCommand {
             "User name. Use the literal <token> if the password is an identity token.", valueName: "user"))
     var username: String?
     @Flag(help: "Read the password or access token from standard input.") var passwordStdin = false
+    @Option(
+        help: ArgumentHelp("Read the password or access token from a file.", valueName: "file"), completion: .file())
+    var passwordFile: String?
     /// As Docker takes it.
     @Option(name: [.customShort("p"), .long], help: .hidden) var password: String?
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var owner: ImageOwnerOption
+
+    mutating func validate() throws {
+        passwordFile = try SecretFlags.path("password", file: passwordFile, stdin: passwordStdin)
+    }
 
     func run() async throws {
         let registry = try argument.name()
@@ -40,13 +47,13 @@ struct ImageLogin: AsyncParsableCommand {
         try output.show(json: made.body, names: [registry]) { _ in
             "\(ImageOwnerOption.text(made.value.namespace)) is logged in to \(registry) as `\(made.value.username.printable)`\n"
         }
-        output.next("image logins", "image logout \(registry)")
+        output.next("registry ls", "registry logout \(registry)")
     }
 
     private func login(_ registry: String, _ terminal: Terminal) throws(CLIError) -> RegistryLoginRequest {
         var username = username ?? ""
         if username.isEmpty {
-            guard terminal.canAsk, !passwordStdin else {
+            guard terminal.canAsk, passwordFile != "-" else {
                 throw .usage("no user name specified", hint: "add -u USER")
             }
             terminal.writeError(Array("user name for \(registry): ".utf8))
@@ -54,19 +61,19 @@ struct ImageLogin: AsyncParsableCommand {
         }
         var secret: String
         if let password {
-            guard !passwordStdin else {
-                throw .usage("cannot use -p with --password-stdin", hint: "use only one of them")
+            guard passwordFile == nil else {
+                throw .usage("cannot use -p with --password-stdin or --password-file", hint: "use only one of them")
             }
             terminal.note(
                 "warning: other users of this machine can see a password on the command line; use "
                     + "--password-stdin")
             secret = password
-        } else if passwordStdin {
+        } else if let source = passwordFile.map(InputSource.init(argument:)) {
             let bytes: [UInt8]
-            do { bytes = try terminal.readFile(.standardInput) } catch {
-                throw CLIError(.general, "cannot read the password from standard input: \(error)")
+            do { bytes = try terminal.readFile(source) } catch {
+                throw CLIError(.general, "cannot read the password from \(source.name): \(error)")
             }
-            secret = try TextFile.text(bytes, name: "standard input")
+            secret = try TextFile.text(bytes, name: source.name)
             while let last = secret.last, last.isNewline { secret.removeLast() }
         } else {
             guard terminal.isInputTTY else {

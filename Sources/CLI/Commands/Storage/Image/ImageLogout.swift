@@ -12,7 +12,7 @@ struct ImageLogout: AsyncParsableCommand {
             Running apps are not affected, and nodes can still copy images from each other.
 
             Example:
-              hivemind image logout registry.example:5000
+              hivemind registry logout registry.example:5000
             """)
 
     @OptionGroup var argument: RegistryArgument
@@ -27,6 +27,6 @@ struct ImageLogout: AsyncParsableCommand {
         try output.show(json: reply.body, names: [registry]) { _ in
             "\(ImageOwnerOption.text(owner.namespace)) is no longer logged in to \(registry)\n"
         }
-        output.next("image logins")
+        output.next("registry ls")
     }
 }

@@ -19,7 +19,7 @@ struct ImagePush: AsyncParsableCommand {
 
             If the name has a registry host (docker.io for Docker Hub), or you specify a
             second name, the node's image is pushed to that registry with the cluster's
-            login (`hivemind image login`). For a multi-platform image, only this node's
+            login (`hivemind registry login`). For a multi-platform image, only this node's
             platform is pushed.
 
             Layers that the destination already has are skipped.

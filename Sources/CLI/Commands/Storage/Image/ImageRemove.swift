@@ -11,8 +11,7 @@ struct ImageRemove: AsyncParsableCommand {
         commandName: "rm", abstract: "Remove images from this node.",
         discussion:
             "Does not ask for confirmation, because an image can be pulled again.\n\nExample:\n  hivemind image "
-            + "rm nginx:1.27",
-        aliases: ["delete"])
+            + "rm nginx:1.27", aliases: ["delete"])
 
     @OptionGroup var images: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: .hidden)

@@ -2,15 +2,18 @@
 internal import APIClient
 internal import APIModel
 internal import Admission
-internal import ArgumentParser
+package import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import Model
 internal import Parse
 
-struct ImageScanCommand: AsyncParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
+package struct ImageScanCommand: AsyncParsableCommand {
+    package init() {}
+
+    package static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "scan", abstract: "Scan an image for known vulnerabilities.",
+        usage: "hivemind image scan <image> [<options>]\nhivemind image scan ls [<image>]",
         discussion: """
             Runs Trivy as a job on the image that a deploy of this name would use, and
             stores the result. Set it up once with `hivemind image scanner set`. Exits
@@ -20,7 +23,7 @@ struct ImageScanCommand: AsyncParsableCommand {
             Examples:
               hivemind image scan nginx:1.27
               hivemind image scan app:1.2 --fail-on high --ignore-unfixed
-            """)
+            """, subcommands: [ImageScanList.self])
 
     @Argument(help: "Name of the image.") var image: String
     @Option(
@@ -34,7 +37,7 @@ struct ImageScanCommand: AsyncParsableCommand {
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
-    func run() async throws {
+    package func run() async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let lowest: ScanSeverity? = try failOn.map { try ScanSeverity(argument: $0, of: "--fail-on") }
         let client: Client = global.client(namespace: scope.namespace)
@@ -67,17 +70,17 @@ struct ImageScanCommand: AsyncParsableCommand {
     }
 }
 
-struct ImageScans: AsyncParsableCommand {
+struct ImageScanList: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "scans", abstract: "List the results of image scans.",
+        commandName: "ls", abstract: "List the results of image scans.",
         discussion: """
             Also lists the images in use that have no scan. With an image or a digest,
             shows the findings of its last scan.
 
             Examples:
-              hivemind image scans
-              hivemind image scans nginx:1.27
-            """)
+              hivemind image scan ls
+              hivemind image scan ls nginx:1.27
+            """, aliases: ["list"])
 
     @Argument(help: "Name or digest of an image.") var image: String?
     @OptionGroup var watch: WatchOption

@@ -11,12 +11,12 @@ internal import Parse
 struct ImageScanner: ParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
         commandName: "scanner", abstract: "Set up the vulnerability scanner.",
-        subcommands: [ImageScannerSet.self, ImageScannerInfo.self, ImageScannerDelete.self])
+        subcommands: [ImageScannerSet.self, ImageScannerInfo.self])
 }
 
 struct ImageScannerSet: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "set", abstract: "Turn image scanning on, or change its settings.",
+        commandName: "set", abstract: "Turn image scanning on or off, or change its settings.",
         discussion: """
             Settings that you omit keep their values, and an empty value restores the
             default. Requires the admin role. The database is one of:
@@ -31,6 +31,7 @@ struct ImageScannerSet: AsyncParsableCommand {
             Examples:
               hivemind image scanner set --every 24h
               hivemind image scanner set --image trivy:local --database volume:trivy-db
+              hivemind image scanner set --off
             """)
 
     @Option(
@@ -59,11 +60,15 @@ struct ImageScannerSet: AsyncParsableCommand {
         name: [.customShort("e"), .long],
         help: ArgumentHelp("Environment variable of the scanner; replaces the earlier ones.", valueName: "NAME=VALUE"))
     var env: [String] = []
+    @Flag(help: "Turn scanning off and delete its results. Policies then treat every image as not scanned.")
+    var off: Bool = false
+    @Flag(name: [.customShort("y"), .long], help: "With --off, do not ask for confirmation.") var yes: Bool = false
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws {
         let output: Output = try global.result()
         let client: Client = global.client()
+        if off { return try await turnOff(client, output) }
         var settings: ScannerSettings = ScannerSettings()
         do { settings = try await client.call(ScanAPI.scanner).value } catch let error as CLIError
             where error.exit == .notFound
@@ -83,38 +88,28 @@ struct ImageScannerSet: AsyncParsableCommand {
         try show(try await client.call(ScanAPI.setScanner, body: settings), output)
         output.next("image scan IMAGE")
     }
+
+    private func turnOff(_ client: Client, _ output: Output) async throws {
+        let settings: [String?] = [
+            image, database, javaDatabase, maxDatabaseAge, every, alertOn, timeout, memory, env.first,
+        ]
+        guard settings.allSatisfy({ $0 == nil }) else {
+            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
+        }
+        try output.terminal.confirm("turn image scanning off and delete its results", yes: yes)
+        let reply: APIReply = try await client.send(ScanAPI.deleteScanner)
+        try output.show(json: reply.body, names: []) { _ in "image scanning is off\n" }
+    }
 }
 
 struct ImageScannerInfo: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "get", abstract: "Show the scanner's settings.",
-        discussion: "Example:\n  hivemind image scanner get", aliases: ["info"])
+        commandName: "info", abstract: "Show the scanner's settings.",
+        discussion: "Example:\n  hivemind image scanner info", aliases: ["inspect"])
 
     @OptionGroup(title: "Common") var global: GlobalOptions
 
     func run() async throws { try show(try await global.client().call(ScanAPI.scanner), try global.result()) }
-}
-
-struct ImageScannerDelete: AsyncParsableCommand {
-    static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "delete", abstract: "Turn image scanning off, and delete its results.",
-        discussion: """
-            Policies then treat every image as not scanned. The volumes in the namespace
-            hivemind-scan are kept.
-
-            Example:
-              hivemind image scanner rm --yes
-            """, aliases: ["rm"])
-
-    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.") var yes: Bool = false
-    @OptionGroup(title: "Common") var global: GlobalOptions
-
-    func run() async throws {
-        let output: Output = try global.result()
-        try output.terminal.confirm("turn image scanning off and delete its results", yes: yes)
-        let reply: APIReply = try await global.client().send(ScanAPI.deleteScanner)
-        try output.show(json: reply.body, names: []) { _ in "image scanning is off\n" }
-    }
 }
 
 private func show(_ answer: Answer<ScannerSettings>, _ output: Output) throws {

@@ -5,14 +5,23 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
+struct ModelCollectionCommand: ParsableCommand {
+    static let configuration: CommandConfiguration = CommandConfiguration(
+        commandName: "collection", abstract: "Browse curated collections of hub models.",
+        subcommands: [ModelCollectionList.self])
+}
+
 struct ModelCollectionList: AsyncParsableCommand {
     static let configuration: CommandConfiguration = CommandConfiguration(
-        commandName: "collections", abstract: "List curated collections of hub models.",
-        discussion: "Example:\n  hivemind model collections")
+        commandName: "ls", abstract: "List curated collections of hub models.",
+        discussion: "Example:\n  hivemind model collection ls", aliases: ["list"])
 
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
         let output: Output = try global.result()
         let found: Answer<ItemList<HubCollectionView>> = try await global.client().call(HubAPI.collections)
         var table: Table = Table(["COLLECTION", "MODEL", "TASK", "RUNTIMES"])

@@ -7,7 +7,7 @@ package struct ModelCommand: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "model", abstract: "Download and serve AI models.",
         subcommands: [
-            ModelSearch.self, ModelCollectionList.self, ModelInfo.self, ModelRefresh.self, ModelInstall.self,
+            ModelSearch.self, ModelCollectionCommand.self, ModelInfo.self, ModelRefresh.self, ModelInstall.self,
             ModelList.self, ModelVerify.self, ModelExport.self,
             ModelUsage.self, ModelCancel.self, ModelRemove.self, ModelPrune.self, ModelServeInit.self,
             ModelServeValidate.self, ModelServeApply.self, ModelServeDiff.self, ModelServeStatus.self,

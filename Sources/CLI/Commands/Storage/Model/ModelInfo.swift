@@ -18,7 +18,7 @@ struct ModelInfo: AsyncParsableCommand {
             Examples:
               hivemind model info Qwen/Qwen3-0.6B
               hivemind model info qwen3-0-6b
-            """)
+            """, aliases: ["inspect"])
 
     @Argument(help: "Name of an installed model, or OWNER/NAME of a model on the hub.")
     var model: String?

@@ -8,14 +8,14 @@ internal import Model
 
 struct ModelRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "rm", abstract: "Remove an installed model and its volumes.",
+        commandName: "uninstall", abstract: "Remove an installed model and its volumes.",
         discussion: """
             If the model is being served, first stop serving it with
-            `hivemind model delete`.
+            `hivemind model undeploy`.
 
             Example:
-              hivemind model rm qwen3-0-6b
-            """, aliases: ["uninstall"])
+              hivemind model uninstall qwen3-0-6b
+            """)
 
     @OptionGroup var model: NameArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
@@ -43,7 +43,7 @@ struct ModelRemove: AsyncParsableCommand {
             throw CLIError(
                 .notFound, error.message,
                 hint: "run `hivemind model ls` to list installed models; to delete a served model, use `hivemind "
-                    + "model delete`")
+                    + "model undeploy`")
         }
         try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` removed\n" }
         output.next("model ls")

@@ -8,12 +8,12 @@ internal import Model
 
 struct ModelServeDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete a served model but keep its weights.",
+        commandName: "undeploy", abstract: "Delete a served model but keep its weights.",
         discussion: """
-            To remove installed weights, run `hivemind model rm`.
+            To remove installed weights, run `hivemind model uninstall`.
 
             Example:
-              hivemind model delete chat --yes
+              hivemind model undeploy chat --yes
             """)
 
     @OptionGroup var model: NameArgument
@@ -48,7 +48,8 @@ struct ModelServeDelete: AsyncParsableCommand {
         let result = wait.isNotWaiting ? "is being deleted" : "deleted"
         try output.show(json: reply.body, names: [name]) { _ in "model `\(name)` \(result)\n" }
         if let volume = known.label.volume {
-            output.note("its weights remain in volume \(volume); run `hivemind model rm` to remove installed weights")
+            output.note(
+                "its weights remain in volume \(volume); run `hivemind model uninstall` to remove installed weights")
         }
     }
 }

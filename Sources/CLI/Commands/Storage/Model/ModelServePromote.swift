@@ -11,7 +11,7 @@ struct ModelServePromote: AsyncParsableCommand {
         commandName: "promote", abstract: "Promote a model's canary to all replicas.",
         discussion: """
             Completes a rollout started with `model apply --canary`. To roll back instead,
-            run `hivemind app abort NAME`.
+            run `hivemind rollout abort NAME`.
 
             With --strategy blue-green, the canary is removed, all replicas of the new
             version start next to the old ones, and all traffic switches when they are

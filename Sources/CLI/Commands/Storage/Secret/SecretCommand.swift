@@ -7,7 +7,7 @@ package struct SecretCommand: ParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "secret", abstract: "Manage secrets (encrypted passwords and keys).",
         subcommands: [
-            SecretSet.self, SecretList.self, SecretInfo.self, SecretLink.self, SecretRefresh.self, SecretUnlink.self,
+            SecretSet.self, SecretList.self, SecretInfo.self, SecretLink.self, SecretRefresh.self,
             SecretDelete.self,
         ])
 }

@@ -8,8 +8,8 @@ internal import Model
 
 struct SecretDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete unused secrets with all their versions.",
-        discussion: "Example:\n  hivemind secret delete db-password --yes", aliases: ["rm"])
+        commandName: "rm", abstract: "Delete unused secrets with all their versions.",
+        discussion: "Example:\n  hivemind secret rm db-password --yes", aliases: ["delete"])
 
     @OptionGroup var secrets: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")

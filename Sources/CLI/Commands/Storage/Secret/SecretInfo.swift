@@ -9,7 +9,7 @@ internal import Model
 struct SecretInfo: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "info", abstract: "Show a secret's versions and the apps that use them.",
-        discussion: "Example:\n  hivemind secret info db-password")
+        discussion: "Example:\n  hivemind secret info db-password", aliases: ["inspect"])
 
     @OptionGroup var secrets: NamesArgument
     @OptionGroup(title: "Common") var global: GlobalOptions

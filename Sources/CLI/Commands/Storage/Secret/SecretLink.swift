@@ -22,10 +22,11 @@ struct SecretLink: AsyncParsableCommand {
               hivemind secret link db --vault secret/db --field password \\
                   --store-address https://vault.example.com:8200 --credentials-file token
               hivemind secret link db --aws prod/db --region eu-west-1 --credentials-file -
-              hivemind secret link key --url https://keys.example.com/web --refresh 1h
+              hivemind secret link key --url https://keys.example.com/web --every 1h
+              hivemind secret link key --off
             """)
 
-    @OptionGroup var secret: NameArgument
+    @OptionGroup var secrets: NamesArgument
     @Option(help: ArgumentHelp("Read this path of a KV engine in Vault or OpenBao.", valueName: "path"))
     var vault: String?
     @Option(help: ArgumentHelp("Read this name or ARN in AWS Secrets Manager.", valueName: "id"))
@@ -44,18 +45,29 @@ struct SecretLink: AsyncParsableCommand {
         help: ArgumentHelp("File with the store's credentials; - for standard input.", valueName: "path"),
         completion: .file())
     var credentialsFile: String?
+    @Flag(help: "Read the store's credentials from standard input.")
+    var credentialsStdin: Bool = false
     @Option(help: ArgumentHelp("PEM file with the store's CA certificate.", valueName: "path"), completion: .file())
-    var storeCa: String?
+    var caFile: String?
     @Option(help: ArgumentHelp("Time between two refreshes (default: 5m).", valueName: "duration"))
-    var refresh: String?
+    var every: String?
+    @Flag(help: "Stop refreshing one or more secrets, and keep their values.") var off: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
+    mutating func validate() throws {
+        credentialsFile = try SecretFlags.path("credentials", file: credentialsFile, stdin: credentialsStdin)
+    }
+
     func run() async throws {
-        let name: String = try secret.required("secret")
+        let names: [String] = try secrets.required("secret")
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
+        if off { return try await unlink(names, client, output) }
+        guard names.count == 1, let name = names.first else {
+            throw CLIError.usage("specify one secret", hint: "link each secret with its own command")
+        }
         let update = try SecretUpdate(client, output, wait)
         let answer: Answer<SecretView> = try await client.call(
             SecretSourceAPI.link, name, body: try request(output.terminal))
@@ -69,6 +81,20 @@ struct SecretLink: AsyncParsableCommand {
             "secret `\(name)` linked: it is refreshed every \(answer.value.source?.refresh.printable ?? "")\n"
         }
         output.next("secret info \(name)", "secret refresh \(name)")
+    }
+
+    private func unlink(_ names: [String], _ client: Client, _ output: Output) async throws {
+        let settings: [String?] = [
+            vault, aws, url, field, storeAddress, vaultNamespace, region, credentialsFile, caFile, every,
+        ]
+        guard settings.allSatisfy({ $0 == nil }) else {
+            throw CLIError.usage("--off takes no other settings", hint: "remove them, or remove --off")
+        }
+        try await EachOf.run(names) { name in
+            let reply: APIReply = try await client.send(SecretSourceAPI.unlink, name)
+            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` unlinked\n" }
+        }
+        output.next("secret ls")
     }
 
     private func request(_ terminal: Terminal) throws -> SecretSourceRequest {
@@ -106,30 +132,9 @@ struct SecretLink: AsyncParsableCommand {
         let namespace: String? = terminal.setting("VAULT_NAMESPACE") ?? terminal.setting("BAO_NAMESPACE")
         request.vaultNamespace = vaultNamespace ?? (vault == nil ? nil : namespace)
         request.field = field
-        request.refresh = refresh
+        request.refresh = every
         request.credentials = try credentialsFile.map { Secret(try text(of: $0)) }
-        request.ca = try storeCa.map { try text(of: $0) }
+        request.ca = try caFile.map { try text(of: $0) }
         return request
-    }
-}
-
-struct SecretUnlink: AsyncParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "unlink", abstract: "Stop refreshing secrets, and keep their values.",
-        discussion: "Example:\n  hivemind secret unlink db-password")
-
-    @OptionGroup var secrets: NamesArgument
-    @OptionGroup(title: "Common") var global: GlobalOptions
-    @OptionGroup(title: "Common") var scope: NamespaceOption
-
-    func run() async throws {
-        let names: [String] = try secrets.required("secret")
-        let output: Output = try global.result(namespace: scope.namespace)
-        let client: Client = global.client(namespace: scope.namespace)
-        try await EachOf.run(names) { name in
-            let reply: APIReply = try await client.send(SecretSourceAPI.unlink, name)
-            try output.show(json: reply.body, names: [name]) { _ in "secret `\(name)` unlinked\n" }
-        }
-        output.next("secret ls")
     }
 }

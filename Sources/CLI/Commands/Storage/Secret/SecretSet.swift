@@ -42,7 +42,7 @@ struct SecretSet: AsyncParsableCommand {
                 + "within a minute.", valueName: "command"))
     var fromCommand: String?
 
-    @Flag(help: "Read lines of NAME:PASSWORD, and store them with hashed passwords for `route add --users`.")
+    @Flag(help: "Read lines of NAME:PASSWORD, and store them with hashed passwords for `route create --users`.")
     var hashPasswords: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions

@@ -5,14 +5,21 @@ internal import ArgumentParser
 internal import CommandSupport
 internal import Console
 internal import Model
+internal import Parse
 
 /// Backups that the node of the volume makes, once or by itself.
 struct RegularBackup: ParsableArguments {
     @Option(
         help: ArgumentHelp(
-            "Back up on a cron schedule (minute, hour, day, month, weekday), or `off` to remove the schedule.",
+            "Back up on a cron schedule (minute, hour, day, month, weekday).",
             valueName: "0 3 * * *"))
     var schedule: String?
+    @Option(
+        help: ArgumentHelp(
+            "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
+    var every: String?
+    @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
+    var off: Bool = false
     @Option(
         help: ArgumentHelp(
             "Backup target: a directory on the volume's node, s3://bucket/prefix or restic:REPOSITORY.",
@@ -35,15 +42,18 @@ struct RegularBackup: ParsableArguments {
     var after: String?
     @Option(
         help: ArgumentHelp(
-            "Test-restore the latest backup after the first one, and then on this cron schedule. Requires --schedule.",
+            "Test-restore the latest backup after the first one, and then on this cron schedule. Requires a schedule.",
             valueName: "@weekly"))
     var testSchedule: String?
-    @Flag(help: "Also start a backup immediately. Requires --schedule.")
+    @Flag(help: "Also start a backup immediately. Requires a schedule.")
     var now = false
-    @Flag(help: "With --schedule off, also remove the saved target and endpoint. Existing backups are kept.")
+    @Flag(help: "With --off, also remove the saved target and endpoint. Existing backups are kept.")
     var forget = false
 
-    var isEmpty: Bool { given == nil && schedule == nil && to == nil && !creates && before == nil && after == nil }
+    var isEmpty: Bool {
+        given == nil && schedule == nil && every == nil && !off && to == nil && !creates && before == nil
+            && after == nil
+    }
 
     /// What is for regular ones alone.
     private var given: String? {
@@ -54,7 +64,7 @@ struct RegularBackup: ParsableArguments {
     /// Nil when none is asked for.
     /// - Throws: usage when something is named without a schedule or a place.
     func request(_ bucket: BucketOptions, freeze: Bool?) throws -> Request? {
-        guard let schedule else {
+        guard let schedule = try BackupPeriod.schedule(every: every, schedule: schedule, off: off) else {
             if let given {
                 throw CLIError.usage(
                     "\(given) requires --schedule",
@@ -75,7 +85,7 @@ struct RegularBackup: ParsableArguments {
                     after: after, freeze: freeze))
         }
         guard schedule != "off" else { return .end(to: to, forgets: forget) }
-        guard !forget else { throw CLIError.usage("--forget requires --schedule off", hint: "remove --forget") }
+        guard !forget else { throw CLIError.usage("--forget requires --off", hint: "remove --forget") }
         guard let to else {
             throw CLIError.usage(
                 "--schedule requires --to",
@@ -121,8 +131,8 @@ struct RegularBackup: ParsableArguments {
             }
             for other in view.value.schedules ?? [] where other.rule.directory != place && !other.rule.isOfCluster {
                 output.note(
-                    "note: the schedule for `\(other.rule.directory)` is still active; remove it with `--schedule "
-                        + "off --to \(other.rule.directory)`")
+                    "note: the schedule for `\(other.rule.directory)` is still active; remove it with `--off "
+                        + "--to \(other.rule.directory)`")
             }
             if rule.before == nil { await noteWriter(of: name, freeze: rule.freeze, client, output) }
             if isFirstNow, let due = view.value.nextAt {

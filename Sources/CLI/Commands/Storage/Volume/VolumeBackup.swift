@@ -25,7 +25,7 @@ struct VolumeBackup: AsyncParsableCommand {
             repository's location in restic's syntax). With --schedule, the node does this
             regularly, even when the cluster has no leader, and an alert fires if a backup
             fails or is overdue. A volume has one schedule per target;
-            `--schedule off --to TARGET` removes it.
+            `--off --to TARGET` removes it.
 
             `backup ls NAME` lists the backups. --test restores the latest or the specified
             backup to a temporary location next to the volume, verifies the files and
@@ -46,8 +46,8 @@ struct VolumeBackup: AsyncParsableCommand {
               hivemind volume backup ls data
               hivemind volume backup data --test
               hivemind volume backup data --schedule @daily --to /mnt/backup --test-schedule @weekly
-              hivemind volume backup data --schedule off --to /mnt/backup
-              hivemind volume backup data --schedule off
+              hivemind volume backup data --off --to /mnt/backup
+              hivemind volume backup data --off
             """)
 
     @OptionGroup var volume: NameArgument

@@ -22,7 +22,7 @@ package struct PolicyFile {
             throw CLIError.faults(error)
         }
         guard !documents.isEmpty else {
-            throw .usage("\(file):1: the file defines no policy", hint: "see `hivemind policy apply --help`")
+            throw .usage("\(file):1: the file defines no policy", hint: "see `hivemind admission apply --help`")
         }
         var reader: PolicyFile = PolicyFile()
         var policies: [AdmissionPolicy] = []
@@ -55,7 +55,7 @@ package struct PolicyFile {
     private mutating func policy(_ document: Value) -> AdmissionPolicy {
         var policy: AdmissionPolicy = AdmissionPolicy()
         guard let map = document.map else {
-            refuse("", "a policy must be a map", document, hint: "see `hivemind policy apply --help`")
+            refuse("", "a policy must be a map", document, hint: "see `hivemind admission apply --help`")
             return policy
         }
         let faultsBefore: Int = faults.count
@@ -73,7 +73,7 @@ package struct PolicyFile {
             case "mode": policy.mode = choice(key, value)
             case "require_digest": policy.requireDigest = flag(key, value)
             case "vulnerabilities": policy.vulnerabilities = vulnerabilities(value)
-            // The second is the name in the output of `policy get -o yaml`.
+            // The second is the name in the output of `admission info -o yaml`.
             case "max_size", "max_size_bytes": policy.maxSizeBytes = size(key, value)
             case "max_gpus":
                 policy.maxGpus = value.integer ?? value.text.flatMap { Int($0) }

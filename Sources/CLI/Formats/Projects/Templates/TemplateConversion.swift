@@ -87,7 +87,7 @@ struct TemplateConversion {
             notes.append("without a domain the app gets no route, and its links work only inside the cluster")
         }
         if values.addresses.routes.isEmpty, let domain: String = values.domain {
-            notes.append("the template names no port, so \(domain) gets no route; add one with `hivemind route add`")
+            notes.append("the template names no port, so \(domain) gets no route; add one with `hivemind route create`")
         }
         let file: JSONValue = JSONValue.object(top).mapTexts { $0.replacingBytes("$", with: "$$") }
         return TemplateProject(compose: try JSONText.yaml(file), secrets: variables, notes: notes)

@@ -43,7 +43,7 @@ package struct LoginHandover: Sendable {
                 throw refusal
             }
             let note =
-                "\(registry) requires a login: saved \(who) in the cluster; to remove it: hivemind image logout "
+                "\(registry) requires a login: saved \(who) in the cluster; to remove it: hivemind registry logout "
                 + "\(registry)"
             terminal.note(note.printable)
             do { return try await request() } catch let error as CLIError

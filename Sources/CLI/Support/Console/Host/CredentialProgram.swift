@@ -53,7 +53,7 @@ enum CredentialProgram {
             throw CLIError(
                 .general, "cannot run `\(arguments[0])`: \(error)",
                 hint: "install this credential helper, which Docker's config.json specifies, or log in with "
-                    + "`hivemind image login`")
+                    + "`hivemind registry login`")
         }
         defer {
             // Its output is complete; a helper that lingers would keep this program waiting.

@@ -23,7 +23,7 @@ extension Declaration {
         return Problem(
             .conflict, "\(id) is suspended, because the volume was deleted",
             hint: "restore the volume, or remove the old schedule: hivemind volume backup \(id.key.name) "
-                + "--schedule off --to \(id.part ?? "")\(scope)")
+                + "--off --to \(id.part ?? "")\(scope)")
     }
 }
 

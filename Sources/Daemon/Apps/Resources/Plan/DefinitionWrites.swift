@@ -82,7 +82,7 @@ extension ResourcePlanner {
         guard others.count < Self.definitionsMax else {
             throw Problem(
                 .conflict, "limit of \(Self.definitionsMax) resource kinds reached",
-                hint: "delete one: hivemind resource undefine KIND")
+                hint: "delete one: hivemind resource kind rm KIND")
         }
         for other in others where other.group == definition.group {
             guard let name = ([definition.kind, definition.plural] + definition.shortNames).first(where: other.isNamed)

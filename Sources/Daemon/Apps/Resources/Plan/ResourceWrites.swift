@@ -29,7 +29,7 @@ extension ResourcePlanner {
         guard old != nil || !definition.deleting else {
             throw Problem(
                 .conflict, "cannot create \(title): its kind is being deleted",
-                hint: "wait until `hivemind resource kinds` no longer lists it, and define it again")
+                hint: "wait until `hivemind resource kind ls` no longer lists it, and define it again")
         }
         let document: JSONValue = try Self.bounded(body, title)
         var given: Resource = try Resource(Self.combined(mode, document, with: stored))

@@ -74,7 +74,7 @@ extension NodeBackend {
                 JoinFinding(
                     .name, .conflict, "the cluster already has a node named `\(question.name)`, at \(other.address)",
                     hint: "start the daemon with another --node-name, or remove the existing node if it is gone: "
-                        + "hivemind node remove \(question.name)"))
+                        + "hivemind node rm \(question.name)"))
         }
         return findings
     }

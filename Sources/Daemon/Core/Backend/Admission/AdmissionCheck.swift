@@ -97,7 +97,7 @@ struct AdmissionCheck {
         }
         throw Problem(
             .forbidden, "rejected by policy `\(name)`: \(violation)",
-            hint: hint ?? "run `hivemind policy get \(name)` to see its rules; an admin can change them"
+            hint: hint ?? "run `hivemind admission info \(name)` to see its rules; an admin can change them"
         ).about(Problem.Subject(kind: AdmissionAPI.subjectKind, name: name))
     }
 

@@ -28,7 +28,7 @@ extension NodeBackend {
     }
 
     private static func unknownPolicy(_ name: String) -> Problem {
-        Problem(.notFound, "no policy `\(name)`", hint: "run `hivemind policy ls` to list the policies")
+        Problem(.notFound, "no policy `\(name)`", hint: "run `hivemind admission ls` to list the policies")
     }
 
     package func planAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> AdmissionChange {

@@ -61,7 +61,7 @@ extension NodeBackend {
         } catch let problem as Problem {
             throw Problem(
                 .runtimeUnavailable, "cannot start the scanner: \(problem.detail)",
-                hint: "check the scanner image: hivemind image scanner get")
+                hint: "check the scanner image: hivemind image scanner info")
         }
     }
 }

@@ -49,7 +49,7 @@ extension NodeBackend {
             guard try state.livingTasks(node: node.id).contains(where: { $0.app == key }) else { continue }
             return Reason(
                 .nodeLost, "the deletion waits for node `\(node.name)`, which is down and has a task of the app",
-                hint: "start that node, or remove it if it is permanently lost: hivemind node remove \(node.name)")
+                hint: "start that node, or remove it if it is permanently lost: hivemind node rm \(node.name)")
         }
         return nil
     }

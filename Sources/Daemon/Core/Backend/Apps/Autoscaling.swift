@@ -80,7 +80,7 @@ extension NodeBackend {
         guard try await !state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
         throw Problem(
             .badRequest, "cannot autoscale on requests: service `\(service.name)` of app `\(key)` has no route",
-            hint: "hivemind route add shop.example.com --app \(key.name)"
+            hint: "hivemind route create shop.example.com --app \(key.name)"
         ).at("requests_per_second")
     }
 

@@ -40,7 +40,7 @@ extension NodeBackend {
             let scoped = ScopedName(registry), owner = scoped.owner.map { "namespace `\($0)`" } ?? "the cluster"
             throw Problem(
                 .notFound, "\(owner) has no login for \(scoped.name)",
-                hint: "run `hivemind image logins` to list the registry logins")
+                hint: "run `hivemind registry ls` to list the registry logins")
         }
         let index = try await write(.removeRegistryLogin(RegistryLoginChange(registry: registry))).index
         log.notice("registry login removed", metadata: ["registry": "\(registry)"])

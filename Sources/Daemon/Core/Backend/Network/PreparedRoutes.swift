@@ -9,7 +9,7 @@ internal import Replication
 internal import Store
 internal import Synchronization
 
-/// A deploy whose routes have passed the checks of `route add` that the state machine cannot make.
+/// A deploy whose routes have passed the checks of `route create` that the state machine cannot make.
 struct PreparedRoutes: Sendable {
     /// Each route has its port. Below feature level 7 the spec has no routes.
     var spec: AppSpec
@@ -152,7 +152,7 @@ extension NodeBackend {
             throw Problem(
                 problem.code, "nothing was deployed: \(problem.detail)",
                 hint: "set the port in the Compose file: {domain: \(address), port: 8080}; or deploy without "
-                    + "--domain, then run: hivemind route add \(address) --app \(key.name) --port 8080"
+                    + "--domain, then run: hivemind route create \(address) --app \(key.name) --port 8080"
             ).at(problem.fields ?? [])
         }
     }

@@ -279,8 +279,8 @@ extension NodeBackend {
             hint = reason.hint
         } else if source == "local" {
             hint =
-                "add the CA certificate from `hivemind route authority` to your browser, or use a public CA: "
-                + "`hivemind route authority --email you@\(route.domain)`"
+                "add the CA certificate from `hivemind route acme` to your browser, or use a public CA: "
+                + "`hivemind route acme --email you@\(route.domain)`"
         }
         return WebRouteCheckView.Step("certificate", passed: passed, detail, hint: hint)
     }
@@ -291,7 +291,7 @@ extension NodeBackend {
             return WebRouteCheckView.Step(
                 "request", passed: false,
                 "the route is in maintenance mode: requests get the maintenance page with status 503",
-                hint: "hivemind route add \(route.address) --no-maintenance")
+                hint: "hivemind route create \(route.address) --no-maintenance")
         }
         let (port, domain) = (webObstacles.ports.http, route.domain.replacing("*", with: "any"))
         var request = HTTPRequest(
@@ -455,7 +455,7 @@ private struct RouteLook {
         guard let service = WebPlan.service(named: goal.service, of: goal.app, served.services) else {
             let reason = Reason(
                 .waiting, "app `\(app)` has no service that matches this route",
-                hint: "specify a service: hivemind route add \(row.address) --app \(app.name) --service NAME")
+                hint: "specify a service: hivemind route create \(row.address) --app \(app.name) --service NAME")
             return GoalLook(port: goal.port, state: .failing, reason: reason)
         }
         var look = GoalLook(port: WebPlan.port(goal.port, service))

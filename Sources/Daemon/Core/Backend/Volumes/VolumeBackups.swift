@@ -83,7 +83,7 @@ extension NodeBackend {
             if let fault = view.faults?.first {
                 throw Problem(
                     .conflict, "cannot list the backups of volume `\(key)`: \(fault.message)",
-                    hint: "repair that target, or remove it with --schedule off --forget --to TARGET")
+                    hint: "repair that target, or remove it with --off --forget --to TARGET")
             }
             return view.files.filter { $0.dataId == data }
         }

@@ -81,7 +81,7 @@ extension NodeBackend {
                 view.standby = statuses[row.key]
                 view.lost = try loss.map { try VolumeRecovery.reason($0, in: state, now: now) }
                 if backedUp.contains(row.key) {
-                    // `node remove` shows this time, so a backup that outlives the node comes first.
+                    // `node rm` shows this time, so a backup that outlives the node comes first.
                     let backups = try state.ownBackups(of: row.key)
                     view.lastBackupAt = (backups.first { $0.isRemote || $0.node != view.node } ?? backups.first)?.at
                 }
@@ -123,7 +123,7 @@ extension NodeBackend {
         if let loss, loss.isNodeDown {
             throw Problem(
                 .timeout, "volume `\(key)` will be deleted when node `\(loss.nodeName)` is up again",
-                hint: "if the node is permanently gone: hivemind node remove \(loss.nodeName)")
+                hint: "if the node is permanently gone: hivemind node rm \(loss.nodeName)")
         }
         // The name is free again once the data is gone.
         let deadline = ContinuousClock.now + .seconds(30)

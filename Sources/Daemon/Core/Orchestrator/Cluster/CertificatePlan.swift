@@ -155,15 +155,15 @@ public struct CertificatePlan: Hashable, Sendable {
         guard isPublic(domain.dropFirst(isWildcard ? 2 : 0)) else {
             return Reason(
                 .waiting, "public certificate authorities do not issue certificates for names that end in `\(last)`",
-                hint: "add the output of `hivemind route authority --pem` to your browser's trusted certificates, "
-                    + "or use your own ACME server: `hivemind route authority --directory URL --ca FILE`")
+                hint: "add the output of `hivemind route acme --pem` to your browser's trusted certificates, "
+                    + "or use your own ACME server: `hivemind route acme --directory URL --ca-file FILE`")
         }
         // Its proof is an entry of its name server.
         guard isWildcard, acme.dnsHook == nil else { return nil }
         return Reason(
             .waiting, "a wildcard certificate from a public certificate authority requires a DNS hook",
-            hint: "set one with `hivemind route authority --dns-hook URL`, or provide a certificate: hivemind "
-                + "route add '\(domain)' --app APP --certificate SECRET")
+            hint: "set one with `hivemind route acme --dns-hook URL`, or provide a certificate: hivemind "
+                + "route create '\(domain)' --app APP --certificate SECRET")
     }
 
     /// Somebody's own: it knows names that nobody else does.

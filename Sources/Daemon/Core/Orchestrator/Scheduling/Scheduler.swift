@@ -479,7 +479,7 @@ public struct Scheduler: Sendable {
         case .down:
             return Reason(
                 .nodeDown, "is down",
-                hint: "start its daemon, or if the node is permanently lost: hivemind node remove \(node.name)")
+                hint: "start its daemon, or if the node is permanently lost: hivemind node rm \(node.name)")
         case .cordoned: return Reason(.nodeCordoned, "is cordoned", hint: "hivemind node uncordon \(node.name)")
         case .drained: return Reason(.nodeCordoned, "is drained", hint: "hivemind node uncordon \(node.name)")
         case .constraint(let constraint) where constraint.isOfPlatform:

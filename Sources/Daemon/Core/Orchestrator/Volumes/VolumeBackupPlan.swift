@@ -153,7 +153,7 @@ public enum VolumeBackupPlan {
                 "restore the volume to resume them: "
                 + "\(VolumeRecovery.command("restore", key, "--from latest --stop")); or back up the new data: "
                 + "\(VolumeRecovery.command("backup", key, "--schedule '\(row.rule.schedule)' \(target)")); or "
-                + "remove the schedule with --schedule off"
+                + "remove the schedule with --off"
             return stopped
         }
         if let due = row.nextAt, now - due > patienceMilliseconds {

@@ -73,7 +73,7 @@ public enum VolumeRecovery {
             ? "the database rebuilds the replica from its primary, on a node that has no other replica"
             : "the database has no other replica, so restore it from its backups"
         if lost.isNodeDown {
-            hint = "start that node; if it is permanently lost, run `hivemind node remove \(lost.nodeName)`: \(hint)"
+            hint = "start that node; if it is permanently lost, run `hivemind node rm \(lost.nodeName)`: \(hint)"
         }
         return Reason(
             .volumeElsewhere, "\(fact); it holds a replica of database `\(database)`",

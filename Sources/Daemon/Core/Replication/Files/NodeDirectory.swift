@@ -91,7 +91,7 @@ package final class NodeDirectory {
         let command =
             switch plan.verb {
             case .recover: "hivemind cluster recover"
-            case .restore: "hivemind admin restore` or `hivemind cluster snapshot restore"
+            case .restore: "hivemind admin restore` or `hivemind cluster backup snapshot restore"
             }
         throw DaemonError(
             "`\(command)` was interrupted in `\(path)`: the cluster state and the Raft log are inconsistent",

@@ -153,7 +153,7 @@ package final class NodeIdentity: Sendable {
                 hint: "check that its disk is mounted and put the original log back, never an older copy. Without "
                     + "it, the node may have lost votes and acknowledgements and must not continue under its "
                     + "current id: give the machine an empty data directory and, in a cluster, a new member "
-                    + "id. Restore a single node from a snapshot: hivemind cluster snapshot restore FILE")
+                    + "id. Restore a single node from a snapshot: hivemind cluster backup snapshot restore FILE")
         case .stateBehind:
             DaemonError(
                 "\(error.message); see `\(directory)/state.sqlite`",

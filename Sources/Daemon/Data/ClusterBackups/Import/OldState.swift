@@ -14,7 +14,7 @@ struct OldState: Sendable {
     let scratch: String
 
     /// - Parameters:
-    ///   - backup: a file in the format of `admin backup`.
+    ///   - backup: a file in the format of `cluster backup export`.
     ///   - scratch: an empty directory that only root can read. The caller deletes it.
     init(backup: String, scratch: String) async throws {
         self.scratch = scratch

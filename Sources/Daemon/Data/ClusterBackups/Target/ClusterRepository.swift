@@ -51,7 +51,7 @@ struct ClusterRepository: Sendable {
         return try ClusterManifest.decode(bytes)
     }
 
-    /// - Returns: the path of a file in the format of `admin backup`.
+    /// - Returns: the path of a file in the format of `cluster backup export`.
     func downloadState(of backup: ClusterBackupEntry, into directory: String) async throws -> String {
         try await restic.download(try snapshot(RepositoryContents.stateName(backup.id)), into: directory)
     }

@@ -32,7 +32,8 @@ package enum DatabaseRoutes {
             },
             Route(DatabaseAPI.backUp, dryRun: .supported) { request in
                 var body: DatabaseBackupRequest = try request.json(for: DatabaseAPI.backUp)
-                if body.testSchedule != nil { try await backend.core.require(.level7) }
+                if body.testSchedule != nil || body.schedule != nil { try await backend.core.require(.level7) }
+                _ = try Problem.at("zone", ZoneFile.rule(named: body.zone))
                 body.repository = try await completed(body.repository, request, backend)
                 return try .json(
                     try await change(request, backend, choosesBucket: body.repository != nil) {

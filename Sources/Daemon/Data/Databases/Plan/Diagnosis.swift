@@ -41,7 +41,7 @@ extension RolePlan {
             guard state.synchronous, view.replicas > 1, member(state.standby)?.isServing != true else { return nil }
             let isAlone: Bool = members.allSatisfy { $0.number == state.holder || $0.isSilent }
             let advice: String =
-                "bring back another replica; if their nodes are permanently lost, run `hivemind node remove` for each"
+                "bring back another replica; if their nodes are permanently lost, run `hivemind node rm` for each"
             return Reason(
                 .waiting,
                 state.needsStandby
@@ -111,7 +111,7 @@ extension RolePlan {
             let past: String = member.number == state.deposed ? "; it was the primary until its lease expired" : ""
             return Reason(
                 .nodeDown, "\(subject) is unreachable: the node is down or isolated by a network partition\(past)",
-                hint: "it rejoins when the node returns; if the node is permanently lost: hivemind node remove \(node)")
+                hint: "it rejoins when the node returns; if the node is permanently lost: hivemind node rm \(node)")
         case .drained where member.replica.task == nil, .cordoned where member.replica.task == nil:
             return Reason(
                 .nodeDrained, "\(subject) is stopped: the node accepts no tasks", hint: "hivemind node uncordon \(node)"

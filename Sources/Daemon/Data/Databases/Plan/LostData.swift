@@ -78,7 +78,7 @@ extension DatabaseState {
         guard lost != nil else {
             throw Problem(
                 .conflict, "database `\(view.name)` is not lost, so it keeps its data",
-                hint: "if the nodes of its replicas are permanently lost, remove them first: hivemind node remove NODE")
+                hint: "if the nodes of its replicas are permanently lost, remove them first: hivemind node rm NODE")
         }
         try start(.restore, Order(), view)
         finishJob(error: nil)

@@ -98,7 +98,7 @@ struct ScanPlan: Sendable {
                 if let found = record.result?.counts.text(from: settings?.alertOn ?? .high) {
                     add(
                         .imageVulnerable, "\(subject) has vulnerabilities: \(found)",
-                        hint: "update the image; to list the findings, run: hivemind image scans \(use.image)")
+                        hint: "update the image; to list the findings, run: hivemind image scan ls \(use.image)")
                 }
                 if let error = record.error {
                     add(.scanFailed, "cannot scan \(subject): \(error)", hint: "fix the cause, then run: \(command)")

@@ -31,7 +31,8 @@ struct ScanStore: Sendable {
             }
             guard var scan = found.max(by: { ($0.attemptedAt ?? now) < ($1.attemptedAt ?? now) }) else {
                 throw Problem(
-                    .notFound, "no scan of \(Validation.shown(digest))", hint: "run `hivemind image scans` to list them"
+                    .notFound, "no scan of \(Validation.shown(digest))",
+                    hint: "run `hivemind image scan ls` to list them"
                 )
             }
             scan.findings = try view.get(Self.findings, ScopedName(owner: scan.owner, name: digest))?.value

@@ -113,6 +113,6 @@ enum TrivyOutput {
     private static func garbage(_ expected: String) -> Problem {
         Problem(
             .runtimeUnavailable, "the scanner's output is not \(expected)",
-            hint: "check the scanner image: hivemind image scanner get")
+            hint: "check the scanner image: hivemind image scanner info")
     }
 }

@@ -146,7 +146,7 @@ package enum Authentication: Sendable {
         return found
     }
 
-    /// `context add` calls `whoami` before it saves a token.
+    /// `context create` calls `whoami` before it saves a token.
     static func acceptsOverdue(_ route: Route) -> Bool {
         [TokenAPI.renew.description.path, TokenAPI.whoAmI.description.path].contains(route.endpoint.path)
     }
@@ -154,7 +154,8 @@ package enum Authentication: Sendable {
     package static func overdue(_ caller: Caller) -> Problem {
         Problem(
             .unauthenticated, "\(caller) is a rotating token, and its secret must be renewed",
-            hint: "save it with `hivemind context add`, which renews it automatically, or call POST /v1/whoami/renew")
+            hint: "save it with `hivemind context create`, which renews it automatically, or call POST /v1/whoami/renew"
+        )
     }
 
     package static func digest(of token: APIToken) -> [UInt8] { Array(SHA256.hash(data: Data(token.secret))) }

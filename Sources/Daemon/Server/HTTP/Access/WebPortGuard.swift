@@ -11,7 +11,8 @@ extension Authorization {
                 .forbidden,
                 "\(caller) is limited to namespace `\(own)` and may not publish port \(number), which is reserved "
                     + "for routes",
-                hint: "serve the app on a domain with --domain NAME or `hivemind route add`, or publish another port")
+                hint: "serve the app on a domain with --domain NAME or `hivemind route create`, or publish another port"
+            )
         }
     }
 }

@@ -148,7 +148,7 @@ final class IssuerClient: Sendable {
             case .connectionLost: throw issuer.fault("closed the connection, or does not speak HTTP")
             case .tls:
                 throw issuer.fault(
-                    "has no trusted TLS certificate", hint: "check the host name, or give its CA with --ca")
+                    "has no trusted TLS certificate", hint: "check the host name, or give its CA with --ca-file")
             case .badRequest, .libraryMissing, .tooManyRedirects, .status:
                 throw issuer.fault("cannot be called: \(error.message)", hint: error.hint)
             }

@@ -182,7 +182,7 @@ package enum SettingsChecks {
         else {
             throw Problem(
                 .badRequest, "the CA must be at most 64 KiB of certificates in PEM format, without a private key",
-                hint: "check the file given with --ca"
+                hint: "check the file given with --ca-file"
             ).at("ca")
         }
     }

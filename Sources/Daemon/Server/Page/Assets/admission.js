@@ -33,14 +33,14 @@ const applying = {
   run: (values, _, request, current) => request({ body: withoutEmptied(values, current), ...request.isDryRun && { endpoint: PLAN, query: { dry_run: undefined } } }),
   preview: ({ violations }) => (violations.length ? [note('warn', h('p', `${plural(violations.length, 'object breaks', 'objects break')} this policy. They keep running, but their next deploy is checked.`)),
     small(['Object', 'Reason'], violations.map((item, key) => ({ key, cells: [`${item.kind} ${item.namespace}/${item.name}`, h('span.wrap', prose(item.message))] })), { label: 'Violations' })] : note('good', h('p', 'No existing object breaks this policy.'))),
-  command: ({ max_size_bytes, ...policy }, _, current) => ['policy', 'apply', '-f', '-', raw('<<<'), JSON.stringify({ ...withoutEmptied(policy, current), max_size: sizeText(max_size_bytes) })],
+  command: ({ max_size_bytes, ...policy }, _, current) => ['admission', 'apply', '-f', '-', raw('<<<'), JSON.stringify({ ...withoutEmptied(policy, current), max_size: sizeText(max_size_bytes) })],
 };
 const create = action({ ...applying, label: 'New policy', icon: 'plus', kind: 'primary', test: 'new-admission', creates: true, fields: { name: { label: 'Name', hint: '' }, ...policyFields } });
 const edit = action({ ...applying, label: 'Edit', title: policy => `Policy ${policy.name}`, test: 'edit-admission', edits: true, fields: policyFields, values: (_, current) => current });
 
 const remove = action({
   label: 'Delete', title: policy => `Delete policy ${policy.name}?`, test: 'delete-admission', endpoint: 'DELETE /v1/admission-policies/{name}', renew: '/v1/admission-policies',
-  loses: 'Images and models that only this policy rejected can be deployed again.', command: (_, policy) => ['policy', 'delete', policy.name],
+  loses: 'Images and models that only this policy rejected can be deployed again.', command: (_, policy) => ['admission', 'rm', policy.name],
 });
 
 const rulesOf = policy => [

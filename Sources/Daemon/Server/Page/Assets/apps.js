@@ -95,15 +95,15 @@ export const rollback = action({
   command: ({ to }, app) => ['app', 'rollback', app.name, flags({ to }), inNamespace(app)],
 });
 
-const rolloutStep = (step, words, message, more) => action({
+const rolloutStep = (step, message, more) => action({
   label: step[0].toUpperCase() + step.slice(1), test: step, endpoint: 'POST /v1/apps/{name}/rollout', body: () => ({ step }), done: kept(() => message),
-  command: (_, app) => [words, step, app.name, inNamespace(app)], ...more });
+  command: (_, app) => ['rollout', step, app.name, inNamespace(app)], ...more });
 
 const rolloutSteps = [
-  rolloutStep('promote', 'app', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
-  rolloutStep('resume', 'rollout', 'Rollout resumed.', { icon: 'play', kind: 'primary', when: app => app.rollout.rest === 'paused' }),
-  rolloutStep('pause', 'rollout', 'Rollout paused.', { icon: 'pause', when: app => !app.rollout.rest }),
-  rolloutStep('abort', 'app', 'Rolling back to the previous release.', { icon: 'undo', title: 'Abort the rollout?', when: app => app.rollout.release > 1,
+  rolloutStep('promote', 'Promoting the release to all replicas.', { icon: 'check', kind: 'primary', when: app => app.rollout.rest === 'canary' }),
+  rolloutStep('resume', 'Rollout resumed.', { icon: 'play', kind: 'primary', when: app => app.rollout.rest === 'paused' }),
+  rolloutStep('pause', 'Rollout paused.', { icon: 'pause', when: app => !app.rollout.rest }),
+  rolloutStep('abort', 'Rolling back to the previous release.', { icon: 'undo', title: 'Abort the rollout?', when: app => app.rollout.release > 1,
     loses: 'The replicas of the new release are stopped, and the app returns to the settings of the previous release.' }),
 ];
 

@@ -63,14 +63,14 @@ const scheduling = {
   },
   done: (_, __, volume) => `Backup schedule of \`${volume.name}\` saved.`,
   command: (values, volume) => [storeKeysCommand(values, volume), command(volume, { schedule: values.schedule, keep: values.keep, zone: values.zone, 'test-schedule': values.test_schedule, ...orderFlags(values) }),
-    volume.rule && volume.rule.directory !== values.to && [then, command(volume, { schedule: 'off', to: volume.rule.directory })]],
+    volume.rule && volume.rule.directory !== values.to && [then, command(volume, { off: true, to: volume.rule.directory })]],
 };
 const addSchedule = action({ ...scheduling, label: 'Add a schedule', icon: 'plus', test: 'schedule-backups' });
 const editSchedule = action({ ...scheduling, label: 'Edit', test: 'edit-schedule', when: isOwnRule });
 
 const endSchedule = action({
   ...shared, label: 'Delete', title: 'Delete this backup schedule?', test: 'delete-schedule', endpoint: END_SCHEDULE, when: isOwnRule, query: (_, { rule }) => ({ to: rule.directory }),
-  loses: ({ name, rule }) => `\`${name}\` is no longer backed up to \`${rule.directory}\`. The existing backups stay.`, command: (_, volume) => command(volume, { schedule: 'off', to: volume.rule.directory }),
+  loses: ({ name, rule }) => `\`${name}\` is no longer backed up to \`${rule.directory}\`. The existing backups stay.`, command: (_, volume) => command(volume, { off: true, to: volume.rule.directory }),
 });
 
 const RESTORE = 'POST /v1/volumes/{name}/restore', REPLACE_FILES = 'POST /v1/volumes/{name}/files';

@@ -43,7 +43,7 @@ const backUp = action({ ...backingUp, label: 'Back up now', icon: 'save', test: 
 const testBackup = action({ ...backingUp, label: 'Test', icon: 'check', test: 'test-backup', endpoint: 'POST /v1/cluster/backup/test', when: isIdle, done: 'The test has started.', command: () => ['cluster', 'backup', '--test'] });
 const turnOff = action({
   ...backingUp, label: 'Turn off', title: 'Turn off the cluster\'s backups?', test: 'end-backups', endpoint: 'DELETE /v1/cluster/backup', when: isOn,
-  loses: 'Later changes cannot be restored. The existing backups stay.', command: () => ['cluster', 'backup', '--schedule', 'off'],
+  loses: 'Later changes cannot be restored. The existing backups stay.', command: () => ['cluster', 'backup', '--off'],
 });
 
 const exclude = action({
@@ -160,12 +160,12 @@ const upgradePage = () => loaded(need('upgrade', () => get('/v1/cluster/upgrade'
 
 // MARK: State
 
-const saveSnapshot = action({ label: 'Save a snapshot', icon: 'plus', test: 'save-snapshot', endpoint: 'POST /v1/snapshots', renew: '/v1/snapshots', done: 'Saved a snapshot.', command: () => ['cluster', 'snapshot', 'save'] });
+const saveSnapshot = action({ label: 'Save a snapshot', icon: 'plus', test: 'save-snapshot', endpoint: 'POST /v1/snapshots', renew: '/v1/snapshots', done: 'Saved a snapshot.', command: () => ['cluster', 'backup', 'snapshot', 'create'] });
 
 const downloadState = action({
   label: 'Download the state', icon: 'save', submit: 'Download', test: 'download-state', endpoint: 'POST /v1/backup',
   text: 'The file has the cluster\'s state, without volumes and images. `hivemind admin restore` reads it, and needs the recovery code for the secrets.',
-  run: async (_, __, request) => save(await (await request({ stream: true })).blob(), 'cluster.backup'), command: () => ['admin', 'backup', 'cluster.backup'],
+  run: async (_, __, request) => save(await (await request({ stream: true })).blob(), 'cluster.backup'), command: () => ['cluster', 'backup', 'export', 'cluster.backup'],
 });
 
 const query = action({

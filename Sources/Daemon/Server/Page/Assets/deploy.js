@@ -83,7 +83,7 @@ async function read(project, request) {
 const repositoryName = ({ git }) => slug(git?.replace(/(\.git)?\/*$/, '').split(/[/:]/).at(-1) ?? '');
 const isSSH = ({ git }) => /^(ssh:\/\/|[\w.-]+@[\w.-]+:)/.test(git ?? '');
 const sourceCommand = ({ name, namespace, source }, values = {}) => ['app', 'source', 'set', name, inNamespace({ namespace }),
-  flags({ git: source.git, branch: source.branch, path: source.path, credentials: source.credentials, 'git-ca': source.ca && 'ca.pem', 'env-file': envText(source.env, values.variables) && '.env', domain: domainText(values) })];
+  flags({ git: source.git, branch: source.branch, path: source.path, credentials: source.credentials, 'ca-file': source.ca && 'ca.pem', 'env-file': envText(source.env, values.variables) && '.env', domain: domainText(values) })];
 
 const readRepository = action({
   label: 'Continue', submit: 'Continue', test: 'continue', formTest: 'git-form', endpoint: SOURCE_PLAN, sometimes: [SECRET_ENDPOINT],
@@ -190,7 +190,7 @@ const deployRepository = action({
   command: (values, project) => [secretCommands(project), sourceCommand(project, values)],
 });
 
-const routeCommand = ({ domain, service, port }, app) => domain && [then, 'route', 'add', domain, flags({ app: app.name, service, port }), inNamespace(app)];
+const routeCommand = ({ domain, service, port }, app) => domain && [then, 'route', 'create', domain, flags({ app: app.name, service, port }), inNamespace(app)];
 
 const deployCompose = action({
   ...projectSettings, endpoint: PROJECT, example,

@@ -37,7 +37,7 @@ export const setAuthority = action({
   values: (_, current) => current?.acme && { ...current.acme, provider: providerOf(current.acme.directory)[0] },
   body: ({ provider, ...values }) => ({ ...values, directory: directoryOf({ provider, ...values }) }),
   done: 'Saved. Certificates are requested now.',
-  command: (values, _, current) => ['route', 'authority', flags({ email: values.email, directory: directoryOf(values), ca: values.authority && 'ca.pem', 'eab-kid': values.eab_key_id, 'eab-secret': values.eab_secret,
+  command: (values, _, current) => ['route', 'acme', flags({ email: values.email, directory: directoryOf(values), 'ca-file': values.authority && 'ca.pem', 'eab-kid': values.eab_key_id, 'eab-secret': values.eab_secret,
     'no-eab': Boolean(current?.acme?.eab_key_id) && !values.eab_key_id, 'dns-hook': values.dns_hook, 'dns-secret': values.dns_secret, 'dns-wait': millisecondsText(values.dns_wait_milliseconds),
     'no-dns-hook': Boolean(current?.acme?.dns_hook) && !values.dns_hook })],
   example: { current: {}, values: { provider: 'custom', directory: 'https://acme.example.com/directory', authority: 'PEM', eab_key_id: 'id', eab_secret: 'key', dns_hook: 'https://dns.example.com', dns_wait_milliseconds: 5000 } },
@@ -45,7 +45,7 @@ export const setAuthority = action({
 
 const stopAuthority = action({
   label: 'Turn off', title: 'Stop requesting certificates?', test: 'stop-authority', endpoint: `DELETE ${AUTHORITY}`, renew: [AUTHORITY, 'routes'], when: view => view.acme,
-  loses: 'The ACME settings are deleted. Existing certificates are kept, but not renewed: browsers will warn once they expire.', command: () => ['route', 'authority', '--off'],
+  loses: 'The ACME settings are deleted. Existing certificates are kept, but not renewed: browsers will warn once they expire.', command: () => ['route', 'acme', '--off'],
 });
 
 const ranges = (label, hint) => ({ label, hint, add: 'Add address range', item: { placeholder: '10.0.5.0/24', mono: true } });
@@ -55,14 +55,14 @@ const setFronts = action({
   fields: { trusted_ips: ranges('Trust X-Forwarded-For from'), proxy_protocol: ranges('Expect the PROXY protocol from', 'Every connection from these addresses must start with a PROXY header.') },
   body: values => Object.fromEntries(['trusted_ips', 'proxy_protocol'].filter(key => values[key]?.length).map(key => [key, values[key]])),
   // The CLI keeps a list that it is not given.
-  command: (values, _, current) => [Object.keys(current ?? {}).some(key => !values[key]?.length) && ['route', 'fronts', '--off', then],
-    'route', 'fronts', flags({ 'trusted-ips': values.trusted_ips, 'proxy-protocol': values.proxy_protocol })],
+  command: (values, _, current) => [Object.keys(current ?? {}).some(key => !values[key]?.length) && ['route', 'trusted-proxies', '--off', then],
+    'route', 'trusted-proxies', flags({ 'trusted-ips': values.trusted_ips, 'proxy-protocol': values.proxy_protocol })],
   example: { current: { proxy_protocol: ['10.0.6.7/32'] }, values: { trusted_ips: ['10.0.5.0/24'], proxy_protocol: [] } },
 });
 
 const clearFronts = action({
   label: 'Remove all', title: 'Remove all trusted proxies?', test: 'clear-fronts', endpoint: `DELETE ${FRONTS}`, renew: FRONTS, when: fronts => fronts.trusted_ips ?? fronts.proxy_protocol,
-  loses: 'Both lists are deleted. Apps and rate limits then see the proxy\'s address, and connections that start with a PROXY header fail.', command: () => ['route', 'fronts', '--off'],
+  loses: 'Both lists are deleted. Apps and rate limits then see the proxy\'s address, and connections that start with a PROXY header fail.', command: () => ['route', 'trusted-proxies', '--off'],
 });
 
 const part = (title, text, path, actions, view) => {

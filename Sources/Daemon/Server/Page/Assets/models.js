@@ -33,7 +33,7 @@ const none = { value: { items: [] } };
 export const served = () => (!isRead('app') ? {} : modelStamp() ? need('models', () => get('/v1/models'), { stamp: modelStamp(), retries: true }) : none);
 
 const modelAction = (verb, endpoint, message, more) => action({
-  label: verb[0].toUpperCase() + verb.slice(1), test: `${verb}-model`, endpoint, command: (_, model) => ['model', verb, model.name, inNamespace(model)],
+  label: verb[0].toUpperCase() + verb.slice(1), test: `${verb}-model`, endpoint, command: (_, model) => ['model', verb === 'delete' ? 'undeploy' : verb, model.name, inNamespace(model)],
   done(app, _, model) {
     if (app?.name) keep('app', app); else location.hash = '#/models';
     return message(model);

@@ -83,7 +83,7 @@ function losses(_, node) {
 const remove = action({
   label: 'Remove', icon: 'delete', title: node => `Remove node ${node.name}?`, test: 'remove-node', endpoint: 'DELETE /v1/nodes/{id}', when: hasOthers, view: losses, confirm: node => node.name,
   loses: 'The node is permanently removed from the cluster. If it still runs replicas, drain it first.',
-  done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'remove', node.name],
+  done: (_, __, node) => { forget('node', node.name); location.hash = '#/nodes'; }, command: (_, node) => ['node', 'rm', node.name],
 });
 
 const rebalance = action({

@@ -25,7 +25,7 @@ const addTarget = action({
   },
   body: values => ({ kind: values.kind, events: values.events.split(','), ...isMail(values) ? { mail: { ...values.mail, to: values.mail.to.split(/[\s,]+/) } } : { url: values.url } }),
   done: target => target.warning,
-  command: ({ name, kind, events, url, mail: given }) => ['notify', 'add', kind, kind === 'mail' ? name : url, flags({ name: kind !== 'mail' && name, events, ...kind === 'mail' && { to: given.to?.split(/[\s,]+/), from: given.from, smtp: `${given.host}:${given.port}`,
+  command: ({ name, kind, events, url, mail: given }) => ['notify', 'create', kind, kind === 'mail' ? name : url, flags({ name: kind !== 'mail' && name, events, ...kind === 'mail' && { to: given.to?.split(/[\s,]+/), from: given.from, smtp: `${given.host}:${given.port}`,
     tls: given.encryption, user: given.user, 'password-file': given.password && 'password.txt' } })],
 });
 
@@ -41,7 +41,7 @@ const deleteTarget = action({
 
 const turnRule = action({
   label: rule => (rule.enabled ? 'Disable' : 'Enable'), kind: 'quiet', endpoint: 'PUT /v1/alert-rules/{name}', renew: '/v1/alert', body: (_, rule) => ({ enabled: !rule.enabled }),
-  done: rule => `Alert rule \`${rule.name}\` ${rule.enabled ? 'enabled' : 'disabled'}.`, command: (_, rule) => ['alert', 'rule', rule.enabled ? 'disable' : 'enable', rule.name],
+  done: rule => `Alert rule \`${rule.name}\` ${rule.enabled ? 'enabled' : 'disabled'}.`, command: (_, rule) => ['alert', 'rule', 'set', rule.name, rule.enabled ? '--off' : '--on'],
 });
 
 const targets = () => section({

@@ -9,7 +9,7 @@ import { all, known, need } from './state.js';
 import { buttons, live, section } from './views.js';
 import { count, prose } from './words.js';
 
-const SHOWN = 200, COMMAND = ['security', 'network-policy'];
+const SHOWN = 200, COMMAND = ['network', 'policy'];
 const renew = ['policies', '/v1/network-policies', '/v1/egress-policies'];
 const words = (text = '') => text.split(/[\s,]+/).filter(Boolean);
 const creating = { icon: 'plus', submit: 'Create', creates: true, renew, values: () => ({ namespace: known.me.namespace ?? 'default' }) };

@@ -69,7 +69,7 @@ const edit = action({
   },
   command: (values, app, { project }) => ['up', inNamespace(app),
     flags({ 'project-name': app.name, file: project.compose_files.map(shownPath), profile: values.profiles, 'env-file': Object.keys(values.variables ?? {}).length > 0 && '.env' }),
-    (values.domains ?? []).map(text => text.split(/[=:]/)).map(([domain, service, port]) => [then, 'route', 'add', domain, flags({ app: app.name, service, port }), inNamespace(app)])],
+    (values.domains ?? []).map(text => text.split(/[=:]/)).map(([domain, service, port]) => [then, 'route', 'create', domain, flags({ app: app.name, service, port }), inNamespace(app)])],
   example: { current: { project: { files: [{ path: 'compose.yaml', text: '' }], compose_files: ['compose.yaml'], variables: [], domains: ['shop.example.com=web:80'], profiles: [] } } },
 });
 

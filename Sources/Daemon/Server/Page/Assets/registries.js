@@ -21,14 +21,14 @@ export const logIn = action({
     location.hash = '#/registries';
     return `Logged in to \`${login.registry}\`.`;
   },
-  command: values => ['image', 'login', values.name, flags({ username: values.username }), ownerFlag(values.owner)],
+  command: values => ['registry', 'login', values.name, flags({ username: values.username }), ownerFlag(values.owner)],
 });
 
 const logOut = action({
   label: 'Log out', title: login => `Log out of ${login.registry}?`, test: 'log-out-registry', endpoint: 'DELETE /v1/registries/{name}', renew: '/v1/registries',
   loses: 'The credentials are deleted. Nodes can no longer pull private images from this registry.',
   path: (_, login) => ({ name: login.registry }), query: (_, login) => ({ owner: login.namespace, namespace: undefined }),
-  command: (_, login) => ['image', 'logout', login.registry, ownerFlag(login.namespace)], example: { subject: { registry: 'ghcr.io' } },
+  command: (_, login) => ['registry', 'logout', login.registry, ownerFlag(login.namespace)], example: { subject: { registry: 'ghcr.io' } },
 });
 
 export const registryList = () => [imageTabs('registries'), h('div.page', section({

@@ -101,13 +101,13 @@ const define = action({
     group: { label: 'Group', short: true, placeholder: 'example.com' }, scope: { label: 'Scope', value: 'namespaced', options: [['namespaced', 'In a namespace'], ['cluster', 'In the whole cluster']] },
     schema: { label: 'JSON Schema of its specification', widget: 'area', required: true, upload: true, language: 'json', rows: 10, check: jsonFault } },
   path: ({ plural, group }) => ({ name: [plural, group].filter(Boolean).join('.') }), body: values => ({ ...values, schema: JSON.parse(values.schema) }),
-  command: values => ['resource', 'define', values.kind, flags({ group: values.group, plural: values.plural, scope: values.scope }), '--schema', '-', raw('<<<'), values.schema],
+  command: values => ['resource', 'kind', 'create', values.kind, flags({ group: values.group, plural: values.plural, scope: values.scope }), '--schema', '-', raw('<<<'), values.schema],
 });
 
 const undefine = action({
   ...shared, label: 'Delete', title: ({ kind }) => `Delete the kind ${kind.kind}?`, test: 'undefine-kind', endpoint: 'DELETE /v1/resource-definitions/{name}', path: (_, { kind }) => ({ name: kind.name }),
   query: () => ({ cascade: true }), confirm: ({ kind }) => kind.kind, loses: ({ kind }) => `All resources of the kind \`${kind.kind}\` are deleted too, with the apps that they own.`,
-  command: (_, { kind }) => ['resource', 'undefine', kind.name, '--cascade'],
+  command: (_, { kind }) => ['resource', 'kind', 'rm', kind.name, '--cascade'],
 });
 
 // MARK: Views

@@ -160,7 +160,7 @@ const routeForm = {
   command(values, subject) {
     const secrets = newSecrets(values, subject), place = inNamespace({ namespace: values.namespace ?? subject?.namespace });
     return [secrets.map(({ name, input }) => ['secret', 'set', name, place, input, then]),
-      'route', 'add', addressOf(values, subject), subject?.domain && '--reset', routeFlags(specOf(values, secrets)), place];
+      'route', 'create', addressOf(values, subject), subject?.domain && '--reset', routeFlags(specOf(values, secrets)), place];
   },
 };
 

@@ -63,7 +63,7 @@ const setScanner = action({
 
 const stopScanner = action({
   label: 'Turn off', title: 'Turn off image scanning?', test: 'stop-scanner', endpoint: 'DELETE /v1/image-scanner', renew: 'scan', when: isOn,
-  loses: 'The scanner\'s settings and the results of all scans are deleted.', command: () => ['image', 'scanner', 'delete'],
+  loses: 'The scanner\'s settings and the results of all scans are deleted.', command: () => ['image', 'scanner', 'set', '--off'],
 });
 
 const showFindings = row => attempt(`findings/${row.digest}`, async () => {
@@ -95,7 +95,7 @@ export function imageScan(image) {
 
 const scanTable = ({ items }) => (items.length ? [
   small(['Image', 'Status', 'Findings', 'Last scan', 'Used by', ''], items.toSorted((one, other) => order(one) - order(other)).slice(0, ROWS_MAX).map(row), { label: 'Scans' }),
-  items.length > ROWS_MAX && h('p.dim', prose('`hivemind image scans` lists the remaining images.'))] : empty('No images are in use or scanned.'));
+  items.length > ROWS_MAX && h('p.dim', prose('`hivemind image scan ls` lists the remaining images.'))] : empty('No images are in use or scanned.'));
 
 export const scanList = () => [imageTabs('scans'), h('div.page', { 'data-test': 'scans' },
   h('header.split', h('h1', 'Scans'), h('div.tools', scanner() && buttons([stopScanner, setScanner, scanOther]))),

@@ -80,7 +80,7 @@ const linkForm = {
   body: ({ name, namespace, keys, ...source }) => ({ credentials: keys, ...source }),
   command: (values, secret) => ['secret', 'link', values.name ?? secret.name, place(values, secret),
     flags({ [values.kind]: values.path ?? values.url, 'store-address': values.path && values.url, field: values.field, region: values.region, 'vault-namespace': values.vault_namespace,
-      refresh: values.refresh, 'credentials-file': (values.credentials ?? values.keys) && 'credentials.txt', 'store-ca': values.ca && 'ca.pem' })],
+      every: values.refresh, 'credentials-file': (values.credentials ?? values.keys) && 'credentials.txt', 'ca-file': values.ca && 'ca.pem' })],
 };
 
 const newLink = action({ ...linkForm, label: 'Link from a store', test: 'new-link', creates: true, fields: subject => ({ ...secretName(subject), ...linkFields }) });
@@ -96,7 +96,7 @@ const refreshSecret = action({
 
 const unlinkSecret = action({
   label: 'Unlink', title: secret => `Unlink ${secret.name}?`, test: 'unlink-secret', endpoint: 'DELETE /v1/secrets/{name}/source', renew: 'secrets', when: secret => secret.source,
-  loses: 'The link and its credentials are deleted. The secret keeps its value, but no longer follows the store.', command: (_, secret) => ['secret', 'unlink', secret.name, inNamespace(secret)],
+  loses: 'The link and its credentials are deleted. The secret keeps its value, but no longer follows the store.', command: (_, secret) => ['secret', 'link', secret.name, '--off', inNamespace(secret)],
 });
 
 // MARK: Configs

@@ -38,7 +38,7 @@ const connectFleet = action({
   fields: { url: { label: 'URL of the hub', mono: true, hint: '' }, name: { label: 'Name of this cluster in the hub', hint: '' }, token: { label: 'Enrollment token', widget: 'secret', required: true, hint: '' },
     role: { label: 'Role of the hub', required: true, short: true, hint: '', options: [['viewer', 'Viewer'], ['operator', 'Operator']] }, namespace: { label: 'Limit to namespace', pick: 'namespace', short: true, placeholder: 'all', hint: '' },
     labels: { label: 'Labels', hint: '', advanced: true }, ca: { label: 'CA certificate of the hub', widget: 'area', rows: 3, upload: true, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow a hub without TLS', hint: '', advanced: true } },
-  command: values => ['fleet', 'connect', values.url, flags({ name: values.name, role: values.role, namespace: values.namespace, label: values.labels, ca: values.ca && 'ca.pem', 'allow-http': values.allow_http, 'token-stdin': true }), raw('< token.txt')],
+  command: values => ['fleet', 'connect', values.url, flags({ name: values.name, role: values.role, namespace: values.namespace, label: values.labels, 'ca-file': values.ca && 'ca.pem', 'allow-http': values.allow_http, 'token-stdin': true }), raw('< token.txt')],
 });
 
 const disconnectFleet = action({

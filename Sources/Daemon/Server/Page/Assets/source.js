@@ -49,7 +49,7 @@ function changes(values, { settings: old = {} }) {
   return changed.git ? { branch: values.branch ?? '', path: values.path ?? '', ...changed } : changed;
 }
 
-const flagNames = { domains: 'domain', env: 'env-file', preview_env: 'preview-env-file', preview_branches: 'preview-branch', preview_secrets: 'preview-secret', build_memory_bytes: 'build-memory', ca: 'git-ca' };
+const flagNames = { domains: 'domain', env: 'env-file', preview_env: 'preview-env-file', preview_branches: 'preview-branch', preview_secrets: 'preview-secret', build_memory_bytes: 'build-memory', ca: 'ca-file', interval: 'every' };
 const fileNames = { env: '.env', preview_env: 'preview.env', ca: 'ca.pem', known_hosts: 'known_hosts' };
 
 function flagOf([key, value]) {

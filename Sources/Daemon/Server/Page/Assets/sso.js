@@ -12,7 +12,7 @@ import { moment } from './words.js';
 const mayEdit = () => !known.me?.session;
 const pick = (object, names) => Object.fromEntries(Object.keys(names).map(name => [name, object?.[name]]));
 const issuerFields = { ca: { label: 'CA certificate of the issuer', widget: 'area', rows: 3, upload: true, hint: 'In PEM format.', advanced: true }, allow_http: { label: 'Allow an issuer without TLS', hint: 'Only for a trusted network.', advanced: true } };
-const issuerFlags = values => ({ issuer: values.issuer, ca: values.ca && 'ca.pem', 'allow-http': values.allow_http, ttl: values.ttl });
+const issuerFlags = values => ({ issuer: values.issuer, 'ca-file': values.ca && 'ca.pem', 'allow-http': values.allow_http, ttl: values.ttl });
 
 const providerFields = current => ({
   issuer: { label: 'Issuer', mono: true, placeholder: 'https://login.example.com', hint: '' }, client_id: { label: 'Client ID', test: 'client-id', hint: '' },
@@ -34,7 +34,7 @@ const setProvider = action({
 
 const removeProvider = action({
   label: 'Remove', title: 'Remove the identity provider?', test: 'remove-oidc', endpoint: 'DELETE /v1/oidc/provider', when: Boolean, renew: ['sso', '/v1/tokens'],
-  loses: 'Its sessions end immediately. API tokens keep working.', command: () => ['auth', 'oidc', 'rm'],
+  loses: 'Its sessions end immediately. API tokens keep working.', command: () => ['auth', 'oidc', 'set', '--off'],
 });
 
 const ruleFields = {

@@ -16,7 +16,7 @@ const add = action({
     apps: { label: 'Limit to apps', hint: '', when: isLogs, item: { pick: 'app', free: true } }, namespaces: { label: 'Limit to namespaces', hint: '', when: isLogs, item: { pick: 'namespace' } },
     headers: { label: 'Headers', widget: 'area', rows: 2, secret: true, advanced: true, placeholder: 'X-Scope-OrgID: team', hint: 'One header per line.' } },
   body: ({ url, content, apps, namespaces, headers }) => ({ url, apps, namespaces, headers: linesOf(headers), ...content !== 'logs' && { [content]: true } }),
-  command: values => ['log-target', 'add', values.name, flags({ to: values.url, app: values.apps, namespace: values.namespaces, headers: values.headers && 'headers.txt', audit: values.content === 'audit', traces: values.content === 'traces' })],
+  command: values => ['log-target', 'create', values.name, flags({ to: values.url, app: values.apps, namespace: values.namespaces, 'headers-file': values.headers && 'headers.txt', audit: values.content === 'audit', traces: values.content === 'traces' })],
 });
 
 const test = action({

@@ -46,7 +46,7 @@ const sourceForm = {
   async run({ folder, location, branch, path, credentials }, _, request) {
     return request({ body: folder ? await readFolder(folder) : { location, branch, path, credentials } });
   },
-  command: ({ name, from, location, branch, path, credentials }, source) => ['template', 'source', 'add', name ?? source.name,
+  command: ({ name, from, location, branch, path, credentials }, source) => ['template', 'source', 'create', name ?? source.name,
     from === 'folder' ? 'FOLDER' : location, flags({ branch, path, credentials })],
 };
 

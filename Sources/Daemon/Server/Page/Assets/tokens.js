@@ -18,7 +18,7 @@ export const withoutField = { label: 'Remove permissions', hint: '', advanced: t
 
 const shownOnce = token => [note('warn', h('p', 'This token is shown only once. Anyone who has it can log in.')), copyable(token.token, 'new-token'),
   token.addresses?.length > 0 && [h('p', 'To use the CLI from another machine, run:'),
-    copyable(`hivemind context add ${/^[\w.-]+$/.test(token.name ?? '') ? token.name : 'cluster'} ${token.addresses.map(address => `--address ${address}`).join(' ')} --ca-digest ${token.authority_digest} --token ${token.token}`)]];
+    copyable(`hivemind context create ${/^[\w.-]+$/.test(token.name ?? '') ? token.name : 'cluster'} ${token.addresses.map(address => `--address ${address}`).join(' ')} --ca-digest ${token.authority_digest} --token ${token.token}`)]];
 
 const create = action({
   label: 'New token', icon: 'plus', kind: 'primary', submit: 'Create', test: 'new-token-button', formTest: 'token-form', endpoint: 'POST /v1/tokens', renew: '/v1/tokens', result: shownOnce,

@@ -74,7 +74,7 @@ const retry = action({
 
 const remove = action({
   label: 'Delete', title: weights => `Delete weights ${weights.name}?`, icon: 'delete', test: 'delete', endpoint: 'DELETE /v1/weights/{name}', renew: 'weights', confirm: weights => weights.name,
-  loses: 'The files are deleted from every node. You can download them again.', done() { location.hash = '#/weights'; }, command: (_, weights) => ['model', 'rm', weights.name, inNamespace(weights)],
+  loses: 'The files are deleted from every node. You can download them again.', done() { location.hash = '#/weights'; }, command: (_, weights) => ['model', 'uninstall', weights.name, inNamespace(weights)],
 });
 
 const users = weights => (usersOf(weights).length ? usersOf(weights).map((name, index) => [index > 0 && ', ', h('a', { href: appLink({ name, namespace: weights.namespace }) }, name)]) : h('span.dim', 'none'));

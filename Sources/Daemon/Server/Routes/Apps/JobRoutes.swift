@@ -82,7 +82,7 @@ package enum JobRoutes {
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
                         .conflict, "cannot delete the install job of a model while the model exists",
-                        hint: "hivemind model rm \(model.name)")
+                        hint: "hivemind model uninstall \(model.name)")
                 }
                 return APIReply(.noContent, index: try await backend.removeJob(try request.key("job")))
             },

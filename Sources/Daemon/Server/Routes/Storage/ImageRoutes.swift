@@ -101,7 +101,7 @@ package enum ImageRoutes {
         }
         var problem = Problem(
             .registryDenied, "namespace `\(owner)` needs its own login to push to \(registry)",
-            hint: "hivemind image login \(registry) -u USER --namespace \(owner)")
+            hint: "hivemind registry login \(registry) -u USER --namespace \(owner)")
         problem.registry = registry
         throw problem
     }

@@ -164,7 +164,7 @@ struct BlockedCall {
             number += 1
             key.name = "\(stem)-\(number)"
         }
-        return "hivemind security network-policy create \(key.name) \(flags)\(key.namespaceFlag)"
+        return "hivemind network policy create \(key.name) \(flags)\(key.namespaceFlag)"
     }
 }
 

@@ -177,7 +177,7 @@ enum FailingRequests {
         {
             finding.evidence = ["all these requests went to the canary of release \(rollout.release)"]
             (finding.fix, finding.command) = (
-                "roll back the release", "hivemind app abort \(task.app.name)\(task.app.namespaceFlag)"
+                "roll back the release", "hivemind rollout abort \(task.app.name)\(task.app.namespaceFlag)"
             )
             finding.replaces.append("release_waiting")
         }

@@ -20,7 +20,7 @@ struct RouteUse {
         guard row.address.match == nil else { return nil }
         let address: String = row.address.description
         let isPlain: Bool = address.allSatisfy { $0.isLetter || $0.isNumber || "./-_".contains($0) }
-        return "hivemind route add \(isPlain ? address : address.singleQuoted) \(flags)\(row.app.namespaceFlag)"
+        return "hivemind route create \(isPlain ? address : address.singleQuoted) \(flags)\(row.app.namespaceFlag)"
     }
 }
 

@@ -29,7 +29,7 @@ enum NodeDown {
                         : ", so the state of its tasks is unknown"),
                 hint: facts.visibleNamespace != nil
                     ? "ask an admin to start that node"
-                    : "start the daemon on that node; if the node is permanently lost, run `hivemind node remove "
+                    : "start the daemon on that node; if the node is permanently lost, run `hivemind node rm "
                         + "\(node.name)`")
             var finding = Finding(
                 reason, .node(node.name), code: code, about: "node \(node.name)\(isDown ? " is down" : "")",

@@ -6,15 +6,24 @@ internal import CommandSupport
 internal import Console
 internal import ResourceAPI
 
-struct ResourceKinds: AsyncParsableCommand {
+struct ResourceKindCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "kinds", abstract: "List the defined kinds of resources.",
-        discussion: "Example:\n  hivemind resource kinds", aliases: ["definitions"])
+        commandName: "kind", abstract: "Manage the kinds of custom resources.",
+        subcommands: [ResourceDefine.self, ResourceKindList.self, ResourceUndefine.self])
+}
 
+struct ResourceKindList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List the defined kinds of resources.",
+        discussion: "Example:\n  hivemind resource kind ls", aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
 
-    func run() async throws {
+    func run() async throws { try await watch.repeating { try await show() } }
+
+    private func show() async throws {
         let output: Output = try global.result()
         let answer: Answer<ItemList<ResourceDefinition>> = try await global.client().call(
             ResourceAPI.definitions, query: read.query)
@@ -31,7 +40,8 @@ struct ResourceKinds: AsyncParsableCommand {
             ["NAME", "KIND", "API VERSION", "SCOPE", "SHORT NAMES", "STATE", .wide("WARNINGS")], rows)
         try output.show(json: answer.body, names: kinds.map(\.name)) { table.rendered($0) }
         output.next(
-            kinds.first.map { "resource ls \($0.name)" } ?? "resource define KIND --schema FILE", afterReading: true)
+            kinds.first.map { "resource ls \($0.name)" } ?? "resource kind create KIND --schema FILE",
+            afterReading: true)
     }
 }
 
@@ -57,13 +67,13 @@ struct ResourceExplain: AsyncParsableCommand {
 
 struct ResourceUndefine: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "undefine", abstract: "Delete the definition of a kind.",
+        commandName: "rm", abstract: "Delete the definition of a kind.",
         discussion: """
             Fails while the kind has resources, unless you add --cascade.
 
             Example:
-              hivemind resource undefine website --cascade --yes
-            """)
+              hivemind resource kind rm website --cascade --yes
+            """, aliases: ["delete"])
 
     @Argument(help: "Name of the kind.", completion: .custom(completeKinds))
     var kind: String
@@ -94,6 +104,6 @@ struct ResourceUndefine: AsyncParsableCommand {
         try output.show(json: found.body, names: [name]) { _ in
             "definition/\(name) \(isPending && wait.isNotWaiting ? "is being deleted" : "deleted")\n"
         }
-        output.next("resource kinds")
+        output.next("resource kind ls")
     }
 }

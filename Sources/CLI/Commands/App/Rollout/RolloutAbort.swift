@@ -4,16 +4,16 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct AppPromote: AsyncParsableCommand {
+struct RolloutAbort: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Promote a canary release to all replicas.",
+        commandName: "abort", abstract: "Abort a rollout and roll back.",
         discussion: """
-            Completes a release that was deployed to some replicas with `--canary`, or that
-            is paused. Waits for the rollout and uses the same exit codes as
-            `hivemind app deploy`.
+            Returns all replicas to the previous release. Replicas that were not updated
+            are not restarted. This also works after a blue-green switch, while the old
+            tasks are kept. Once they are gone, use `hivemind app rollback`.
 
             Example:
-              hivemind app promote web
+              hivemind rollout abort web
             """)
 
     @OptionGroup var apps: NamesArgument
@@ -23,6 +23,6 @@ struct AppPromote: AsyncParsableCommand {
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws {
-        try await RolloutSteps(apps: apps, global: global, scope: scope).take(.promote, verb: "promotion", wait)
+        try await RolloutSteps(apps: apps, global: global, scope: scope).take(.abort, verb: "rollback", wait)
     }
 }

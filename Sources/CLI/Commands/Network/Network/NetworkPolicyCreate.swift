@@ -6,7 +6,7 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
+struct NetworkPolicyCreate: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create", abstract: "Create an ingress or egress network policy.",
         discussion: """
@@ -29,13 +29,13 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
 
             DNS, health checks and traffic from the nodes themselves are always allowed.
             Access through a domain is therefore controlled by its route
-            (`hivemind route add --allow`), and containers with `--network host` count as
+            (`hivemind route create --allow`), and containers with `--network host` count as
             nodes. Open connections are not interrupted.
 
             Examples:
-              hivemind security network-policy create db --to shop/db:5432 --from shop/api namespace:backup
-              hivemind security network-policy create office --to wiki --from 192.0.2.0/24
-              hivemind security network-policy create api-out --egress --from shop/api --to shop/db --to 198.51.100.0/24:443
+              hivemind network policy create db --to shop/db:5432 --from shop/api namespace:backup
+              hivemind network policy create office --to wiki --from 192.0.2.0/24
+              hivemind network policy create api-out --egress --from shop/api --to shop/db --to 198.51.100.0/24:443
             """)
 
     @OptionGroup var policy: NameArgument
@@ -60,7 +60,7 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
         let name = try policy.required("policy")
         let output = try global.result(namespace: scope.namespace)
         if egress { try await limit(name, output) } else { try await guardApp(name, output) }
-        output.next("security network-policy matrix")
+        output.next("network policy matrix")
     }
 
     private func guardApp(_ name: String, _ output: Output) async throws {
@@ -87,14 +87,14 @@ struct SecurityNetworkPolicyCreate: AsyncParsableCommand {
                 "warning: \(EachOf.list(blocked)) cannot connect to `\(view.to)` without a network in common")
             output.note(
                 "hint: add --network NAME to the caller, such as a job or a schedule; `hivemind security "
-                    + "network-policy matrix` shows the networks. A network does not span namespaces")
+                    + "network policy matrix` shows the networks. A network does not span namespaces")
         }
         if let lost = view.shutOut {
             let more: String = lost.count > 10 ? " and \(lost.count - 10) more" : ""
             output.note(
                 "warning: \(EachOf.list(Array(lost.prefix(10))))\(more) can no longer connect to `\(view.to)`")
             output.note(
-                "hint: allow them in another policy, or undo this one: hivemind security network-policy delete \(name)")
+                "hint: allow them in another policy, or undo this one: hivemind network policy rm \(name)")
         }
         if view.services == 0 {
             output.note("note: `\(view.to)` does not exist yet; the policy applies as soon as it is created")

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
+struct NetworkPolicyDefaultCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "default", abstract: "Set the default network policy of a namespace.",
         discussion: """
@@ -18,8 +18,8 @@ struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
             service can then reach only the other services of its app, DNS and its node.
 
             Examples:
-              hivemind security network-policy default deny --namespace shop
-              hivemind security network-policy default deny --egress --namespace shop
+              hivemind network policy default deny --namespace shop
+              hivemind network policy default deny --egress --namespace shop
             """)
 
     @Argument(help: "Default action: allow or deny.") var rule: NetworkDefaultRequest.Default
@@ -34,7 +34,7 @@ struct SecurityNetworkPolicyDefault: AsyncParsableCommand {
         let answer = try await global.client(namespace: scope.namespace).call(
             NetworkPolicyAPI.putDefault, body: NetworkDefaultRequest(default: rule, egress: egress ? true : nil))
         try output.show(json: answer.body, names: [rule.rawValue]) { _ in text }
-        output.next("security network-policy matrix")
+        output.next("network policy matrix")
     }
 
     private var text: String {

@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct SecurityNetworkPolicyList: AsyncParsableCommand {
+struct NetworkPolicyListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ls", abstract: "List network policies.",
         discussion: """
@@ -13,7 +13,7 @@ struct SecurityNetworkPolicyList: AsyncParsableCommand {
             only ingress policies, or only egress policies with --egress.
 
             Example:
-              hivemind security network-policy ls
+              hivemind network policy ls
             """, aliases: ["list"])
 
     @Flag(help: "List only egress policies.")
@@ -50,8 +50,8 @@ struct SecurityNetworkPolicyList: AsyncParsableCommand {
     }
 
     private func next(isEmpty: Bool, _ output: Output) {
-        guard isEmpty else { return output.next("security network-policy matrix", afterReading: true) }
-        output.next("security network-policy create NAME --to APP --from APP")
+        guard isEmpty else { return output.next("network policy matrix", afterReading: true) }
+        output.next("network policy create NAME --to APP --from APP")
     }
 
     private static func table(_ items: [NetworkPolicyView], now: Timestamp) -> Table {

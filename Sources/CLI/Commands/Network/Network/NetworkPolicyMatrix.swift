@@ -5,7 +5,7 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
+struct NetworkPolicyMatrixCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "matrix", abstract: "Show which services can connect to each other.",
         discussion: """
@@ -14,8 +14,8 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
             connections are shown only if an egress policy applies.
 
             Examples:
-              hivemind security network-policy matrix
-              hivemind security network-policy matrix -o json
+              hivemind network policy matrix
+              hivemind network policy matrix -o json
             """)
 
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -31,7 +31,7 @@ struct SecurityNetworkPolicyMatrix: AsyncParsableCommand {
         try output.show(json: matrix.body, names: items.map { "\($0.app)/\($0.service)" }) {
             items.isEmpty ? "no apps\n" : table.rendered($0)
         }
-        output.next("security network-policy create NAME --to APP --from APP", afterReading: true)
+        output.next("network policy create NAME --to APP --from APP", afterReading: true)
     }
 
     private static func table(_ items: [NetworkMatrixView.Item]) -> Table {

@@ -6,16 +6,16 @@ internal import CommandSupport
 internal import Console
 internal import Model
 
-struct SecurityNetworkPolicyDelete: AsyncParsableCommand {
+struct NetworkPolicyDelete: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "delete", abstract: "Delete network policies.",
+        commandName: "rm", abstract: "Delete network policies.",
         discussion: """
             If an app has no other policy, its connections are no longer restricted, unless
             the namespace's default is `deny`.
 
             Example:
-              hivemind security network-policy delete db --yes
-            """, aliases: ["rm"])
+              hivemind network policy rm db --yes
+            """, aliases: ["delete"])
 
     @OptionGroup var policies: NamesArgument
     @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation.")
@@ -34,6 +34,6 @@ struct SecurityNetworkPolicyDelete: AsyncParsableCommand {
             let reply = try await client.send(NetworkPolicyAPI.delete, name)
             try output.show(json: reply.body, names: [name]) { _ in "network policy `\(name)` deleted\n" }
         }
-        output.next("security network-policy matrix")
+        output.next("network policy matrix")
     }
 }

@@ -5,10 +5,10 @@ internal import ArgumentParser
 internal import Console
 internal import Model
 
-struct ImageLogins: AsyncParsableCommand {
+struct RegistryList: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "logins", abstract: "List registry logins, without their passwords.",
-        discussion: "Example:\n  hivemind image logins")
+        commandName: "ls", abstract: "List registry logins, without their passwords.",
+        discussion: "Example:\n  hivemind registry ls", aliases: ["list"])
 
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
@@ -25,6 +25,6 @@ struct ImageLogins: AsyncParsableCommand {
             ["REGISTRY", "USER"] + (hasOwners ? ["NAMESPACE"] : []),
             items.map { [Cell($0.registry), Cell($0.username)] + (hasOwners ? [Cell($0.namespace)] : []) })
         try output.show(json: list.body, names: items.map(\.registry)) { table.rendered($0) }
-        output.next("image login REGISTRY -u USER", afterReading: true)
+        output.next("registry login REGISTRY -u USER", afterReading: true)
     }
 }

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIClient
+internal import APIModel
+internal import ArgumentParser
+internal import Console
+internal import FeatureAPI
+internal import Model
+
+struct ClusterBackupList: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ls", abstract: "List the cluster's backups.",
+        discussion: "Example:\n  hivemind cluster backup ls", aliases: ["list"])
+
+    @OptionGroup var watch: WatchOption
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func run() async throws {
+        try await watch.repeating {
+            let output: Output = try global.result(namespace: scope.namespace)
+            try await ClusterBackupReport(client: global.client(namespace: scope.namespace), output: output).list()
+        }
+    }
+}
+
+struct ClusterBackupExclude: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "exclude", abstract: "Leave a volume out of the cluster's backups.",
+        discussion: "Example:\n  hivemind cluster backup exclude cache")
+
+    @OptionGroup var volume: BackupExclusion
+
+    func run() async throws { try await volume.set(isExcluded: true) }
+}
+
+struct ClusterBackupInclude: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "include", abstract: "Back up an excluded volume again.",
+        discussion: "Example:\n  hivemind cluster backup include cache")
+
+    @OptionGroup var volume: BackupExclusion
+
+    func run() async throws { try await volume.set(isExcluded: false) }
+}
+
+struct BackupExclusion: ParsableArguments {
+    @Argument(help: "Name of the volume.") var volume: String
+    @OptionGroup(title: "Common") var global: GlobalOptions
+    @OptionGroup(title: "Common") var scope: NamespaceOption
+
+    func set(isExcluded: Bool) async throws {
+        let output: Output = try global.result(namespace: scope.namespace)
+        let client: Client = global.client(namespace: scope.namespace)
+        let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, volume)
+        try output.show(json: reply.body, names: [volume]) { _ in
+            "cluster backups now \(isExcluded ? "leave out" : "include") volume `\(volume)`\n"
+        }
+    }
+}

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import ArgumentParser
+
+/// Every secret has the flags `--NAME-file` and `--NAME-stdin`.
+package enum SecretFlags {
+    /// The path that the two flags name, where `-` is standard input.
+    package static func path(_ name: String, file: String?, stdin: Bool) throws -> String? {
+        guard stdin else { return file }
+        guard file == nil || file == "-" else {
+            throw ValidationError("cannot use both --\(name)-file and --\(name)-stdin")
+        }
+        return "-"
+    }
+}
+
+extension InputSource {
+    /// A path on the command line, where `-` is standard input.
+    package init(argument: String) { self = argument == "-" ? .standardInput : .file(argument) }
+}
