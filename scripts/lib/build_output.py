@@ -6,6 +6,8 @@ import time
 from pathlib import Path
 from typing import TextIO
 
+from build_estimate import BuildEstimate
+
 STEP = re.compile(r"\[(\d+)/(\d+)\] (\w+) ?(\S*)")
 WARNING = re.compile(r"^((?:Sources/|Tests/|Package\.swift)[^:]*):\d+:\d+: warning:")
 CHATTER = re.compile(
@@ -25,6 +27,7 @@ class BuildOutput:
         self._is_terminal = stream.isatty()
         self._started = self._logged = time.monotonic()
         self._has_open_line = False
+        self.estimate: BuildEstimate | None = None
         # Relative to the checkout.
         self.warned_files: set[str] = set()
 
@@ -37,7 +40,10 @@ class BuildOutput:
         # Editors must open the checkout's file, not the copy.
         line = line.rstrip("\n").replace(self._prefix, "")
         if step := STEP.match(line):
-            self._progress(f"build: step {step[1]} of {step[2]} after {self.elapsed}: {step[3]} {step[4]}".rstrip())
+            # SwiftPM's total grows during a build, so it does not show how much is left.
+            left = self.estimate.minutes_left((time.monotonic() - self._started) / 60) if self.estimate else None
+            stage = f"step {step[1]} of {step[2]}" if left is None else f"about {max(1, round(left))} min left"
+            self._progress(f"build: {stage} after {self.elapsed}: {step[3]} {step[4]}".rstrip())
         elif not CHATTER.match(line):
             if warning := WARNING.match(line):
                 self.warned_files.add(warning[1])
