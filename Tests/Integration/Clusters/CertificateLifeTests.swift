@@ -58,7 +58,7 @@ extension BlackBox {
         }
 
         @Test func `every command of the document works`() async throws {
-            let document = try Document("docs/how-to/rotate-certificates.md")
+            let document = try Document("docs/how-to/certificate-rotation.md")
             try await withDevCluster("rotate", nodes: 2, runtime: "simulated") { cluster in
                 _ = try await Self.known(cluster, by: cluster.nodes[0])
                 let programs = Repository.binary.split(separator: "/").dropLast().joined(separator: "/")

@@ -318,7 +318,7 @@ extension BlackBox {
         }
 
         @Test func `every command about backing up and restoring works`() async throws {
-            let path = "docs/how-to/back-up-and-restore.md"
+            let path = "docs/how-to/cluster-backups.md"
             let (make, restore) = (
                 try Document(path, below: "## Back up the state to a file"),
                 try Document(path, below: "## Restore the state from a file")

@@ -59,19 +59,19 @@ extension BlackBox {
     @Suite struct Documents {
         /// Documents that are read on the node of another one, after it.
         private static let following = [
-            "docs/how-to/serve-a-domain.md": [
-                "docs/how-to/bring-in-a-release.md", "docs/how-to/say-who-may-call-whom.md",
-                "docs/how-to/name-what-is-outside.md",
+            "docs/how-to/domains-and-https.md": [
+                "docs/how-to/rolling-updates.md", "docs/how-to/network-policies.md",
+                "docs/how-to/external-services.md",
             ]
         ]
 
         @Test(arguments: [
-            "README.md", "docs/how-to/back-up-a-volume.md",
-            "docs/how-to/coming-from-docker.md", "docs/how-to/give-secrets-to-apps.md",
-            "docs/how-to/serve-a-domain.md", "docs/how-to/autoscaling.md",
-            "docs/how-to/bring-a-compose-file.md", "docs/how-to/run-jobs.md",
-            "docs/how-to/watch-what-apps-use.md", "docs/how-to/share-a-cluster.md",
-            "docs/how-to/bring-kubernetes-manifests.md", "docs/how-to/vertical-autoscaling.md",
+            "README.md", "docs/how-to/volume-backups.md",
+            "docs/how-to/docker-commands.md", "docs/how-to/secrets-and-configs.md",
+            "docs/how-to/domains-and-https.md", "docs/how-to/autoscaling.md",
+            "docs/how-to/compose-files.md", "docs/how-to/batch-and-cron-jobs.md",
+            "docs/how-to/metrics.md", "docs/how-to/namespaces-and-quotas.md",
+            "docs/how-to/kubernetes-manifests.md", "docs/how-to/vertical-autoscaling.md",
         ])
         func `every command of the document works`(path: String) async throws {
             let following = Self.following[path] ?? []
@@ -103,7 +103,7 @@ extension BlackBox {
         }
 
         @Test func `every command about forming a cluster works`() async throws {
-            let document = try Document("docs/how-to/form-a-cluster.md")
+            let document = try Document("docs/how-to/create-a-cluster.md")
             try #require(document.blocks.contains { $0.script.contains("cluster join hmj_…") })
             try await withDevCluster("forming", nodes: 3, runtime: "simulated") { cluster in
                 // Three machines that are nodes alone, as the reader has.
@@ -132,10 +132,10 @@ extension BlackBox {
         }
 
         @Test func `every command about failed deploys, health, the log and the end of a node works`() async throws {
-            let why = try Document("docs/how-to/find-out-why-a-deploy-failed.md")
-            let well = try Document("docs/how-to/tell-when-an-app-is-well.md")
-            let check = try Document("docs/how-to/check-a-log.md")
-            let remove = try Document("docs/how-to/remove-hivemind.md")
+            let why = try Document("docs/how-to/troubleshoot-apps.md")
+            let well = try Document("docs/how-to/health-checks.md")
+            let check = try Document("docs/how-to/verify-the-raft-log.md")
+            let remove = try Document("docs/how-to/uninstall.md")
             try #require(
                 !why.script.isEmpty && !well.script.isEmpty && !check.script.isEmpty && remove.blocks.count == 2)
             try await withNode("docs") { daemon, registry in
@@ -176,7 +176,7 @@ extension BlackBox {
         }
 
         @Test func `every command about using a cluster from elsewhere works`() async throws {
-            let document = try Document("docs/how-to/use-a-cluster-from-elsewhere.md")
+            let document = try Document("docs/how-to/remote-access.md")
             try #require(document.script.contains("hivemind "))
             try await withDevCluster("elsewhere", nodes: 1, runtime: "simulated") { cluster in
                 let node = cluster.nodes[0]
@@ -193,7 +193,7 @@ extension BlackBox {
         }
 
         @Test func `every command about placing apps works, and what is drained or uneven moves`() async throws {
-            let pages = ["place-apps-on-nodes", "resource-limits", "persistent-volumes"]
+            let pages = ["scheduling", "resource-limits", "persistent-volumes"]
             let script = try pages.map { try Document("docs/how-to/\($0).md").script }.joined()
             try #require(script.contains("hivemind app rebalance") && script.contains("data-{replica}"))
             try await withDevCluster("placing", nodes: 3, runtime: "simulated") { cluster in

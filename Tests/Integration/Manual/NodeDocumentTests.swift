@@ -37,7 +37,7 @@ extension BlackBox {
         }
 
         @Test func `a dead node is replaced as the document says`() async throws {
-            let blocks = try Self.blocks("docs/how-to/replace-a-dead-node.md")
+            let blocks = try Self.blocks("docs/how-to/replace-a-failed-node.md")
             try #require(blocks.count == 6)
             try await withDevCluster("replace", nodes: 4, runtime: "simulated") { cluster in
                 let (first, dead, spare) = (cluster.nodes[0], cluster.nodes[2], cluster.nodes[3])

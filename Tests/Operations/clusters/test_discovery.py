@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from nodes import CHECKOUT, Node, NodeTest, eventually, run, temporary_directory
 
-EXAMPLES = re.findall(r"```yaml\n(.*?)```", (CHECKOUT / "docs/how-to/discover-the-cluster.md").read_text(), re.S)
+EXAMPLES = re.findall(r"```yaml\n(.*?)```", (CHECKOUT / "docs/how-to/node-discovery.md").read_text(), re.S)
 # Debian's packages are installed for this interpreter.
 PYTHON = "/usr/bin/python3"
 # Answers DNS and mDNS with a record that is cut off, and with a name that points to itself.
