@@ -16,7 +16,7 @@ MANUAL = {
     "docs/README.md": "# Manual\n## Start\n- [`up`](how-to/up.md)\n- [Log](../CHANGELOG.md)\n"
     "## Store\n[Store](store/README.md), [again](how-to/up.md), [elsewhere](https://example.com/a.md)\n",
     "docs/how-to/up.md": "[code](../../examples/app.py) [all](../../examples) [log](../../CHANGELOG.md#new) `[a](b)`",
-    "docs/store/README.md": "[Tables](tables.md) [up](../how-to/up.md)",
+    "docs/store/README.md": "It has [tables](tables.md).\n- [Tables](tables.md) [up](../how-to/up.md)",
     "docs/store/tables.md": "| `a\\|b` |\n\n- a\n  - b\n\n```mermaid more\n  x --> y[a](b)\n```\n",
     "CHANGELOG.md": "# New\n[up](docs/how-to/up.md) [gone](gone.txt)",
     "examples/app.py": 'print("```")\n',

@@ -13,9 +13,14 @@ Entry = tuple[str, "str | list[Entry]"]
 
 
 def linked_pages(index: str, text: str) -> Iterator[tuple[str, str]]:
-    """The titles and paths of the links to whole Markdown files."""
-    for title, target in re.findall(r"\[([^]]+)\]\(([^):#\s]+\.md)\)", text):
-        yield " ".join(title.replace("`", "").split()), os.path.normpath(os.path.join(os.path.dirname(index), target))
+    """The titles and paths of the links to whole Markdown files.
+
+    Only the last link to a file counts, because an introduction may mention a page before the list does.
+    """
+    links = re.findall(r"\[([^]]+)\]\(([^):#\s]+\.md)\)", text)
+    for number, (title, target) in enumerate(links, 1):
+        if all(later != target for _, later in links[number:]):
+            yield " ".join(title.replace("`", "").split()), os.path.normpath(os.path.join(os.path.dirname(index), target))
 
 
 def groups(tree: Tree) -> list[Entry]:
