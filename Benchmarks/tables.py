@@ -109,6 +109,12 @@ def results(printed: list[Cells], wanted: list[Row] = RESULTS) -> str:
     return markdown(rows)
 
 
+def without_peers(printed: list[Cells]) -> str:
+    """All printed rows below the header, with only our own figures."""
+    rows = [[title, {"us": "µs"}.get(unit, unit), count, tidy(ours)] for title, unit, count, ours, *_ in printed[1:]]
+    return markdown([["Benchmark", "Unit", "n", "Median (range)"], *rows])
+
+
 def growth(printed: list[Cells], wanted: list[Row] = GROWTH) -> str:
     """One column of medians for each size of the cluster."""
     sizes = list(dict.fromkeys(match[1] for row in printed if (match := re.match(r"(\d+ nodes): ", row[0]))))

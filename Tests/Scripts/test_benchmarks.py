@@ -30,6 +30,10 @@ def document(name, content=""):
 
 
 class Tables(unittest.TestCase):
+    def test_a_table_without_peers_has_every_row(self):
+        lines = tables.without_peers(PRINTED).splitlines()
+        self.assertEqual((len(lines), lines[2]), (7, "| put of 256 bytes, 64 clients: p99 | ms | 5 | 88 (47–120) |"))
+
     def test_rows_are_selected_and_judged(self):
         self.assertEqual(
             tables.results(PRINTED, WANTED).splitlines()[2:],
