@@ -190,9 +190,23 @@ const took = job => (job.started_at ? span((new Date(job.ended_at ?? Date.now())
 const bar = job => job.state === 'running' && job.progress !== null && job.progress !== undefined
   && h('span.bar-of', { title: job.progress_text ?? '' }, h('i', { style: { width: `${job.progress}%` } }), h('b', `${job.progress} %`));
 
+/** Shows the progress that the job reports, or else the share of its copies that have completed. It spins if a running job has neither. */
+function ring(job) {
+  const { completed, total } = job.copies, isRunning = job.state === 'running';
+  const share = completed || !isRunning ? Math.floor(100 * completed / (total || 1)) : undefined, percent = job.state === 'completed' ? 100 : job.progress ?? share;
+  const circle = props => h('circle', { cx: 28, cy: 28, r: 25, pathLength: 100, ...props });
+  return h('div.ring', { class: jobState(job).tone, role: 'progressbar', 'aria-label': 'Progress', 'aria-valuenow': percent, 'data-test': 'ring' },
+    h('svg', { viewBox: '0 0 56 56', 'aria-hidden': 'true' }, circle(), circle({ class: 'arc', 'stroke-dasharray': `${percent ?? 25} 100` })), percent !== undefined && `${Math.floor(percent)} %`);
+}
+
+const card = job => [ring(job), h('div', h('div', h('b', job.id), job.namespace !== 'default' && h('span', ` ${job.namespace}`)),
+  h('div', state(jobState(job)), job.copies.total > 1 && h('span', ` · ${copies(job)} copies`)),
+  h('span.line', (job.state === 'running' && job.progress_text) || shortImage(job.spec.service.image)),
+  h('span', job.started_at && `${took(job)} · `, when(job.created_at)))];
+
 export function jobList() {
   return [head('jobs'), table({
-    id: 'jobs', label: 'Jobs', items: all('job'), isRead: isRead('job'), keyOf: idOf, href: jobLink, sort: 'made', down: true,
+    id: 'jobs', label: 'Jobs', items: all('job'), isRead: isRead('job'), keyOf: idOf, href: jobLink, card, sort: 'made', down: true,
     words: job => [job.id, job.namespace, job.cron, job.state, job.spec.service.image],
     chips: [{ id: '', name: 'All' }, { id: 'run', name: 'Active', fits: job => !isOver(job) }, { id: 'failed', name: 'Failed', fits: job => job.state === 'failed' }],
     columns: [

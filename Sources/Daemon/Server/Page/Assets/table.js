@@ -2,7 +2,7 @@
 // A list that draws only the rows that are seen, however many there are; made for keys as much as for a mouse.
 import { draw, h, icon } from './dom.js';
 import { count } from './words.js';
-import { empty, waiting } from './parts.js';
+import { button, empty, waiting } from './parts.js';
 
 /** A phone: what is open of a list covers it. */
 export const isNarrow = matchMedia('(max-width: 760px)');
@@ -11,9 +11,10 @@ const order = new Intl.Collator('en', { numeric: true }).compare;
 const places = new Map(), texts = new WeakMap();
 /** Rows are drawn so many at a time, and as many before and after those that are seen: most steps of scrolling draw nothing. */
 const BLOCK = 8;
+const CARDS = 48;
 
 export const place = id => {
-  if (!places.has(id)) places.set(id, { query: '', top: 0, height: 900, active: -1, sort: undefined, down: false, chip: '' });
+  if (!places.has(id)) places.set(id, { query: '', top: 0, height: 900, active: -1, sort: undefined, down: false, chip: '', cards: CARDS });
   return places.get(id);
 };
 
@@ -43,10 +44,32 @@ function pick(here, { items, words, columns, chips = [] }) {
 const passed = cell => (Array.isArray(cell) ? cell.map(passed) : !cell?.tag ? cell
   : { ...cell, props: cell.tag === 'a' || cell.tag === 'button' ? { ...cell.props, tabindex: '-1' } : cell.props, kids: cell.kids.map(passed) });
 
+function storedLayout(id) {
+  try { return localStorage.getItem(`layout-${id}`) ?? 'cards'; } catch { return 'cards'; }
+}
+
+function layoutChoice(id, here) {
+  const choose = layout => {
+    here.layout = layout;
+    try { localStorage.setItem(`layout-${id}`, layout); } catch { /* The choice lasts until the page is closed. */ }
+    draw();
+  };
+  return h('div.chips', { role: 'group', 'aria-label': 'Layout' }, [['cards', 'Cards'], ['list', 'List']].map(([layout, name]) =>
+    button(name, { kind: 'chip', 'aria-pressed': String(here.layout === layout), 'data-test': `layout-${layout}`, onclick: () => choose(layout) })));
+}
+
+const cards = (here, shown, { id, label, keyOf, href, card }) => h('div.rows.deck', { key: 'cards', tabindex: '-1', 'data-test': `${id}-cards` },
+  h('ul.cards', { 'aria-label': label }, shown.slice(0, here.cards).map(item => h('li', { key: keyOf(item), 'data-row': keyOf(item) }, h('a.tile', { href: href(item) }, card(item))))),
+  shown.length > here.cards && button(`Show more (${count(shown.length - here.cards)})`, { 'data-test': 'more-cards', onclick: () => { here.cards += 4 * CARDS; draw(); } }),
+  shown.length === 0 && noMatch(here));
+
+const noMatch = here => h('p.none', { role: 'status' }, 'Nothing matches the filter. ', h('button.text', { type: 'button', onclick: () => { here.query = ''; here.chip = ''; draw(); } }, 'Show all'));
+
 /**
  * @param columns `{id, name, width, by(item), cell(item), narrow}`; `narrow` is its width on a phone, without it it is left out there.
  * @param words texts of an item that the filter looks at.
  * @param chips `{id, name, fits(item)}`, each a filter with a count.
+ * @param card the content of an item's card. With it, the user chooses between cards and rows.
  */
 export function table(options) {
   const { id, label, items, columns, keyOf, href, chips = [], tools, isRead = true, none } = options;
@@ -54,7 +77,9 @@ export function table(options) {
   if (here.sort === undefined) {
     here.sort = options.sort ?? columns[0].id;
     here.down = Boolean(options.down);
+    here.layout = options.card && storedLayout(id);
   }
+  const hasCards = here.layout === 'cards';
   const shown = pick(here, options);
   if (here.counted !== items) {
     here.counted = items;
@@ -100,8 +125,8 @@ export function table(options) {
         return (size > 0 || chip.id === here.chip || !chip.fits) && h('button.chip', { key: chip.id, type: 'button', 'aria-pressed': String(chip.id === here.chip),
           onclick: () => { here.chip = chip.id; draw(); } }, chip.name, h('em', count(size)));
       })),
-      h('div.tools', tools)),
-    !isRead ? waiting() : items.length === 0 ? none ?? empty(`No ${label.toLowerCase()}.`) : h('div.rows', {
+      h('div.tools', here.layout && items.length > 0 && layoutChoice(id, here), tools)),
+    !isRead ? waiting() : items.length === 0 ? none ?? empty(`No ${label.toLowerCase()}.`) : hasCards ? cards(here, shown, options) : h('div.rows', {
       role: 'grid', tabindex: '0', 'aria-label': label, 'aria-rowcount': String(shown.length + 1), 'data-test': `${id}-list`, onkeydown,
       'aria-activedescendant': here.active >= first && here.active < last ? `${id}-${here.active}` : undefined,
       onfocus: () => { if (here.active < 0) { here.active = 0; draw(); } },
@@ -133,7 +158,7 @@ export function table(options) {
         } },
       seen.map(column => h('div', { role: 'gridcell', key: column.id, class: column.class }, href ? passed(column.cell(item)) : column.cell(item))));
     })),
-    items.length > 0 && shown.length === 0 && h('p.none', { role: 'status' }, 'Nothing matches the filter. ', h('button.text', { type: 'button', onclick: () => { here.query = ''; here.chip = ''; draw(); } }, 'Show all'))));
+    items.length > 0 && shown.length === 0 && noMatch(here)));
 }
 
 function scrollUp(event) {
