@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site coverage protos \
+.PHONY: help setup build debug test test-all test-bare unit simulate planted-bugs integration soak fuzz bench fmt check docs site video coverage protos \
 	demo demo-hops install install-hops package release audit vm-test apps-test model-test clean clean-cache
 
 # Generated code is formatted by its generator.
@@ -26,7 +26,7 @@ test: ## Run the unit tests, part of the simulation and an end-to-end test of ev
 	@scripts/test
 
 test-all: ## Run every test, in parts; resumes after the parts that passed on this commit (as root; ONLY="clusters hops")
-	@scripts/setup test vault charts docker gitea hops-slow connectors engines database hops-services notices audit publish
+	@scripts/setup test vault charts docker gitea hops-slow connectors engines database hops-services video notices audit publish
 	@scripts/test --all --resume $(ONLY)
 
 test-bare: ## Run make demo and make test from a fresh clone, on a new Debian 12 that has only Swift (as root)
@@ -75,6 +75,11 @@ check: ## Check format, imports, tidy rules, documents and scripts, without a bu
 
 docs: ## Regenerate the CLI reference, the table of modules and the README's figures
 	@scripts/check --write docs
+
+video: ## Record the quickstart video from the web UI of a real node into out/quickstart.mp4 (as root)
+	@scripts/setup test video
+	@$(if $(HIVEMIND_BIN),,$(MAKE) --no-print-directory build)
+	@HIVEMIND_BUILD_DIR="$(programs)" PYTHONPATH=Tests/Operations python3 -B -m page.quickstart out/quickstart.mp4
 
 site: ## Build the manual with navigation and search into out/site
 	@scripts/setup site
