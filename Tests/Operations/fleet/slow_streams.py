@@ -11,5 +11,9 @@ class Streams(unittest.TestCase):
     def test_500_clients_of_each_protocol_get_every_event(self):
         env = os.environ | {"BINARIES": str(PROGRAMS), "EVENTS": "10", "TURNS": "1"}
         table = run(CHECKOUT / "Benchmarks/run", "streams", env=env, timeout=600).stdout
-        for title in ("SSE clients: events delivered", "WebSocket clients: events delivered", "WebSocket clients: commands"):
+        for title in (
+            "SSE clients: events delivered",
+            "WebSocket clients: events delivered",
+            "WebSocket clients: commands",
+        ):
             self.assertRegex(table, rf"\| 500 {title}[^|]*\| 1/s \| 1 \| [1-9]")

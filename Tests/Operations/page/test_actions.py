@@ -145,7 +145,9 @@ class Actions(PageTest):
     def test_jobs_are_cards_with_progress_rings_or_a_list(self):
         page = self.page
         first, second = (
-            self.one.api("POST", "/v1/jobs", {"name": name, "spec": {"service": {"name": name, "image": "web:1"}}})["id"]
+            self.one.api("POST", "/v1/jobs", {"name": name, "spec": {"service": {"name": name, "image": "web:1"}}})[
+                "id"
+            ]
             for name in ("first", "second")
         )
         self.one.cli("job", "cancel", first)

@@ -20,7 +20,10 @@ def linked_pages(index: str, text: str) -> Iterator[tuple[str, str]]:
     links = re.findall(r"\[([^]]+)\]\(([^):#\s]+\.md)\)", text)
     for number, (title, target) in enumerate(links, 1):
         if all(later != target for _, later in links[number:]):
-            yield " ".join(title.replace("`", "").split()), os.path.normpath(os.path.join(os.path.dirname(index), target))
+            yield (
+                " ".join(title.replace("`", "").split()),
+                os.path.normpath(os.path.join(os.path.dirname(index), target)),
+            )
 
 
 def groups(tree: Tree) -> list[Entry]:
