@@ -23,6 +23,8 @@ DEPLOYS = int(os.environ.get("UPDATES", "1"))
 TASKS_PER_NODE = 50
 # Five voters and two standbys. They are the first nodes that join.
 MEMBERS = 7
+# All nodes share the CPUs. If all apps started together, the daemons would miss their heartbeats.
+APPS_AT_A_TIME = 5
 BRIDGE = "many"
 PATIENCE = 600
 
@@ -84,6 +86,9 @@ class Machine(Node):
         except OSError:
             return False
 
+    def has_items(self, path: str, state: str, count: int) -> bool:
+        return sum(item["state"] == state for item in self.get(path)["items"]) >= count
+
     def usage(self) -> tuple[float, float]:
         """Milliseconds of CPU time, and kilobytes sent and received, so far."""
         lines = Path(f"/proc/{self.process.pid}/net/dev").read_text().splitlines()
@@ -118,7 +123,7 @@ class Cluster:
         with ThreadPoolExecutor(4) as joins:
             list(joins.map(join, machines[MEMBERS:]))
         # A node counts as silent until its first report.
-        eventually("all nodes report", lambda: {one["state"] for one in first.get("/v1/nodes")["items"]} == {"ready"})
+        eventually("all nodes report", partial(first.has_items, "/v1/nodes", "ready", self.size), PATIENCE, pause=0.25)
         self.log_starts = {machine: len(machine.log()) for machine in machines}
         # Clients call a voter that is not measured.
         self.client = machines[1]
@@ -160,6 +165,10 @@ class Cluster:
         query = f"""SELECT count(*) FROM tasks t JOIN nodes n ON n.id = t.node
             WHERE t.state = 'running' AND t.goal = 'run' AND n.name NOT IN ({lost})"""
         return bool(self.client.call("POST", "/v1/query", {"sql": query})["rows"] == [[count]])
+
+    def wait_for_tasks(self, count: int) -> None:
+        """Each query starts a process and reads all tasks, so a larger cluster is asked less often."""
+        eventually("all tasks run", partial(self.is_complete, count), PATIENCE, pause=max(0.25, self.size / 100))
 
     def lose(self, machines: list[Machine]) -> None:
         """As in a power cut, their connections fall silent and are not closed."""
@@ -210,12 +219,17 @@ class Costs:
 
 def fill(cluster: Cluster) -> None:
     """One app for each node."""
-    start = time.monotonic()
-    for number in range(1, cluster.size):
-        cluster.put(f"app-{number}", TASKS_PER_NODE)
-    cluster.deploy("app-0", TASKS_PER_NODE)
-    eventually("all tasks run", partial(cluster.is_complete, cluster.size * TASKS_PER_NODE), PATIENCE, pause=0.25)
+    start, costs = time.monotonic(), Costs(cluster)
+    with costs.interval():
+        for first in range(0, cluster.size, APPS_AT_A_TIME):
+            apps = [f"app-{number}" for number in range(first, min(first + APPS_AT_A_TIME, cluster.size))]
+            for app in apps:
+                cluster.put(app, TASKS_PER_NODE)
+            runs = partial(cluster.client.has_items, f"/v1/tasks?app={apps[-1]}", "running", TASKS_PER_NODE)
+            eventually(f"{apps[-1]} runs", runs, PATIENCE, pause=0.25)
+        cluster.wait_for_tasks(cluster.size * TASKS_PER_NODE)
     cluster.report(f"start {cluster.size * TASKS_PER_NODE:,} tasks", "s", [time.monotonic() - start])
+    costs.report("for starting the tasks")
 
 
 def report_memory(cluster: Cluster) -> None:
@@ -262,7 +276,7 @@ def lose_leader(cluster: Cluster, tasks: int) -> None:
     write = partial(cluster.client.exchange, "PUT", "/v1/configs/probe", {"data": "probe"})
     eventually("a write succeeds", lambda: write()[0] < 300, PATIENCE)
     cluster.report("loss of the leader, until a write succeeds", "s", [time.monotonic() - start])
-    eventually("all tasks run", partial(cluster.is_complete, tasks), PATIENCE, pause=0.25)
+    cluster.wait_for_tasks(tasks)
     cluster.report("loss of the leader, until all tasks run again", "s", [time.monotonic() - start])
 
 
@@ -276,7 +290,7 @@ def lose_many(cluster: Cluster, tasks: int) -> None:
     before = leader.usage()[0]
     cluster.lose(chosen)
     start, what = time.monotonic(), f"loss of {len(chosen)} nodes at once"
-    eventually("all tasks run", partial(cluster.is_complete, tasks), PATIENCE, pause=0.25)
+    cluster.wait_for_tasks(tasks)
     cluster.report(f"{what}, until all tasks run again", "s", [time.monotonic() - start])
     cluster.report(f"leader's CPU for the {what}", "ms", [leader.usage()[0] - before])
 
