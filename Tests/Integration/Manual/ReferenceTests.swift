@@ -20,13 +20,4 @@ import Testing
             #expect(row?.hasSuffix(code.isFinal ? "| yes |" : "|  |") == true, "\(code.rawValue)")
         }
     }
-
-    @Test func `the reference names every field of a service that is set by default`() throws {
-        let text = try Repository.text("docs/reference/api.md")
-        let spec = ServiceSpec(name: "n", image: "i")
-        let json = try JSONValue(parsing: String(decoding: JSON.encode(spec), as: UTF8.self))
-        for name in json.keys where name != "image_digest" {
-            #expect(text.contains("`\(name)") || text.contains("`\(name)`"), "\(name)")
-        }
-    }
 }

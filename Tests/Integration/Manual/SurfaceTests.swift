@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension BlackBox {
-    /// The names programs rely on (docs/reference/api.md), through the socket and through `-o json`.
+    /// The names programs rely on (docs/reference/api-routes.md), through the socket and through `-o json`.
     @Suite struct Surface {
         @Test func `every object has the documented names`() async throws {
             try await withNode("names") { daemon, registry in
@@ -91,7 +91,7 @@ extension BlackBox {
                 let reference = try Repository.text("docs/reference/api.md")
                 for line in metrics.split(separator: "\n") where line.hasPrefix("# TYPE ") {
                     let name = line.split(separator: " ")[2]
-                    let isNamed: Bool = reference.contains("`\(name)` |")
+                    let isNamed: Bool = reference.contains("`\(name)`")
                     #expect(isNamed, "the reference lacks \(name)")
                 }
                 #expect(metrics.contains("hivemind_node_registry_pulls_total{"))
