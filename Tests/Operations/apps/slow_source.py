@@ -276,18 +276,17 @@ class Simulated(SourceTest):
         sys.path.insert(0, str(CHECKOUT / "scripts/lib"))
         from checks.tools import path_of
 
-        def job(page):
-            text = re.search(
-                r"```yaml\n(# \.git.*?)```", (CHECKOUT / f"docs/how-to/deploy-from-{page}.md").read_text(), re.S
-            )[1]
+        def job(name):
+            page = (CHECKOUT / "docs/how-to/deploy-from-ci.md").read_text()
+            text = re.search(rf"```yaml\n(# \.{name}.*?)```", page, re.S)[1]
             to_json = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
             return text, json.loads(run("/usr/bin/python3", "-c", to_json, stdin=text).stdout)
 
-        text, github = job("github-actions")
+        text, github = job("github")
         run(path_of("actionlint"), "-", stdin=text)
         scripts = {
             "github": [step["run"] for step in github["jobs"]["deploy"]["steps"] if "run" in step],
-            "gitlab": job("gitlab-ci")[1]["deploy"]["script"],
+            "gitlab": job("gitlab")[1]["deploy"]["script"],
         }
         self.repo.push(compose("${IMAGE}"))
         # An archive with the layout of the client's, whose program is the one under test.
@@ -319,13 +318,12 @@ class Simulated(SourceTest):
         eventually(lambda: self.one.api("GET", f"/v1/secrets/{self.app}.s3"), "the secret")
 
     def test_the_setup_commands_of_the_ci_guides_have_valid_flags(self):
-        for page in ("github-actions", "gitlab-ci"):
-            text = (CHECKOUT / f"docs/how-to/deploy-from-{page}.md").read_text()
-            self.assertTrue(commands := re.findall(r"\$ hivemind ((?:[a-z]+ )+)(.*)", text))
-            for verb, rest in commands:
-                usage = self.one.cli(*verb.split(), "--help").stdout
-                for flag in re.findall(r"--[a-z-]+", rest):
-                    self.assertIn(flag, usage)
+        text = (CHECKOUT / "docs/how-to/deploy-from-ci.md").read_text()
+        self.assertTrue(commands := re.findall(r"\$ hivemind ((?:[a-z]+ )+)(.*)", text))
+        for verb, rest in commands:
+            usage = self.one.cli(*verb.split(), "--help").stdout
+            for flag in re.findall(r"--[a-z-]+", rest):
+                self.assertIn(flag, usage)
 
 
 class WrongClock(SourceTest):
