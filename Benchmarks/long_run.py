@@ -23,6 +23,7 @@ from measuring import BINARIES, DIRECTORY
 
 os.environ |= {"HIVEMIND_BUILD_DIR": BINARIES, "TMPDIR": DIRECTORY}
 sys.path.append(str(Path(__file__).resolve().parents[1] / "Tests/Operations"))
+from histories import fill_histories  # noqa: E402
 from workload import EXERCISES, Site, Turn  # noqa: E402
 
 SECONDS, PAUSE = 60 * float(os.environ.get("MINUTES", "120")), float(os.environ.get("PAUSE", "5"))
@@ -128,6 +129,7 @@ def main() -> int:
     failures: collections.Counter[str] = collections.Counter()
     with contextlib.ExitStack() as stack:
         site = Site(stack)
+        fill_histories(site.leader(), site.images[0])
         recorder = threading.Thread(target=record, args=[site.nodes, readings, failures], daemon=True)
         recorder.start()
         count = exercise(site, recorder, failures)
