@@ -19,9 +19,10 @@ struct AuditList: AsyncParsableCommand {
         commandName: "ls", abstract: "List audit log entries (admins only).",
         discussion: """
             The audit log records every change made through the API or CLI, and every
-            command run or file copied in a container. It keeps the last 20,000 entries, is
-            the same on every node, and cannot be edited. Writes of the same kind within
-            one second may be combined into one entry.
+            command run or file copied in a container. It keeps up to 100,000 entries, and
+            20,000 for each caller and kind of object. It is the same on every node, and
+            cannot be edited. Writes of the same kind within one second may be combined
+            into one entry.
 
             Example:
               hivemind audit ls --since 24h
