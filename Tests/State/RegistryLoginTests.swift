@@ -45,7 +45,7 @@ import Testing
         try fixture.rise()
         for number in 0..<1_000 { try fixture.apply(Self.put("r\(number)")) }
         let refusal = try fixture.refusal(Self.put("more"))
-        #expect(refusal?.code == .conflict && refusal?.hint?.contains("image logout") == true)
+        #expect(refusal?.code == .conflict && refusal?.hint?.contains("registry logout") == true)
         #expect(try fixture.apply(Self.put("r7", "bob")).outcome == .done(.changed))
     }
 

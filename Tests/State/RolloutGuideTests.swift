@@ -63,7 +63,7 @@ import Testing
         let more = F.service("web", image: "web:2", replicas: 2, ports: [F.port(8080, 80), F.port(8081, 81)])
         #expect(try fixture.refusal(try put(more, canary: "1")) == nil)
         // What mends a canary is one, too.
-        #expect(try fixture.refusal(try put(moved))?.hint?.contains("app promote web") == true)
+        #expect(try fixture.refusal(try put(moved))?.hint?.contains("rollout promote web") == true)
         try fixture.apply(take(.promote))
         try fixture.endRollout("web", .succeeded)
         #expect(try fixture.refusal(try put(moved)) == nil)

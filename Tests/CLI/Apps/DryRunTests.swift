@@ -29,8 +29,8 @@ struct DryRunTests {
         ModelServeInit ModelServePromote ModelServeValidate ModelUsage ModelVerify NetworkDoctor
         NetworkExposure NetworkIPAMCheck NetworkRelease NotifyAdd NotifyTest PauseCommand PortCommand
         PortForwardCommand PsCommand QueryCommand RouteCheck RouteLogs RunCommand SecurityCertsRenew
-        SecurityCertsRotateCA NetworkPolicyMatrixCommand ShellCommand StatsCommand StatusCommand
-        SystemDiskUse SystemPrune TimelineCommand TopCommand UICommand UninstallCommand UnpauseCommand
+        SecurityCertsRotateCA NetworkPolicyListCommand NetworkPolicyMatrixCommand ShellCommand StatsCommand
+        StatusCommand SystemDiskUse SystemPrune TimelineCommand TopCommand UICommand UninstallCommand UnpauseCommand
         VersionCommand VolumeBackup VolumeClone VolumeImport VolumeListFiles VolumePrune VolumeRestore
         VolumePutFile VolumeDeleteFile
         WaitCommand WhyCommand ModelExport PluginInstall PluginRemove AuthTokenRotate ContextSet FleetConnect

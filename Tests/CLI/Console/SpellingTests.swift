@@ -37,7 +37,7 @@ struct SpellingTests {
         ("image scans", "image scan ls", "GET /v1/image-scans"),
         ("image scanner delete -f", "image scanner set --off --yes", "DELETE "),
         ("model rm -f a", "model uninstall a --yes", "/v1/weights/a"),
-        ("model delete a --yes", "model undeploy a --yes", "/v1/models/a"),
+        ("model delete a --yes", "model undeploy a --yes", "/v1/apps/a"),
         ("policy get a", "admission inspect a", "/a"),
         ("resources kinds", "resource kind ls", "GET "),
         ("route fronts --off", "route trusted-proxies --off", "/v1/"),

@@ -216,7 +216,7 @@ import Testing
         let other = FakeDaemon().on("GET /v1/apps/web", .ok(Sample.app()))
         let refused = await model("apply", "-f", "a.yaml", daemon: other, files: files)
         #expect(refused.status == 7 && refused.err.contains("is not a model"), "\(refused)")
-        for verb in ["activate", "deactivate", "promote", "delete"] {
+        for verb in ["activate", "deactivate", "promote", "undeploy"] {
             #expect(await model(verb, "web", daemon: other).status == 7, "\(verb)")
         }
         #expect(!other.log.contains { !$0.hasPrefix("GET") })

@@ -34,9 +34,9 @@ struct Hivemind: AsyncParsableCommand {
                 name: "Apps",
                 subcommands: [
                     ServiceCommand.self, RolloutCommand.self, ShortForm<AppRename>.self, InspectCommand.self,
-                    TemplateCommand.self, ImportCommand.self, HelmCommand.self, ModelCommand.self,
+                    TemplateCommand.self, ImportCommand.self, HelmCommand.self,
                 ]),
-            CommandGroup(name: "Jobs", subcommands: [JobCommand.self, CronCommand.self]),
+            CommandGroup(name: "Jobs and models", subcommands: [JobCommand.self, CronCommand.self, ModelCommand.self]),
             CommandGroup(
                 name: "Containers",
                 subcommands: [
@@ -47,8 +47,7 @@ struct Hivemind: AsyncParsableCommand {
                 name: "Data and images",
                 subcommands: [
                     VolumeCommand.self, ConfigCommand.self, SecretCommand.self, ImageCommand.self, RegistryCommand.self,
-                    BuildCommand.self,
-                    DatabaseCommand.self, ResourceCommand.self,
+                    BuildCommand.self, DatabaseCommand.self, ResourceCommand.self,
                 ]),
             CommandGroup(name: "Networking", subcommands: [RouteCommand.self, NetworkCommand.self]),
             CommandGroup(

@@ -49,7 +49,7 @@ enum ManagerArguments {
             words[first] = HubModelName.short(words[first])
         }
         // As in kubectl, the YAML of one object can be edited and applied.
-        if typed == ["models", "get"], flags.extract(["-o", "--output"], from: words).values.values.contains("yaml") {
+        if typed == ["models", "get"], flags.values(of: ["-o", "--output"], in: words).values.contains("yaml") {
             words.insert("--definition", at: first)
         }
         return words

@@ -14,9 +14,9 @@ package struct AppRollback: AsyncParsableCommand {
             the current one. The rollback is a new release with the exact images of the old
             one, even if their tags have moved. It restores the routes, files, configs
             and secrets that were deployed with that release. Replica counts, volumes and
-            routes from `route create` are not changed. Other secrets and configs are restored
-            only if nothing else differs. Waits for the rollout and uses the exit codes of
-            `hivemind app deploy`.
+            routes from `route create` are not changed. Other secrets and configs are
+            restored only if nothing else differs. Waits for the rollout and uses the exit
+            codes of `hivemind app deploy`.
 
             Examples:
               hivemind app rollback web

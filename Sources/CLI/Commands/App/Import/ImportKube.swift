@@ -18,8 +18,8 @@ struct ImportKube: AsyncParsableCommand {
             Creates apps, jobs, schedules, configs, secrets, routes, autoscalers, network
             policies and custom resources, and reports where Hivemind behaves
             differently. If anything is unsupported, the import fails before it writes
-            anything; --skip-unsupported skips the unsupported parts instead. Run it again to apply
-            changes. Render charts and overlays first, with `helm template` or
+            anything; --skip-unsupported skips the unsupported parts instead. Run it again
+            to apply changes. Render charts and overlays first, with `helm template` or
             `kubectl kustomize`.
 
             Examples:

@@ -29,8 +29,8 @@ struct NetworkPolicyCreate: AsyncParsableCommand {
 
             DNS, health checks and traffic from the nodes themselves are always allowed.
             Access through a domain is therefore controlled by its route
-            (`hivemind route create --allow`), and containers with `--network host` count as
-            nodes. Open connections are not interrupted.
+            (`hivemind route create --allow`), and containers with `--network host` count
+            as nodes. Open connections are not interrupted.
 
             Examples:
               hivemind network policy create db --to shop/db:5432 --from shop/api namespace:backup

@@ -12,8 +12,8 @@ struct RouteAuthority: AsyncParsableCommand {
         discussion: """
             Without options, shows the current settings. With --email, the cluster requests
             a certificate for every public domain from Let's Encrypt or another ACME
-            certificate authority (CA). A private ACME CA (--ca-file) is used for all domains.
-            Setting a CA accepts its terms of service.
+            certificate authority (CA). A private ACME CA (--ca-file) is used for all
+            domains. Setting a CA accepts its terms of service.
 
             The CA must be able to reach port 80 of the nodes through the domain. With
             --dns-hook, domains are validated with a DNS record instead, which also works
@@ -27,8 +27,8 @@ struct RouteAuthority: AsyncParsableCommand {
             and pass --eab-kid and --eab-secret.
 
             Settings that you do not specify stay unchanged, with two exceptions: a new
-            --directory clears --ca-file and the account binding, and a new --dns-hook clears
-            --dns-secret.
+            --directory clears --ca-file and the account binding, and a new --dns-hook
+            clears --dns-secret.
 
             Examples:
               hivemind route acme --email ops@example.com
