@@ -110,7 +110,9 @@ class SignedFolders(ReleaseTest):
         def apt(folder, code=0):
             (state := self.directory()).chmod(0o755)
             (state / "sources.list").write_text(f"deb [signed-by={self.key}] {self.url(folder)}/ ./\n")
-            settings = {"Dir": state, "Dir::Etc": state, "Dir::State::Lists": state, "Dir::Cache": state}
+            # apt deletes all other files from its folder of lists.
+            (lists := state / "lists").mkdir()
+            settings = {"Dir": state, "Dir::Etc": state, "Dir::State::Lists": lists, "Dir::Cache": state}
             settings |= {"Dir::State::status": "/dev/null", "APT::Sandbox::User": "root"}
             (state / "apt.conf").write_text("".join(f'{name} "{value}";\n' for name, value in settings.items()))
             options = {"env": self.environment(APT_CONFIG=state / "apt.conf"), "cwd": state}
