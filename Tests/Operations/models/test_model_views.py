@@ -208,6 +208,9 @@ class ModelViews(NodeTest):
         page.shows("drawer", f"{MARKUP}.safetensors")
         self.assertFalse(page.has("css img"))
         page.key("Escape", 27)
+        # Closing the drawer moves the focus, which would take the typed text elsewhere.
+        page.lacks("drawer")
+        page.settle()
         self.hub.status = 503
         page.fill("model-words", "unseen")
         page.press("search-models")

@@ -31,7 +31,9 @@ extension JSONValue {
         case .bool(let value): try Node(value)
         case .integer(let value): try Node(value)
         case .unsigned(let value): try Node(value)
-        case .real(let value): try Node(value)
+        // Yams formats a fraction with ICU's data, which the programs leave out. YAML 1.1 needs a point before an exponent.
+        case .real(let value):
+            Node("\(value)".contains(".") ? "\(value)" : "\(value)".replacing("e", with: ".0e"), Tag(.float))
         case .text(let value): .scalar(value.represented())
         case .array(let values): Node(try values.map { try $0.node() }, Tag(.seq), values.isEmpty ? .flow : .block)
         case .object(let values):
