@@ -10,8 +10,8 @@ struct ClusterSnapshotList: AsyncParsableCommand {
         commandName: "ls", abstract: "List the snapshots on the connected node.",
         discussion: """
             KIND shows why a snapshot was taken. `scheduled` snapshots are taken daily, and
-            seven are kept. `manual` snapshots come from `cluster backup snapshot create`. The node
-            takes `log` snapshots automatically to compact its Raft log.
+            seven are kept. `manual` snapshots come from `cluster backup snapshot create`.
+            The node takes `log` snapshots automatically to compact its Raft log.
 
             Example:
               hivemind cluster backup snapshot ls
