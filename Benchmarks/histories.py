@@ -8,6 +8,7 @@ Until they reach their limits they grow by design, which would hide a table or a
 import contextlib
 import http.client
 import json
+import socket
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -26,6 +27,7 @@ def write_configs(team: Team, prefix: str, turn: int) -> None:
     headers = {"Authorization": f"Bearer {team.token}", "Content-Type": "application/json"}
     with contextlib.closing(http.client.HTTPConnection(team.node.address)) as connection:
         connection.sock = team.connect()
+        connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for number in range(BATCH):
             # Repeats for one name would share an audit record.
             body = json.dumps({"data": f"{turn}-{number}"})
