@@ -21,9 +21,11 @@ from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
-from long_run import EXERCISES, Site, Turn
+# It prepares the environment and the import path of `workload`.
+import long_run  # noqa: F401
 from measuring import BINARIES, DIRECTORY, IMAGE, Node, eventually, run
 from network import put, sleeper
+from workload import EXERCISES, Site, Turn
 
 OUTPUT = Path("Sources/Executables/hot-functions.ld")
 HEADER = """/* SPDX-License-Identifier: Apache-2.0
