@@ -45,7 +45,7 @@ check() { # WHAT
 }
 
 eventually 120 "traffic without a firewall" works
-apt-get install -qy --no-download --no-install-recommends ufw
+apt-get install -qy --no-install-recommends ufw
 ufw allow 22/tcp
 ufw --force enable
 check "ufw"
@@ -55,7 +55,7 @@ ufw status | grep hivemind
 journalctl -u hivemind -o cat | has 'allowed container traffic in ufw'
 ufw --force disable
 
-apt-get install -qy --no-download --no-install-recommends firewalld
+apt-get install -qy --no-install-recommends firewalld
 systemctl start firewalld
 eventually 600 "firewalld has its rules" firewall-cmd --state
 check "firewalld"
@@ -67,7 +67,7 @@ apt-get purge -qy firewalld
 # Docker drops what is forwarded only where it is the one to turn forwarding on, as when it starts first.
 systemctl stop hivemind
 echo 0 >/proc/sys/net/ipv4/ip_forward
-apt-get install -qy --no-download --no-install-recommends docker.io
+apt-get install -qy --no-install-recommends docker.io
 systemctl start docker
 iptables -S FORWARD | has -x -- '-P FORWARD DROP'
 systemctl start hivemind
