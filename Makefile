@@ -131,8 +131,9 @@ audit: ## Scan the code and the dependencies for vulnerabilities (ONLY=images sc
 	@scripts/setup audit
 	@scripts/audit $(ONLY)
 
-vm-test: package ## Install the package in a Debian VM and test boot, power loss, shutdown and removal (slow; CASES="...", SUITE=trixie)
-	@scripts/setup vm
+vm-test: ## Install a release in a Debian VM and test its features, the upgrade, reboots and removal (slow; CASES="...", SUITE=trixie)
+	@scripts/setup vm hops
+	@$(if $(HIVEMIND_BIN)$(RELEASE_DIR)$(STEPS),,$(MAKE) --no-print-directory build)
 	@scripts/vm-test $(CASES)
 
 apps-test: ## Deploy, use, update, roll back and delete ten Compose applications (as root; CASES="...", NODES="1 3")
