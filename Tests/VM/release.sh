@@ -40,11 +40,7 @@ readme_example() {
     local pid
     sed -nE 's/^(\$ )?((sudo )?hivemind up \/usr\/lib\/hivemind\/example|curl .*shop\.example\.com)/\2/p' README.md >example
     equals 2 grep -c . example
-    # In an emulator, the first build can use up the five minutes that `up` waits.
-    if ! bash -ex example 2>&1 | tee example.log; then
-        has 'timed out after' example.log
-        bash -ex example
-    fi
+    bash -ex example
     equals 'Hello from Hivemind' domain shop.example.com
     runs shop 3
     for pid in $(pids shop); do is_confined "$pid"; done

@@ -141,7 +141,9 @@ package struct UpCommand: AsyncParsableCommand {
         outcome.changesFiles = changes.contains { $0.service == "-" }
         outcome.namedMounts = Dictionary(
             made.services.map { ($0.name, Set($0.mounts.map(\.target))) }, uniquingKeysWith: { $1 })
-        do { try await outcome.finish(answer, wait: wait, started: started) } catch let error as CLIError {
+        // A build has its own time limit.
+        let began = checked.hasBuilds ? terminal.elapsed() : started
+        do { try await outcome.finish(answer, wait: wait, started: began) } catch let error as CLIError {
             if error.exit == .rolledBack, let text = ServiceSpec.hostPathsText(of: deploy.current?.services ?? []) {
                 terminal.note("warning: \(text.printable)")
             }
