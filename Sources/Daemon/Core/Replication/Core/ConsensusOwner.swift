@@ -158,7 +158,7 @@ package final class ConsensusOwner: Sendable {
         leaderlessSince.withLock { since in since = hasLeader ? nil : since ?? Clock.monotonic() }
     }
 
-    /// Counts observers too. Whoever follows the list of nodes sets it.
+    /// The number of nodes, including observers. It is set when the list of nodes changes.
     package var size: ClusterSize {
         get { ClusterSize(nodes: nodeCount.load(ordering: .relaxed)) }
         set { nodeCount.store(newValue.nodes, ordering: .relaxed) }
