@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What the API answers. Names are pinned in docs/reference/api.md; JSON.encode writes them in snake_case.
+// What the API answers. Names are pinned in api-routes.md; JSON.encode writes them in snake_case.
 
 public struct AppView: Hashable, Codable, Sendable {
     public enum Status: String, Codable, Sendable, CaseIterable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What a Compose file would become. Names are pinned in docs/reference/api.md.
+// What a Compose file would become. Names are pinned in api-routes.md.
 
 /// `POST /v1/compose/check`
 public struct ComposeCheckRequest: Hashable, Codable, Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Jobs and schedules. Names are pinned in docs/reference/api.md.
+// Jobs and schedules. Names are pinned in api-routes.md.
 
 /// `POST /v1/jobs`
 public struct JobRequest: Hashable, Codable, Sendable {

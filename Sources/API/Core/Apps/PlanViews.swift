@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What a deploy would do, told before it does. Names are pinned in docs/reference/api.md.
+// What a deploy would do, told before it does. Names are pinned in api-routes.md.
 
 /// `POST /v1/apps/{name}/plan`
 public struct AppPlanView: Hashable, Codable, Sendable {

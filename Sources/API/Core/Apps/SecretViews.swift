@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Secrets. Names are pinned in docs/reference/api.md.
+// Secrets. Names are pinned in api-routes.md.
 
 /// `PUT /v1/secrets/{name}`
 public struct PutSecretRequest: Hashable, Codable, Sendable {

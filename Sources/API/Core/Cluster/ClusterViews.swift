@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// How a node and its cluster agree. Names are pinned in docs/reference/api.md; absent values are written as null, so that
+// How a node and its cluster agree. Names are pinned in api-routes.md; absent values are written as null, so that
 // every name is always there.
 
 /// `GET /v1/status`: the node that answers, as it sees itself. Tells the truth with and without a leader.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// How nodes come to a cluster and leave it. Names are pinned in docs/reference/api.md.
+// How nodes come to a cluster and leave it. Names are pinned in api-routes.md.
 
 /// `POST /v1/cluster/init`.
 public struct ClusterInitRequest: Hashable, Codable, Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-/// How much a namespace may have, and what of it is taken. Names are pinned in docs/reference/api.md.
+/// How much a namespace may have, and what of it is taken. Names are pinned in api-routes.md.
 public struct QuotaView: Hashable, Codable, Sendable {
     public struct Used: Hashable, Codable, Sendable {
         public var cpuMillis: Int

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What nodes show one another, and who vouches for it. Names are pinned in docs/reference/api.md.
+// What nodes show one another, and who vouches for it. Names are pinned in api-routes.md.
 
 /// `GET /v1/security/certificates`.
 public struct CertificatesView: Hashable, Codable, Sendable {

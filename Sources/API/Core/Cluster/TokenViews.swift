@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Who may use the API. Names are pinned in docs/reference/api.md.
+// Who may use the API. Names are pinned in api-routes.md.
 
 /// `POST /v1/tokens`.
 public struct APITokenRequest: Hashable, Codable, Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What hubs of models say. Names are pinned in docs/reference/api.md.
+// What hubs of models say. Names are pinned in api-routes.md.
 
 /// `POST /v1/hub/search`
 public struct HubSearchRequest: Hashable, Codable, Sendable {

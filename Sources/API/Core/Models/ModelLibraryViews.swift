@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Names are pinned in docs/reference/api.md.
+// Names are pinned in api-routes.md.
 
 /// The runtime and the resources that suit a model on this cluster's nodes.
 public struct RuntimeProposal: Hashable, Codable, Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Served models. Names are pinned in docs/reference/api.md.
+// Served models. Names are pinned in api-routes.md.
 
 /// An app that is a model, as whoever asks it sees it.
 public struct ServedModelView: Hashable, Codable, Sendable {

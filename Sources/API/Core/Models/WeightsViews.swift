@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Weights of models. Names are pinned in docs/reference/api.md.
+// Weights of models. Names are pinned in api-routes.md.
 
 /// `POST /v1/weights`
 public struct InstallWeightsRequest: Hashable, Codable, Sendable {

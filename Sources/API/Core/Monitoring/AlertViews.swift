@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Alerts and who is told of them. Names are pinned in docs/reference/api.md.
+// Alerts and who is told of them. Names are pinned in api-routes.md.
 
 /// Something a person should look at, from when it began until it is over.
 public struct AlertView: Hashable, Codable, Sendable {

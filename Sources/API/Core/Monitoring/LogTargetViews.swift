@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Where lines of containers are sent. Names are pinned in docs/reference/api.md.
+// Where lines of containers are sent. Names are pinned in api-routes.md.
 
 /// `PUT /v1/log-targets/{name}`
 public struct LogTargetRequest: Hashable, Codable, Sendable {

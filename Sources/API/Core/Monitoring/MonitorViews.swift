@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What monitors ask for that were written for node agents of PipeOps: the names are theirs. Pinned in docs/reference/api.md.
+// What monitors ask for that were written for node agents of PipeOps: the names are theirs. Pinned in api-routes.md.
 
 /// How something is, in a monitor's one word.
 public enum MonitorStatus: String, Hashable, Codable, Sendable, CaseIterable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Names of the cluster that lead out of it. Names are pinned in docs/reference/api.md.
+// Names of the cluster that lead out of it. Names are pinned in api-routes.md.
 
 public struct ExternalServiceRequest: Hashable, Codable, Sendable {
     /// `db.example.org:5432`, `192.0.2.7:53/udp`, or without a port.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Network policies, and who may call whom. Names are pinned in docs/reference/api.md.
+// Network policies, and who may call whom. Names are pinned in api-routes.md.
 
 public struct NetworkPolicyRequest: Hashable, Codable, Sendable {
     /// `shop`, `shop/db`, `shop/db:5432`.

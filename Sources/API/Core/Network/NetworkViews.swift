@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// What the API says of networks. Names are pinned in docs/reference/api.md; JSON.encode writes them in snake_case.
+// What the API says of networks. Names are pinned in api-routes.md; JSON.encode writes them in snake_case.
 
 /// A range of addresses and what it is for.
 public struct NetworkView: Hashable, Codable, Sendable {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Web routes and their certificates. Names are pinned in docs/reference/api.md.
+// Web routes and their certificates. Names are pinned in api-routes.md.
 
 /// A web route and how it is: what it was given beside what came of it.
 public struct WebRouteView: Hashable, Sendable {

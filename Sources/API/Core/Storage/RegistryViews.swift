@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-// Logins of registries. Names are pinned in docs/reference/api.md.
+// Logins of registries. Names are pinned in api-routes.md.
 
 /// `PUT /v1/registries/{registry}`
 public struct RegistryLoginRequest: Hashable, Codable, Sendable {
