@@ -97,16 +97,22 @@ class RealProvider(SignOnTest):
 
     def browser_login(self, page, user):
         """Opens the settings, and completes whichever login page is shown until they appear."""
-        setter = "Object.getOwnPropertyDescriptor(HTMLInputElement.prototype, 'value').set"
+        # One script fills in the form and submits it. A form that appeared between two scripts would be sent empty.
+        script = """(values => {
+            const button = document.querySelector(
+                "[data-test=sso-login], #loginbut, button[title='Continue to client application']");
+            if (!button || button.used) return;
+            for (const [name, text] of button.id === 'loginbut' ? Object.entries(values) : []) {
+                const field = document.getElementById(name);
+                Object.getOwnPropertyDescriptor(HTMLInputElement.prototype, 'value').set.call(field, text);
+                field.dispatchEvent(new Event('input', {bubbles: true}));
+            }
+            button.used = true;
+            button.click();
+        })"""
 
         def step():
-            if page.has("css #loginbut"):
-                for name, text in {"username": user, "password": PASSWORD}.items():
-                    script = f"{setter}.call(e, '{text}'), e.dispatchEvent(new Event('input', {{bubbles: true}}))"
-                    page.run(f"(e => ({script}))(document.getElementById('{name}'))")
-            buttons = "[data-test=sso-login], #loginbut, button[title='Continue to client application']"
-            click_once = "e => e && !e.used && (e.used = true, e.click())"
-            page.run(f"({click_once})(document.querySelector({json.dumps(buttons)}))")
+            page.run(f"{script}({json.dumps({'username': user, 'password': PASSWORD})})")
             assert page.has("sessions"), (page.run("location.href"), page.text("css body"), page.problems)
             return True
 
