@@ -280,9 +280,7 @@ class Disaster(DatabaseTest):
         last.cli("cluster", "recover", "--data-dir", last.data, "--yes")
         last.start()
         self.nodes.why("--force")
-        self.assertIn(
-            "node remove", self.cli("database", "switchover", "db", "--to", last.name, "--force", "--yes").stderr
-        )
+        self.assertIn("node rm", self.cli("database", "switchover", "db", "--to", last.name, "--force", "--yes").stderr)
         for node in lost:
             eventually(lambda node=node: self.cli("node", "remove", node.name, "--yes"))
         self.assertEqual(self.nodes.sql("INSERT INTO steps VALUES (2); TABLE steps"), "1\n2")
