@@ -240,8 +240,11 @@ class ModelViews(NodeTest):
         page = self.page
         self.serve("seen")
         token = self.first.api("POST", "/v1/tokens", {"name": "v", "role": "viewer", "namespace": "default"})
+        page.run("window.isOld = true")
         page.press("account")
         page.press("confirm")
+        # A request that fails after the logout shows the login form before the reload, which would empty it.
+        page.until(lambda: page.run("!window.isOld"), "the reload")
         page.fill("token", token["token"])
         page.press("log-in")
         page.shows("tile-active-model", "seen")
