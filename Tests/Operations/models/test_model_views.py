@@ -257,6 +257,7 @@ class ModelViews(NodeTest):
         ]:
             page.go(place)
             page.shows("css body", text)
+            page.lacks("css .wait")
             self.assertEqual(set(page.texts(":is(main, aside) button > span")) - {"Actions"}, allowed, place)
             self.assertFalse(page.has("css .note.bad"), place)
         self.assertEqual(self.hub.requests[asked:], [])
