@@ -311,9 +311,19 @@ extension Applier {
         guard try inheritedCanary(from: try currentRollout(spec.key)) != nil else { return nil }
         let present = try serviceRows(spec.key).filter { !$0.removed }
         for service in spec.services {
-            guard let old = present.first(where: { $0.name == service.name }),
-                let (before, after) = Self.movedPort(old.spec, service)
-            else { continue }
+            guard let old = present.first(where: { $0.name == service.name }) else { continue }
+            // The orchestrator cannot hold such a change at the canary, so it would reach every replica.
+            if level >= .level7, service.isGlobal || old.spec.isGlobal || !service.hasVolumes(of: old.spec),
+                old.spec.taskFields != service.taskFields
+            {
+                return Problem(
+                    .conflict,
+                    "cannot change service `\(service.name)` of app `\(spec.key)` while a canary is running: "
+                        + "a change to a global service or to the volumes of replicas reaches all replicas",
+                    hint: "promote or abort the canary first: `hivemind rollout promote \(spec.key.name)` or "
+                        + "`hivemind rollout abort \(spec.key.name)`")
+            }
+            guard let (before, after) = Self.movedPort(old.spec, service) else { continue }
             return Problem(
                 .conflict,
                 worded(

@@ -121,6 +121,9 @@ import Testing
         #expect(try ground.settle(key, check: oneEach).fewest == 2, "one at a time")
         #expect(try images() == ["db:1", "db:1", "db:2"])
         #expect(try ground.state.read { try $0.rolloutGuide(of: key) }?.rest == .canary)
+        // Without --canary, this deploy would inherit the canary and still replace every replica.
+        let moved = AppSpec(key: key, services: [spec("db:3", volume: "other-{replica}")])
+        #expect(throws: Problem.self) { try ground.apply(.putApp(PutApp(spec: moved))) }
         for (replicas, expected) in [(4, ["db:1", "db:1", "db:2", "db:1"]), (2, ["db:1", "db:2"])] {
             try ground.apply(scale(replicas))
             _ = try ground.settle(key, check: oneEach)
