@@ -26,6 +26,13 @@ struct BuildShareTests {
         #expect(keys[0] == keys[1] && keys[0] != Builder.cacheKey(for: .root))
     }
 
+    @Test func `uploads share a cache only among callers with equal rights`() {
+        let keys = [("a", APIRole.operator), ("b", .operator), ("a", .admin)].map { name, role in
+            ProjectRoutes.cacheKey(for: Caller(kind: .token, name: name, token: name, role: role))
+        }
+        #expect(keys[0] == keys[1] && keys[0] != keys[2])
+    }
+
     @Test func `a namespace keeps its newest caches and those that may be in use`() {
         let (hour, month) = (3_600, 30 * 86_400)
         var idle = ["b_upload1": month, "b_api1": 9 * hour, "b_docker": month, "b_git1": month, "a_apiold": 4 * hour]

@@ -113,6 +113,13 @@ package enum ProjectRoutes {
         return job
     }
 
+    /// A build can plant files in the cache, so only callers with equal rights share one. The key leaves out the token,
+    /// because a CI job may get a new one for every run.
+    static func cacheKey(for caller: Caller) -> String {
+        let rights: String = "\(caller.role) \(caller.namespace ?? "") \(caller.without.map(\.rawValue).sorted())"
+        return "upload\(String(StableHash.of(rights.utf8), radix: 36))"
+    }
+
     private static func deploy(_ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder)
         async throws -> JSONReply<AppView>
     {
@@ -124,11 +131,8 @@ package enum ProjectRoutes {
             try $0.app(app)?.deleting == false ? $0.releases(of: app).first?.number : nil
         }
         job.revision = "after release \(newest ?? 0)"
-        // Callers with the same limits trust each other's layers.
-        let trust: String = "\(request.caller.namespace ?? "") \(request.caller.without.map(\.rawValue).sorted())"
         var deploy: ProjectDeploy = ProjectDeploy(
-            job, as: request.caller, backend: backend, builder: builder,
-            cacheKey: "upload\(String(StableHash.of(trust.utf8), radix: 36))",
+            job, as: request.caller, backend: backend, builder: builder, cacheKey: cacheKey(for: request.caller),
             deadline: Clock.monotonic() + buildMilliseconds)
         deploy.options = Deployer.Options(condition: try request.condition(), plan: request.query["plan"])
         deploy.permitBuilds = { try request.permit(.write, .image) }
