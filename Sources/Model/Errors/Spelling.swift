@@ -8,6 +8,7 @@ package enum Spelling {
 
     package static var abort: String { name("rollout abort", was: "app abort") }
     package static var acme: String { name("route acme", was: "route authority") }
+    package static var appRemove: String { name("app rm", was: "app delete") }
     package static var modelUninstall: String { name("model uninstall", was: "model rm") }
     package static var networkPolicy: String { name("network policy", was: "security network-policy") }
     package static var networkPolicyShort: String { name("network policy", was: "network-policy") }

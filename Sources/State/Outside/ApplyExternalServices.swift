@@ -73,7 +73,7 @@ extension Applier {
                             "`\(key)` is an app, not an external service",
                             was: "`\(key)` is an app, no external service") : "no external service `\(key)`",
                     hint: isApp
-                        ? "hivemind app delete \(key.name)"
+                        ? "hivemind \(Spelling.appRemove) \(key.name)"
                         : worded(
                             "run `hivemind service ls` to list the services",
                             was: "`hivemind service ls` shows what there is")))

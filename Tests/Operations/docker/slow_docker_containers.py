@@ -123,7 +123,7 @@ class Clients(ContainerTest):
         self.assertNotEqual(self.docker("exec", "portal", "hostname"), first)
         self.docker("stop", "-t", "0", "portal")
         self.docker("start", "portal")
-        self.assertIn("hivemind app delete", self.failure("rm", "-f", "portal"))
+        self.assertIn("hivemind app rm", self.failure("rm", "-f", "portal"))
         self.docker("stop", "-s", "KILL", "portal")
 
     def test_testcontainers_starts_postgres(self):

@@ -53,7 +53,7 @@ package struct DockerOptions: ParsableArguments {
     package static func advice(_ flag: String) -> (why: String, hint: String)? {
         switch flag.drop(while: { $0 == "-" }).prefix(while: { $0 != "=" }) {
         case "rm":
-            ("apps are not removed automatically", "remove the flag; run `hivemind app delete NAME` to delete the app")
+            ("apps are not removed automatically", "remove the flag; run `hivemind app rm NAME` to delete the app")
         case "i", "t", "it", "ti", "interactive", "tty":
             (
                 "a deploy does not attach a terminal",

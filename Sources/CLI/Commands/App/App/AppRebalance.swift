@@ -12,8 +12,8 @@ struct AppRebalance: AsyncParsableCommand {
         discussion: """
             Moves a task only if the replica counts of two nodes, zones or --spread label
             values differ by two or more. Moves five tasks at a time, and stops each one
-            only after its replacement runs. Tasks that write to a volume and tasks of
-            global services are not moved.
+            only after its replacement runs. It does not move one-off tasks, tasks of
+            global services, or tasks that write to a volume or reserve a device.
 
             Examples:
               hivemind app rebalance --dry-run

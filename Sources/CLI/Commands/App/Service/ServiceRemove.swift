@@ -10,7 +10,7 @@ struct ServiceRemove: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rm", abstract: "Delete external services.",
         discussion: """
-            Does not affect apps. To delete an app, use `hivemind app delete`.
+            Does not affect apps. To delete an app, use `hivemind app rm`.
 
             Example:
               hivemind service rm db --yes

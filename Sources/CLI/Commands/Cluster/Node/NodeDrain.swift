@@ -11,10 +11,11 @@ struct NodeDrain: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain", abstract: "Move all tasks off a node and schedule no new ones.",
         discussion: """
-            Each task is stopped only after its replacement is running. Jobs and tasks
-            with `--restart no` run to completion. A task that writes to a volume on the
-            node stays unless the volume moves too. On a terminal, the command asks whether
-            to move volumes; --move-volumes moves them without a prompt.
+            Each task is stopped only after its replacement is running. Jobs run to
+            completion, and so do tasks with `--restart no` that have no port or health
+            check. A task that writes to a volume on the node stays unless the volume moves
+            too. On a terminal, the command asks whether to move volumes; --move-volumes
+            moves them without a prompt.
 
             The command waits until the tasks have moved. Ctrl-C stops the wait, but the
             drain continues. If the remaining tasks cannot move, the command lists them

@@ -9,7 +9,7 @@ struct CronTrigger: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "trigger", abstract: "Run the job of a schedule now.",
         discussion: """
-            Starts an extra run. The scheduled runs are not affected.
+            Starts an extra run, which follows the schedule's --overlap rule.
 
             Example:
               hivemind cron trigger backup

@@ -56,7 +56,7 @@ extension ContainerHandle {
         guard !request.flag("link") else {
             throw DockerError(501, "Hivemind cannot remove a link; recreate the container")
         }
-        let own: StandaloneSpec = try standalone(else: "app delete")
+        let own: StandaloneSpec = try standalone(else: "app rm")
         try await delete(isForced: request.flag("force"))
         for name in request.flag("v") ? own.anonymousVolumes ?? [] : [] {
             let key: ObjectKey = ObjectKey(namespace: row.app.namespace, name: name)

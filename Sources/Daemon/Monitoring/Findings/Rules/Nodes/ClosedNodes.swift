@@ -95,7 +95,7 @@ package enum ClosedNodes {
         guard let first = volumes.first, !hasPath else {
             return Reason(
                 .volumeElsewhere, "cannot move because it writes to a volume or path on node `\(node)`",
-                hint: "hivemind app delete \(task.app.name), or hivemind app scale \(task.app.name) 0")
+                hint: "hivemind app rm \(task.app.name), or hivemind app scale \(task.app.name) 0")
         }
         let names = volumes.map { "`\($0)`" }.joined(separator: ", ")
         let move = "hivemind volume move \(first) --to \(refuge ?? "NODE")"
