@@ -121,6 +121,7 @@ class UpgradeTest(NodeTest):
         contents = {name: f"#!/bin/sh\n{text}\n".encode() for name, text in scripts.items()} | (files or {})
         for name, content in contents.items():
             if content is not None:
+                (programs / name).parent.mkdir(parents=True, exist_ok=True)
                 (programs / name).write_bytes(content)
                 (programs / name).chmod(0o755)
         if deb:

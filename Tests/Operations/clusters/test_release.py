@@ -2,6 +2,7 @@
 """The installer, apt, `cluster upgrade` and `hops update` with signed folders of stand-in packages."""
 
 import json
+import os
 import shutil
 import tempfile
 from pathlib import Path
@@ -94,6 +95,16 @@ class SignedFolders(ReleaseTest):
         self.assertEqual(self.files(prefix), before)
         self.install(prefix, self.foreign, "--key", self.foreign / "release-key.gpg")
         self.assertEqual(run(prefix / "bin/hivemind-hops").stdout, f"hops {NEWER}\n")
+
+    def test_the_installer_keeps_the_exit_code_of_the_system_check_with_apt(self):
+        folder, tools = self.copy(self.newer), self.directory()
+        check = {"../lib/hivemind/check": (CHECKOUT / "packaging/check").read_bytes()}
+        shutil.copy(self.package(deb=True, version=NEWER, files=check), folder)
+        # The test must never install anything on this machine.
+        (tools / "apt-get").symlink_to(shutil.which("false"))
+        environment = self.environment(PATH=f"{tools}:{os.environ['PATH']}", PREFIX="/usr", HIVEMIND_JOIN="hmj_short")
+        words = [self.sign(folder, self.publisher) / "install.sh", self.url(folder), "--key", self.key]
+        self.assertIn("not a valid join token", run("sh", *words, env=environment, code=1).stderr)
 
     def test_a_release_passes_on_the_next_key(self):
         both, successor, prefix = self.directory() / "both.gpg", self.directory(), self.directory()
