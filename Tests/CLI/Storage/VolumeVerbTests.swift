@@ -85,6 +85,23 @@ struct VolumeVerbTests {
         #expect(try await users(app) == ["web/db"])
     }
 
+    @Test(arguments: ["GET /v1/volumes/data/file?", "POST /v1/apps/web/start?dry_run=true"])
+    func `--stop stops no app if the work or the next start is denied`(denied: String) async {
+        let commands: [[String]] = [
+            ["restore", "data", "--from", "latest", "--yes"], ["restore", "data", "-", "--yes"],
+            ["import", "data", "-", "--yes"], ["clone", "data", "copy"], ["backup", "data", "-"],
+        ]
+        for words in commands {
+            let daemon = FakeDaemon().on("GET /v1/volumes/data", .ok(Sample.volume))
+                .on("GET /v1/volumes", .ok(Sample.list(Sample.volume))).on("GET /v1/apps/web", .ok(Sample.app()))
+                .on("GET /v1/whoami", .ok(IdentityView(kind: "token", name: "ci", role: "operator")))
+                .on(denied, .problem(Problem(.forbidden, "not allowed")))
+            let result = await hivemind(["volume"] + words + ["--stop"], daemon: daemon)
+            #expect(result.status == 5 && result.err.contains("not allowed"), "\(words): \(result)")
+            #expect(!daemon.log.contains("POST /v1/apps/web/stop"), "\(words)")
+        }
+    }
+
     @Test func `a move that failed says where the volume is and why`() async {
         let failed = Self.move(.failed, Reason(.crashLoop, "it keeps ending", hint: "look at its log"))
         let daemon = FakeDaemon().on("GET /v1/volumes/data/move", .ok(failed))

@@ -215,6 +215,19 @@ import Testing
         }
     }
 
+    @Test func `a restore does not stop an app that a policy would not let start again`() async throws {
+        try await withServer { server async throws in
+            try await server.node.deployWeb(volume: "data")
+            try await server.expect([
+                ("PUT", "/v1/admission-policies/p", #"{"registries":{"allow":["ghcr.io"]}}"#, 201),
+                ("POST", "/v1/apps/web/start?dry_run=true", "", 403),
+                ("POST", "/v1/volumes/data/files?to=write&stop=true", "", 403),
+                ("POST", "/v1/volumes/data/restore", #"{"from":"latest","stop":true}"#, 403),
+            ])
+            #expect(try await server.node.backend.app(ObjectKey(name: "web")).status != .stopped)
+        }
+    }
+
     @Test func `a move of a volume is started, shown and cancelled`() async throws {
         // Without the mover, the move stays in its first phase.
         let options = SimulatedNode.Options(omitted: [VolumeMover.self, VolumeMoveController.self])

@@ -120,7 +120,7 @@ struct VolumeBackup: AsyncParsableCommand {
         }
         let pause = VolumePause(client: client, terminal: terminal, volume: name)
         let users = try await pause.look().running
-        let done: Copied? = try await pause.without(stop ? users : []) { [freeze] in
+        let done: Copied? = try await pause.without(stop ? users : [], transfersFiles: true) { [freeze] in
             try await Self.copy(name, file, freeze: freeze, client, terminal)
         }
         guard let done else {

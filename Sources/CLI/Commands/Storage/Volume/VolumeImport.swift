@@ -71,7 +71,7 @@ struct VolumeImport: AsyncParsableCommand {
             input: path == nil ? terminal.readInput : nil, source: pump?.source ?? path, output: progress.take,
             errorOutput: faults.add)
         let request = VolumeRestoreRequest(from: VolumeRestoreRequest.input, node: node)
-        let code: Int? = try await pause.without(users) {
+        let code: Int? = try await pause.without(users, transfersFiles: true) {
             let sessions = SessionClient(client: client)
             if home != nil { return try await sessions.run(.write, volume: name, streams) }
             return try await sessions.work(VolumeAPI.restore, on: name, request, streams)

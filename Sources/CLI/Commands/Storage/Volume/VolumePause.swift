@@ -46,10 +46,14 @@ struct VolumePause: Sendable {
     }
 
     /// Stops these, does the work and starts them again, whatever became of it.
+    /// - Parameter transfersFiles: the files pass through this client, which needs the permission `exec`.
     /// - Returns: nil after Ctrl-C.
     func without<Value: Sendable>(
-        _ users: [ServiceLife.Part], _ work: @escaping @Sendable () async throws -> Value
+        _ users: [ServiceLife.Part], transfersFiles: Bool = false,
+        _ work: @escaping @Sendable () async throws -> Value
     ) async throws -> Value? {
+        if !users.isEmpty { try await checkAccess(transfersFiles: transfersFiles) }
+        for user in users { try await checkStart(of: user) }
         let result: Result<Value?, any Error>
         do {
             result = .success(
@@ -77,6 +81,34 @@ struct VolumePause: Sendable {
             }
         }
         return try result.get()
+    }
+
+    /// Sends a read that needs no more permissions than the work. The work itself reports all other errors.
+    private func checkAccess(transfersFiles: Bool) async throws {
+        let level: FeatureLevel = await client.featureLevel() ?? .newest
+        // An older daemon denies a route that it does not know.
+        guard level >= .level7 else { return }
+        do {
+            let lacking: [APIRight] = try await client.call(TokenAPI.whoAmI).value.without ?? []
+            if transfersFiles || !lacking.contains(.exec) {
+                _ = try await client.send(VolumeAPI.readFile, volume, query: [("path", "/")])
+            } else {
+                _ = try await client.send(VolumeAPI.files, volume)
+            }
+        } catch let error as CLIError {
+            if error.exit == .permission { throw error }
+        }
+    }
+
+    /// An admission policy lets an app keep running that it would not let start.
+    private func checkStart(of user: ServiceLife.Part) async throws {
+        do {
+            _ = try await client.send(AppAPI.start, user.app, query: [("service", user.service), ("dry_run", "true")])
+        } catch var error as CLIError {
+            guard error.exit == .permission else { return }
+            error.message = "`\(user.text)` could not be started again, so nothing was changed: \(error.message)"
+            throw error
+        }
     }
 
     private func tell(_ user: ServiceLife.Part, _ action: ServiceAction) async throws {

@@ -196,11 +196,11 @@ struct VolumeRestore: AsyncParsableCommand {
         let streams = SessionClient.Streams(
             input: file == "-" ? terminal.readInput : nil, source: file == "-" ? nil : file.map(terminal.absolutePath),
             output: progress.take, errorOutput: faults.add)
-        let code: Int? = try await VolumePause(client: client, terminal: terminal, volume: name).without(users) {
+        let pause = VolumePause(client: client, terminal: terminal, volume: name)
+        let transfersFiles: Bool = isInPlace && request.from == VolumeRestoreRequest.input
+        let code: Int? = try await pause.without(users, transfersFiles: transfersFiles) {
             let sessions = SessionClient(client: client)
-            if isInPlace, request.from == VolumeRestoreRequest.input {
-                return try await sessions.run(.write, volume: name, streams)
-            }
+            if transfersFiles { return try await sessions.run(.write, volume: name, streams) }
             return try await sessions.work(VolumeAPI.restore, on: name, request, streams)
         }
         let json = progress.end()

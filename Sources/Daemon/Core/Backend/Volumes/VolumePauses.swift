@@ -22,15 +22,21 @@ extension NodeBackend {
         try Authorization.judge(caller, .write, .app, namespace: key.namespace)
         try await permit(toOverwrite: key)
         try await state.read { try $0.checkNotMoving(key) }
+        var users: [(app: ObjectKey, service: String?)] = []
+        for name in try await state.read({ try $0.volume(key)?.users }) ?? [] {
+            let app = ObjectKey(namespace: key.namespace, name: name)
+            for service in try await self.app(app).runningServices(mounting: key.name) {
+                // A policy lets an app keep running that it would not let start.
+                try await enforcePolicies(on: Self.command(.start, for: service, of: app))
+                users.append((app, service))
+            }
+        }
         var stopped: [(app: ObjectKey, service: String?)] = []
         do {
-            for name in try await state.read({ try $0.volume(key)?.users }) ?? [] {
-                let app = ObjectKey(namespace: key.namespace, name: name)
-                for service in try await self.app(app).runningServices(mounting: key.name) {
-                    // First, because a write that times out may still take effect.
-                    stopped.append((app, service))
-                    try await change(service, of: app, .stop)
-                }
+            for (app, service) in users {
+                // First, because a write that times out may still take effect.
+                stopped.append((app, service))
+                try await change(service, of: app, .stop)
             }
             try await awaitUnused(key)
             let (session, node) = try await open()
@@ -51,8 +57,12 @@ extension NodeBackend {
     }
 
     private func change(_ service: String?, of app: ObjectKey, _ action: ServiceAction) async throws {
-        let whole: Change = action == .stop ? .stopApp(AppChange(app: app)) : .startApp(AppChange(app: app))
-        try await write(service.map { .changeService(ChangeService(app: app, service: $0, action: action)) } ?? whole)
+        try await write(Self.command(action, for: service, of: app))
+    }
+
+    private static func command(_ action: ServiceAction, for service: String?, of app: ObjectKey) -> Change {
+        if let service { return .changeService(ChangeService(app: app, service: service, action: action)) }
+        return action == .stop ? .stopApp(AppChange(app: app)) : .startApp(AppChange(app: app))
     }
 
     private func start(_ stopped: [(app: ObjectKey, service: String?)], for caller: Caller) async {
