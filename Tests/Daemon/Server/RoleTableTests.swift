@@ -161,6 +161,15 @@ import Testing
         }
     }
 
+    @Test func `the page of endpoints shows the roles of the role table`() async throws {
+        let routes: RouteTable = try await allRoutes()
+        for (route, row) in try Self.rows(of: routes) {
+            let method: String = route.method.rawValue
+            let role: String = method == "GET" ? row.read : row.change
+            #expect(APIRoutesPage.role(of: route) == role, "\(method) \(route.endpoint.path)")
+        }
+    }
+
     @Test func `both copies of the role table are the same, and name only routes that exist`() async throws {
         let (copy, original) = (try Self.lines(of: "SECURITY.md"), try Self.lines(of: "docs/explanation/security.md"))
         #expect(copy == original)

@@ -72,9 +72,17 @@ struct APIRoutesPage {
         return "\(rank) \(route.endpoint.path) \(route.endpoint.method.rawValue)"
     }
 
+    /// The lowest role that both the route and its handler accept.
+    static func role(of route: Route) -> String {
+        guard !route.isPublic else { return "anyone" }
+        // The handler that reads a file of a volume also requires write access.
+        let isFile: Bool = route.endpoint.path == VolumeAPI.readFile.description.path
+        return Authorization.need(isFile ? .write : route.verb, route.kind).role.rawValue
+    }
+
     private func row(of route: Route) -> [String] {
         let endpoint: EndpointDescription = route.endpoint
-        let role: String = route.isPublic ? "anyone" : Authorization.need(route.verb, route.kind).role.rawValue
+        let role: String = Self.role(of: route)
         var names: [String] = endpoint.query
         if DryRun.isPossible(route), !names.contains("dry_run") { names.append("dry_run") }
         if route.listsTags { names.append("etags") }
