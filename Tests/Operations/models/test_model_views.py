@@ -15,6 +15,18 @@ from page.support import MARKUP, selector
 
 from models.model_hub import CHAT, EMBEDDING, GATED, GGUF, IMAGE, TOKEN, ModelHub, model
 
+# A reply has no `check` if the node misses its deadline.
+LATE_ANSWERS = """(real => {
+  const checks = [undefined, { is_over: false, checked_bytes: 0, damaged: [] }, undefined, undefined];
+  window.fetch = async (address, options) => {
+    const answer = await real(address, options);
+    if (!address.startsWith('/v1/weights/late?') || !checks.length) return answer;
+    const weights = await answer.json();
+    weights.volumes[0].check = checks.shift();
+    return new Response(JSON.stringify(weights), { headers: answer.headers });
+  };
+})(window.fetch)"""
+
 
 class Page(support.Page):
     def cards(self):
@@ -153,6 +165,15 @@ class ModelViews(NodeTest):
             return [name for name in page.requests()[len(before) :] if "/v1/events" not in name] == []
 
         eventually(is_quiet, "the views to send no requests", within=30)
+
+    def test_a_verification_shows_its_result_although_the_node_answers_late(self):
+        page = self.page
+        self.install("late")
+        self.addCleanup(self.first.http, "DELETE", "/v1/weights/late")
+        page.go("weights")
+        page.run(LATE_ANSWERS)
+        page.press('css [aria-label="Verify late"]')
+        page.shows("verification", "Verified 1 file")
 
     def test_a_damaged_file_is_reported_and_downloaded_again(self):
         page = self.page

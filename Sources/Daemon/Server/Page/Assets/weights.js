@@ -17,6 +17,7 @@ import { buttons } from './views.js';
 import { bytes, plural, prose, state, when } from './words.js';
 
 const FILES_SHOWN = 200;
+const CHECK_WAIT_MS = 60_000;
 
 export const weightsLink = weights => `#/weights/${encodeURIComponent(weights.namespace)}/${encodeURIComponent(weights.name)}`;
 export const isReady = weights => weights.volumes.every(copy => copy.phase === 'ready');
@@ -57,9 +58,15 @@ export const install = action({
     flags({ name: values.name, revision: values.revision, include: patterns(values.include), exclude: patterns(values.exclude), node: values.nodes, endpoint: values.endpoint })],
 });
 
+/** A reply has no `check` for a node that answers late. A restarted node has lost its check, so the wait for one has a limit. */
+let awaited = {};
+const awaitChecks = weights => { awaited = { key: keyOf(weights), until: Date.now() + CHECK_WAIT_MS }; };
+const lacksCheck = weights => awaited.key === keyOf(weights) && Date.now() < awaited.until && weights.volumes.some(copy => copy.phase === 'ready' && !copy.check);
+
 const verify = action({
   label: 'Verify', icon: 'check', test: 'verify', endpoint: 'POST /v1/weights/{name}/verify', renew: 'weights', when: weights => weights.volumes.some(copy => copy.phase === 'ready'),
   done(_, __, weights) {
+    awaitChecks(weights);
     location.hash = weightsLink(weights);
     return `Verifying the checksums of \`${weights.name}\`.`;
   },
@@ -130,7 +137,9 @@ export function weightsView(namespace, name) {
   const found = need(`weights/${namespace}/${name}`, () => readWeights({ namespace, name }), { stamp: `${stamp()}/${ticks}`, retries: true }), weights = found.value;
   if (found.error?.status === 404) return { title: name, body: empty(`Weights \`${name}\` were not found in namespace \`${namespace}\`.`) };
   if (!weights) return { title: name, body: found.error ? h('div.pad', refused(found.error)) : waiting() };
-  if (weights.volumes.some(copy => copy.check && !copy.check.is_over)) followVerification();
+  const isVerifying = weights.volumes.some(copy => copy.check && !copy.check.is_over);
+  if (isVerifying) awaitChecks(weights);
+  if (isVerifying || lacksCheck(weights)) followVerification();
   const isUsed = usersOf(weights).length > 0, job = one('job', `${namespace}/${name}.install`);
   return {
     title: name, label: `Weights ${name}`, head: state(weightsState(weights)),
