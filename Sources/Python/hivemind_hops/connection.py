@@ -9,7 +9,7 @@ from typing import IO, Any
 from urllib.parse import quote, urlencode, urlsplit
 
 from .errors import HopsError, store_arguments, warn, with_arguments
-from .link import Link
+from .link import Link, proxy_for
 from .program import Program
 from .values import to_json
 
@@ -45,6 +45,9 @@ class Connection:
         self._prefix: str = self._url.path.rstrip("/")
         self._socket_path: str | None = address.get("socket")
         self._name: str = "the session of `hops`" if address.get("isPrivate") else f"`{address['url']}`"
+        self._proxy = None if self._socket_path else proxy_for(self._url, program.environment)
+        if self._proxy:
+            self._name += f" through the proxy `{self._proxy.hostname}`"
         headers = {"Host": self._url.netloc, "Hops-User": quote(program.environment.get("USER") or "local")}
         if key := address.get("apiKey"):
             if not all("!" <= character <= "~" for character in key):
@@ -106,7 +109,7 @@ class Connection:
             raise HopsError("invalid", "the project is closed", "call login() again")
         link = None
         try:
-            link = self._take_idle() or Link(self._url, self._socket_path)
+            link = self._take_idle() or Link(self._url, self._socket_path, self._proxy)
             return link, link.request(f"{method} {self._prefix}{path} HTTP/1.1\r\n{self._headers}{headers}", body)
         except BaseException as error:
             if link:

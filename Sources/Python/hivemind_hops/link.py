@@ -1,29 +1,62 @@
 # SPDX-License-Identifier: Apache-2.0
 """One HTTP/1.1 connection. `http.client` needs more time for a request than the store needs for an online read."""
 
+import base64
+import contextlib
+import ipaddress
 import os
 import select
 import socket
 import ssl
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import IO
-from urllib.parse import SplitResult
+from urllib.parse import SplitResult, unquote, urlsplit
+
+from .errors import HopsError
 
 SILENCE_SECONDS_MAX = 120
 CHUNK_BYTES = 1 << 20
 LINE_BYTES_MAX = 1 << 16
 HEADERS_MAX = 200
+# As in curl, and so in `hops`.
+PROXY_PORT = 1080
+
+
+def proxy_for(url: SplitResult, environment: Mapping[str, str]) -> SplitResult | None:
+    """The proxy in HTTPS_PROXY, unless the URL is plain HTTP, a loopback address, or listed in NO_PROXY."""
+    proxy = environment.get("https_proxy", environment.get("HTTPS_PROXY", ""))
+    exceptions = environment.get("no_proxy", environment.get("NO_PROXY", ""))
+    host = (url.hostname or "").removesuffix(".")
+    entries = ["localhost", "127.0.0.0/8", "::1", *exceptions.lower().replace(",", " ").split()]
+    if url.scheme != "https" or not proxy or any(matches(host, url.port or 443, entry) for entry in entries):
+        return None
+    with contextlib.suppress(ValueError):
+        address = urlsplit(proxy if "://" in proxy else f"http://{proxy}")
+        if address.scheme == "http" and address.hostname and address.port != 0:
+            return address
+    # The value may contain a password.
+    raise HopsError("invalid", "invalid HTTPS_PROXY", "write it as http://HOST:PORT, or add the store to NO_PROXY")
+
+
+def matches(host: str, port: int, entry: str) -> bool:
+    """An entry of NO_PROXY is `*`, an address, a range, or a domain with its subdomains and an optional port."""
+    with contextlib.suppress(ValueError):
+        return ipaddress.ip_address(host) in ipaddress.ip_network(entry.strip("[]"), strict=False)
+    domain = entry.removesuffix(f":{port}").lstrip("*.").strip("[]")
+    return entry == "*" or f".{host}".endswith(f".{domain}")
 
 
 class Link:
     """Its methods raise OSError if the connection fails or the reply is not HTTP."""
 
-    def __init__(self, url: SplitResult, socket_path: str | None) -> None:
+    def __init__(self, url: SplitResult, socket_path: str | None, proxy: SplitResult | None) -> None:
+        port = url.port or (443 if url.scheme == "https" else 80)
         if socket_path:
             self._socket = socket.socket(socket.AF_UNIX)
+        elif proxy:
+            self._socket = socket.create_connection((proxy.hostname, proxy.port or PROXY_PORT), SILENCE_SECONDS_MAX)
         else:
-            port = url.port or (443 if url.scheme == "https" else 80)
             self._socket = socket.create_connection((url.hostname, port), SILENCE_SECONDS_MAX)
         try:
             if socket_path:
@@ -31,6 +64,8 @@ class Link:
                 self._socket.connect(socket_path)
             else:
                 self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if proxy:
+                self._open_tunnel(proxy, url.hostname or "", port)
             if url.scheme == "https":
                 self._socket = ssl.create_default_context().wrap_socket(self._socket, server_hostname=url.hostname)
         except BaseException:
@@ -68,15 +103,7 @@ class Link:
         except (BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             # A server that rejects a request early closes the connection, and its reply has the reason.
             pass
-        while True:
-            words = self._line().split(None, 2)
-            if len(words) < 2 or not words[0].startswith(b"HTTP/1.") or not words[1].isdigit():
-                raise OSError("the reply is not HTTP")
-            self._headers = self._read_headers()
-            if words[0] == b"HTTP/1.0":
-                self._headers[b"connection"] = b"close"
-            if not words[1].startswith(b"1"):
-                return int(words[1])
+        return self._read_head()
 
     def body(self) -> Iterator[bytes]:
         if b"chunked" in self._headers.get(b"transfer-encoding", b""):
@@ -91,6 +118,30 @@ class Link:
             return
         if b"close" not in self._headers.get(b"connection", b""):
             self.idle_since = time.monotonic()
+
+    def _open_tunnel(self, proxy: SplitResult, host: str, port: int) -> None:
+        target = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        head = f"CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n"
+        if proxy.username:
+            login = f"{unquote(proxy.username)}:{unquote(proxy.password or '')}"
+            head += f"Proxy-Authorization: Basic {base64.b64encode(login.encode()).decode()}\r\n"
+        self._socket.sendall(f"{head}\r\n".encode())
+        # The buffer takes no bytes of TLS, because the client sends first.
+        with self._socket.makefile("rb") as self._input:
+            status = self._read_head()
+        if not 200 <= status < 300:
+            raise OSError(f"the proxy rejected the connection with HTTP status {status}")
+
+    def _read_head(self) -> int:
+        while True:
+            words = self._line().split(None, 2)
+            if len(words) < 2 or not words[0].startswith(b"HTTP/1.") or not words[1].isdigit():
+                raise OSError("the reply is not HTTP")
+            self._headers = self._read_headers()
+            if words[0] == b"HTTP/1.0":
+                self._headers[b"connection"] = b"close"
+            if not words[1].startswith(b"1"):
+                return int(words[1])
 
     def _read_headers(self) -> dict[bytes, bytes]:
         headers: dict[bytes, bytes] = {}
