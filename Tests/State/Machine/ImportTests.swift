@@ -307,6 +307,29 @@ import Testing
         #expect(try new.tasks("box").map(\.node) == [new.node] && new.services("box").first?.vip == nil)
     }
 
+    @Test func `a database loses a label constraint that no node meets, and an app keeps it`() throws {
+        let (old, new) = (try cluster(), try cluster())
+        var node = F.node("node2", subnet: "10.210.1.0/24")
+        node.version = BuildInfo.version
+        node.labels["zone"] = "eu"
+        try done(.putNode(node), in: new)
+        let constraints: [String] = ["node.labels.disk == fast", "node.labels.zone == eu"]
+        var (database, app) = (F.service("db", volumes: ["db-{replica}"]), F.service("web"))
+        database.labels[ServiceSpec.operatorLabel] = "postgres"
+        database.placement = Placement(constraints: constraints)
+        app.placement = Placement(constraints: constraints)
+        try done(F.put("db", [database]), in: old)
+        try done(F.put("web", [app]), in: old)
+        let draft = try draft(of: old, for: new)
+        try done(try stage(draft, in: new), in: new)
+        #expect(try new.services("db").first?.spec.placement?.constraints == ["node.labels.zone == eu"])
+        #expect(try new.services("web").first?.spec.placement?.constraints == constraints)
+        let notes: [String] = draft.findings.notes.filter { $0.contains("`disk=fast`") }
+        let dropped: [String] = notes.filter { $0.contains("no longer has that constraint") }
+        #expect(notes.count == 2 && dropped.count == 1, "\(notes)")
+        #expect(dropped.first?.hasPrefix("service `db`") == true)
+    }
+
     @Test func `a model is downloaded again instead of being lost`() throws {
         let (old, new) = (try cluster(), try cluster())
         let model = PutWeights(
