@@ -72,12 +72,8 @@ struct APIRoutesPage {
         return "\(rank) \(route.endpoint.path) \(route.endpoint.method.rawValue)"
     }
 
-    /// The lowest role that both the route and its handler accept.
     static func role(of route: Route) -> String {
-        guard !route.isPublic else { return "anyone" }
-        // The handler that reads a file of a volume also requires write access.
-        let isFile: Bool = route.endpoint.path == VolumeAPI.readFile.description.path
-        return Authorization.need(isFile ? .write : route.verb, route.kind).role.rawValue
+        route.isPublic ? "anyone" : Authorization.need(route.verb, route.kind).role.rawValue
     }
 
     private func row(of route: Route) -> [String] {

@@ -50,7 +50,7 @@ public enum VolumeAPI {
         summary: "Read or replace all files of a volume", query: ["to", "freeze", "stop"], requiredQuery: ["to"],
         statuses: [201])
     public static let readFile = Endpoint<NoBody, VolumeFileContent>(
-        .get, "/v1/volumes/{name}/file", access: .read(.volume), group: .data,
+        .get, "/v1/volumes/{name}/file", access: .write(.volume), group: .data,
         summary: "Read a small file of a volume", query: ["path"], requiredQuery: ["path"])
     public static let putFile = Endpoint<RawBody, NoBody>(
         .put, "/v1/volumes/{name}/file", access: .write(.volume), group: .data,
