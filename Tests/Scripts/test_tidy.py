@@ -150,6 +150,19 @@ class TextTests(unittest.TestCase):
             self.assertEqual(lines(path, "@TaskLocal static var hook = { true }"), [2])
             self.assertEqual(lines(path, "@TaskLocal static var hook: Hook?"), [])
 
+    def test_a_closure_that_is_directly_in_a_mutex_is_found(self):
+        shared = SwiftSource("Sources/Model/A.swift", "public typealias Login =\n    @Sendable () -> Int")
+        code = [
+            "    typealias Source = @Sendable () -> Int",
+            "    let a = Mutex<(isOn: Bool, changed: @Sendable () -> Void)>((false, {}))",
+            "    let b: Mutex<Source?> = Mutex(nil)",
+            "    let c = Mutex<Login>({ 1 })",
+            "    let d = Mutex<[@Sendable () -> Void]>([])",
+            "    let e: Mutex<State> = Mutex(State())",
+        ]
+        found = tidy.closures_in_locks([shared, SwiftSource("Sources/Daemon/B.swift", "\n".join(code))])
+        self.assertEqual([violation.line for violation in found], [2, 3, 4])
+
     def test_a_simd_vector_is_found_outside_the_exempt_files(self):
         code = "var slots = SIMD16<Double>()"
         self.assertEqual(lines("Sources/Daemon/Monitoring/Metrics/MetricTick.swift", code), [2])

@@ -29,6 +29,7 @@ NOT_PURE = tuple(
 )
 VAGUE_NAMES = ("Manager", "Managers", "Helper", "Helpers", "Util", "Utils", "Placeholder")
 RANDOM_CALL = re.compile(r"\.(random|randomElement|shuffled|shuffle)\s*\(([^()]*(?:\([^()]*\)[^()]*)*)\)")
+FUNCTION_ALIAS = re.compile(r"^( *)(?:\w+ )?typealias (\w+) =\s+.*->", re.MULTILINE)
 
 
 def is_handwritten(path: str) -> bool:
@@ -168,6 +169,20 @@ def seeded_randomness(file: SwiftSource) -> Iterator[Violation]:
             if "using:" not in call[2]:
                 line = file.code.count("\n", 0, call.start()) + 1
                 yield Violation(file.path, line, f"`.{call[1]}` without `using:` is not repeatable")
+
+
+def closures_in_locks(files: list[SwiftSource]) -> Iterator[Violation]:
+    """Arrays and dictionaries of closures are safe. `hops` reads its closures only once or twice."""
+    files = [file for file in files if file.path.startswith("Sources/") and not file.path.startswith("Sources/Hops/")]
+    top_level = {name for file in files for indent, name in FUNCTION_ALIAS.findall(file.code) if not indent}
+    for file in files:
+        aliases = top_level | {name for _, name in FUNCTION_ALIAS.findall(file.code)}
+        closure = "|".join(["->", *(rf"\b{name}\b" for name in sorted(aliases))])
+        yield from Forbidden(
+            is_handwritten,
+            rf"\bMutex<[^\[=\n]*({closure})",
+            "a closure in a Mutex is wrapped once more on every access, which leaks memory; put it in a struct",
+        ).check(file)
 
 
 def check(file: SwiftSource) -> list[Violation]:

@@ -13,6 +13,12 @@ internal import X509
 
 /// Keeps this node in touch with the others as the state names them: connections, the overlay, its own certificate and key.
 package final class NodeFollower: Service {
+    /// Not a tuple: a closure that is directly in a `Mutex` is wrapped once more on every access.
+    private struct SharedIPv6: Sendable {
+        var isShared: Bool = false
+        var changed: @Sendable () -> Void = {}
+    }
+
     /// Between two looks at what somebody else may have changed in the kernel, and at the certificate.
     static let lookInterval = Duration.seconds(30)
     static let reportInterval = Duration.milliseconds(500)
@@ -46,7 +52,7 @@ package final class NodeFollower: Service {
     private let news: AsyncStream<Void>
     private let newsInput: AsyncStream<Void>.Continuation
     private let inForce = Atomic<UInt64>(0)
-    private let sharedIPv6 = Mutex<(isShared: Bool, changed: @Sendable () -> Void)>((false, {}))
+    private let sharedIPv6: Mutex<SharedIPv6> = Mutex(SharedIPv6())
 
     package init(
         cluster: PeerConfiguration, own: NodeID, core: CoreOwner, state: StateMachine, transport: PeerTransport,
@@ -93,16 +99,16 @@ package final class NodeFollower: Service {
     }
 
     private func heard(sharedIPv6 isShared: Bool) {
-        let changed = sharedIPv6.withLock { known in
+        let previous: SharedIPv6 = sharedIPv6.withLock { known in
             defer { known.isShared = isShared }
-            return known.isShared == isShared ? nil : known.changed
+            return known
         }
-        guard let changed else { return }
+        guard previous.isShared != isShared else { return }
         log.notice(
             isShared
                 ? "DNS now also returns IPv6 addresses, because all nodes have IPv6"
                 : "DNS now returns only IPv4 addresses, because a node has no IPv6")
-        changed()
+        previous.changed()
     }
 
     /// Any thread; never blocks.

@@ -8,12 +8,15 @@ internal import Synchronization
 package final class StandbyReports: Sendable {
     package typealias Source = @Sendable () async throws -> [ObjectKey: StandbyStatus]
 
-    private let source: Mutex<Source?> = Mutex(nil)
+    /// A closure that is directly in a `Mutex` is wrapped once more on every access.
+    private struct State: Sendable { var source: Source? }
 
-    package func connect(_ source: Source?) { self.source.withLock { $0 = source } }
+    private let state: Mutex<State> = Mutex(State())
+
+    package func connect(_ source: Source?) { state.withLock { $0.source = source } }
 
     package func all() async throws -> [ObjectKey: StandbyStatus] {
-        guard let read = source.withLock({ $0 }) else { return [:] }
+        guard let read = state.withLock({ $0.source }) else { return [:] }
         return try await read()
     }
 }
