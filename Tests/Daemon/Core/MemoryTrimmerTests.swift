@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+import Model
+import TestSupport
 import Testing
 
 @testable import DaemonSupport
@@ -41,5 +43,21 @@ import Testing
         MemoryTrimmer.trim()
         #expect(numbers.joined().count == 2_890)
         #expect((MemoryTrimmer.residentBytes() ?? 0) > Self.mebibyte)
+    }
+}
+
+@Suite struct DiskThreadsTests {
+    @Test func `threads for the disk start with their work and end when they are idle`() async throws {
+        let threads: DiskThreads = DiskThreads(idleMilliseconds: 20)
+        #expect(threads.count == 0)
+        for _ in 0..<2 {
+            try await withThrowingTaskGroup(of: Int.self) { group in
+                for _ in 0..<50 {
+                    group.addTask { try await threads.run { () throws(Problem) -> Int in threads.count } }
+                }
+                for try await count in group { #expect(count >= 1 && count <= 4) }
+            }
+            try await eventually("the threads have ended") { threads.count == 0 }
+        }
     }
 }
