@@ -41,6 +41,21 @@ import Testing
         }
     }
 
+    @Test func `the recent requests of a deleted route are dropped`() throws {
+        let kept: WebAddress = try WebAddress("kept.example.com")
+        let deleted: WebAddress = try WebAddress("deleted.example.com")
+        let records: [RequestRecord] = [
+            try Self.record("kept.example.com/", route: "kept.example.com", fault: .unreachable),
+            try Self.record("deleted.example.com/", route: "deleted.example.com", fault: .unreachable),
+        ]
+        let recent: RecentRequests = RecentRequests()
+        recent.add(records, versions: [kept: 1, deleted: 1])
+        #expect(recent.records(of: deleted, version: 1).count == 1)
+        recent.keep(only: [kept])
+        #expect(recent.records(of: kept, version: 1).count == 1)
+        #expect(recent.records(of: deleted, version: 1).isEmpty)
+    }
+
     @Test func `requests are chosen by namespace, by route, and by what was asked`() async throws {
         let directory = try TemporaryDirectory("requests")
         defer { directory.remove() }

@@ -36,6 +36,11 @@ package final class RecentRequests: Sendable {
         }
     }
 
+    /// Drops the requests of deleted routes.
+    func keep(only existing: Set<WebAddress>) {
+        routes.withLock { routes in routes = routes.filter { existing.contains($0.key) } }
+    }
+
     /// The oldest first.
     package func records(of route: WebAddress, version: UInt64) -> [RequestRecord] {
         routes.withLock { $0[route].flatMap { $0.version == version ? $0.records : nil } ?? [] }

@@ -68,10 +68,14 @@ package struct RequestLogger: Service {
     }
 
     /// Without routes, waits for a write or for the fallback timer. That timer finds the last requests of a deleted route.
+    /// It first drops the recent requests of deleted routes.
     /// - Returns: true, without waiting, if there are routes.
     private func waitForRoutes() async -> Bool {
         var rounds = Rounds(every: Self.interval, proposals)
-        guard (try? await state.read { try $0.webRoutes().isEmpty }) == true else { return true }
+        let routes: [WebAddress]? = try? await state.read { view in try view.webRoutes().map { $0.address } }
+        guard let routes else { return true }
+        requests.recent.keep(only: Set(routes))
+        guard routes.isEmpty else { return true }
         _ = await rounds.next(hasWork: false)
         return false
     }
