@@ -64,7 +64,7 @@ struct Responder: Sendable {
             defer { ListeningSockets.requestsInProgress.subtract(1, ordering: .relaxed) }
             reply = try await answer(request, id, &body, &attempt, &stream, writer, channel, started)
             // A write has already taken effect, so it must get its reply. Public replies are the same for everybody.
-            if let attempt, attempt.route.verb == .read, !attempt.route.isPublic {
+            if let attempt, attempt.route.verb == .read || attempt.route.method == .get, !attempt.route.isPublic {
                 unread = try UnreadReply.counting(reply, for: attempt.request.caller)
             }
         } catch let broken as BodyReader.Broken {
