@@ -87,6 +87,14 @@ struct ModelVerbTests {
         }
     }
 
+    @Test func `a verification fails if one copy has no result`() async {
+        var view = Self.model(Self.volume(.ready, check: WeightsCheckView(checkedBytes: 4 << 20, isOver: true)))
+        view.volumes.append(Self.volume(.ready))
+        let daemon = FakeDaemon().on("POST /v1/weights/m/verify", .ok(view, status: 202))
+        let result = await hivemind("model", "verify", "m", daemon: daemon)
+        #expect(result.status == 1 && result.err.contains("reported no result"), "\(result)")
+    }
+
     @Test func `what is removed is asked for, and a cancelled one need not be`() async {
         let daemon = FakeDaemon().on("DELETE /v1/weights/m", .empty).on("DELETE /v1/weights/m?unfinished=true", .empty)
         #expect(await hivemind("model", "rm", "m", daemon: daemon).status == 2)

@@ -65,9 +65,12 @@ struct ModelVerify: AsyncParsableCommand {
                     .general, "cannot verify \(place): \(reason.message)", hint: reason.hint ?? "run the command again")
             }
         }
-        guard view.volumes.allSatisfy({ $0.check == nil }) else { return }
-        throw CLIError(
-            .general, "no node reported a verification result", hint: "a node may have restarted; run the command again"
-        )
+        let hint: String = "the node may be busy or have restarted; run the command again"
+        if view.volumes.allSatisfy({ $0.check == nil }) {
+            throw CLIError(.general, "no node reported a verification result", hint: hint)
+        }
+        if let silent = view.volumes.first(where: { $0.phase == .ready && $0.check == nil }) {
+            throw CLIError(.general, "node `\(silent.node)` reported no result for `\(silent.volume)`", hint: hint)
+        }
     }
 }
