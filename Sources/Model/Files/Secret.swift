@@ -23,10 +23,17 @@ extension Secret {
 
     /// Replaces the secrets in a message of another program or server, which may repeat what it was given.
     public static func hide(_ secrets: [Secret], in text: String) -> String {
-        var bytes = Array(text.utf8)
-        let values = secrets.map { Array($0.text.utf8) }.filter { $0.count >= hiddenBytesMin }
-        for value in values.sorted(by: { $0.count > $1.count }) { bytes.replace(value, with: Array("<redacted>".utf8)) }
-        return String(decoding: bytes, as: UTF8.self)
+        // The search runs on the original text only. Secrets that match parts of the marker would otherwise multiply it.
+        let bytes: [UInt8] = Array(text.utf8)
+        var isHidden: [Bool] = [Bool](repeating: false, count: bytes.count)
+        for value in Set(secrets.map { Array($0.text.utf8) }) where value.count >= hiddenBytesMin {
+            for range in bytes.ranges(of: value) { for index in range { isHidden[index] = true } }
+        }
+        var shown: [UInt8] = []
+        for index in bytes.indices where !isHidden[index] || index == 0 || !isHidden[index - 1] {
+            if isHidden[index] { shown += "<redacted>".utf8 } else { shown.append(bytes[index]) }
+        }
+        return String(decoding: shown, as: UTF8.self)
     }
 }
 

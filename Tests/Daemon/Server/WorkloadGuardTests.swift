@@ -136,6 +136,7 @@ import Testing
     }
 
     @Test func `a message of another program loses the secrets that it repeats`() {
+        #expect(Secret.hide([Secret("<red"), Secret("ted>")], in: "<red") == "<redacted>")
         let text = Secret.hide(
             [Secret("AKIA1234"), Secret("AKIA1234/key"), Secret("a")], in: "bad \u{600}AKIA1234/key and AKIA1234")
         #expect(text == "bad \u{600}<redacted> and <redacted>")
