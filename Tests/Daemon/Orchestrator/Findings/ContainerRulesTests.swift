@@ -220,6 +220,15 @@ struct ContainerRulesTests {
         }
     }
 
+    @Test func `a command with very many variables is examined quickly`() throws {
+        var scene = Scene()
+        scene.inspected.command = ["serve", String(repeating: "$A", count: 60_000), "$PORT"]
+        scene.crash(2, "invalid port: $PORT")
+        var found: [Finding] = []
+        let time: Duration = try ContinuousClock().measure { found = try scene.findings() }
+        #expect(found.map(\.code) == ["unexpanded_variable"] && time < .seconds(5))
+    }
+
     @Test func `a health check that cannot pass gets one that can`() throws {
         let curl: HealthCheck.Probe = .command(["/bin/sh", "-c", "curl -f http://localhost:8080/up || exit 1"])
         try expect("health_check_program", "--health-http :8080/up") {

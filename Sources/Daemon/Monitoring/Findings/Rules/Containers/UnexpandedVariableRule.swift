@@ -7,18 +7,26 @@ internal import TaskInspection
 
 /// The command has `$NAME`, but no shell runs it, and the program's last lines quote that text.
 enum UnexpandedVariableRule {
+    private static let namesMax: Int = 16
+
     static func find(_ task: ExaminedTask) -> Finding? {
         let command: [String] = task.inspected.command
         guard task.exitCode != nil, !command.contains("-c") || command.first?.hasByteSuffix("sh") != true else {
             return nil
         }
         let lines: [String] = task.facts.log(of: task.row).suffix(5).map(\.text)
-        let names: [Substring] = command.flatMap {
-            $0.split(separator: "$", omittingEmptySubsequences: false).dropFirst()
+        // Each name costs a search of the command, which can have megabytes. So the names come from the log.
+        let pieces: [Substring] = lines.flatMap { (line: String) -> [Substring] in
+            Array(line.split(separator: "$", omittingEmptySubsequences: false).dropFirst())
         }
-        .map { $0.drop { $0 == "{" }.prefix { $0.isUppercase || $0.isNumber || $0 == "_" } }
-        for name in task.inspected.variables + names.filter({ $0.first?.isLetter == true }).map(String.init) {
-            let isSet: Bool = task.inspected.variables.contains(name)
+        let names: [String] = pieces.suffix(namesMax).map { (piece: Substring) -> String in
+            let rest: Substring = piece.drop { $0 == "{" }
+            return String(rest.prefix { $0.isLetter || $0.isNumber || $0 == "_" })
+        }
+        let known: [String] = names.filter { task.inspected.variables.contains($0) }
+        let capitalized: [String] = names.filter { $0.first?.isLetter == true && $0 == $0.uppercased() }
+        for name in known + capitalized {
+            let isSet: Bool = known.contains(name)
             for text in ["$\(name)", "${\(name)}"] where command.contains(where: { $0.containsBytes(text) }) {
                 guard let line = lines.last(where: { $0.containsBytes(text) }) else { continue }
                 // Other characters would get a meaning in the shell.
