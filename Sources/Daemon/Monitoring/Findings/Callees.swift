@@ -26,6 +26,14 @@ package enum Callees {
 
     package static func of(_ app: AppPicture, _ state: StateView) throws -> [Callee] {
         var found: [Callee] = []
+        // Thousands of settings can name the same app.
+        var known: [ObjectKey: [ServiceRow]] = [:]
+        func services(of key: ObjectKey) throws -> [ServiceRow] {
+            if let rows: [ServiceRow] = known[key] { return rows }
+            let rows: [ServiceRow] = try state.services(of: key)
+            known[key] = rows
+            return rows
+        }
         for service in app.services where !service.removed {
             func add(_ target: ServiceRow?, _ host: String, _ port: UInt16?, _ setting: String, variable: String?) {
                 guard let target, target.app != service.app || target.name != service.name else { return }
@@ -35,10 +43,11 @@ package enum Callees {
                         app: target.app, calleeService: target.name))
             }
             for (variable, host, port) in addresses(in: service.spec).prefix(hostsMax) {
-                add(try resolve(host, from: app, state), host, port, variable ?? "its command", variable: variable)
+                let target: ServiceRow? = try resolve(host, from: app, services)
+                add(target, host, port, variable ?? "its command", variable: variable)
             }
             for secret in service.spec.secrets ?? [] {
-                let target: ServiceRow? = try database(ofSecret: secret.name, in: app.app.key.namespace, state)
+                let target: ServiceRow? = try database(ofSecret: secret.name, in: app.app.key.namespace, services)
                 add(target, target?.name ?? "", nil, "secret `\(secret.name)`", variable: secret.variable)
             }
             for need in service.spec.dependsOn ?? [] where need.condition != .completed && need.required != false {
@@ -75,10 +84,11 @@ package enum Callees {
     }
 
     /// Follows the name server: the app's own services, then the apps of its namespace, then other namespaces.
-    private static func resolve(_ host: String, from app: AppPicture, _ state: StateView) throws -> ServiceRow? {
+    private static func resolve(_ host: String, from app: AppPicture, _ services: (ObjectKey) throws -> [ServiceRow])
+        throws -> ServiceRow?
+    {
         func service(_ name: String?, of owner: String, in namespace: String) throws -> ServiceRow? {
-            let rows: [ServiceRow] = try state.services(of: ObjectKey(namespace: namespace, name: owner))
-                .filter { !$0.removed }
+            let rows: [ServiceRow] = try services(ObjectKey(namespace: namespace, name: owner)).filter { !$0.removed }
             guard let name else { return rows.first { $0.name == owner } ?? (rows.count == 1 ? rows[0] : nil) }
             return rows.first { $0.name == name || $0.spec.aliases?.contains(name) == true }
         }
@@ -99,14 +109,14 @@ package enum Callees {
     }
 
     /// A database keeps its URL in the secrets `NAME.url` and `NAME.app-url`. NAME is its app, or `APP-SERVICE`.
-    private static func database(ofSecret secret: String, in namespace: String, _ state: StateView) throws
-        -> ServiceRow?
-    {
+    private static func database(
+        ofSecret secret: String, in namespace: String, _ services: (ObjectKey) throws -> [ServiceRow]
+    ) throws -> ServiceRow? {
         guard let suffix = [".url", ".app-url"].first(where: { secret.hasSuffix($0) }) else { return nil }
         let name: Substring = secret.dropLast(suffix.count)
         for end in name.indices.filter({ name[$0] == "-" }) + [name.endIndex] {
             let service: Substring = end == name.endIndex ? name : name[end...].dropFirst()
-            let rows: [ServiceRow] = try state.services(of: ObjectKey(namespace: namespace, name: String(name[..<end])))
+            let rows: [ServiceRow] = try services(ObjectKey(namespace: namespace, name: String(name[..<end])))
             if let row = rows.first(where: { $0.name == service && $0.spec.operatorName != nil }) { return row }
         }
         return nil

@@ -174,6 +174,24 @@ import Testing
         #expect(own.count == 2 && !own.contains { $0.message.contains("`way`") }, "\(own)")
     }
 
+    @Test func `the callees of a large app are found quickly`() throws {
+        let key = ObjectKey(namespace: "team", name: "mesh")
+        let peers: String = (0..<32).map { "s\($0):80" }.joined(separator: ",")
+        let services: [ServiceSpec] = (0..<100).map { (number: Int) -> ServiceSpec in
+            var spec = ServiceSpec(name: "s\(number)", image: "x:1")
+            spec.environment = ["PEERS": peers, "CORS": String(repeating: "a", count: 20_000)]
+            return spec
+        }
+        var ground = try Ground(nodes: 1)
+        try ground.deploy(key, services)
+        let start: ContinuousClock.Instant = .now
+        let count: Int = try ground.state.read { state -> Int in
+            guard let app = try AppPicture(state, key) else { return 0 }
+            return try Callees.of(app, state).count
+        }
+        #expect(count == 99 * 32 && ContinuousClock.now - start < .seconds(5))
+    }
+
     @Test func `only an address names a host`() {
         let cases: [(text: String, isAddress: Bool, hosts: [String])] = [
             ("worker", false, []), ("db", true, ["db"]), ("redis://:p@ss@cache:6379/0", false, ["cache"]),
