@@ -9,6 +9,11 @@ package typealias FindingRule = @Sendable (Facts) throws -> [Finding]
 
 /// Everything that a rule may read. It is valid during one read of the state.
 package struct Facts {
+    private final class Reads {
+        /// By namespace, and then by the name of each app that they point to.
+        var routes: [String: [String: [WebRouteRow]]] = [:]
+    }
+
     package let state: StateView
     /// The apps to examine. A job is an app with a `job`.
     package let apps: [AppPicture]
@@ -18,6 +23,7 @@ package struct Facts {
     /// The only namespace that the caller may read; nil for all. Name nothing outside it, and no host details.
     package let visibleNamespace: String?
     package let now: Timestamp
+    private let reads: Reads = Reads()
 
     package init(
         state: StateView, apps: [AppPicture], observed: Observations = Observations(),
@@ -34,6 +40,17 @@ package struct Facts {
     package func isVisible(_ namespace: String) -> Bool { visibleNamespace.map { $0 == namespace } ?? true }
 
     package func nodeName(_ id: NodeID) -> String { nodes.first { $0.id == id }?.name ?? id.raw }
+
+    /// The routes that have an app among their goals. Rules ask for every service, so a namespace is read once.
+    func routeRows(to app: ObjectKey) throws -> [WebRouteRow] {
+        if let byApp = reads.routes[app.namespace] { return byApp[app.name] ?? [] }
+        var byApp: [String: [WebRouteRow]] = [:]
+        for row in try state.webRoutes(namespace: app.namespace) {
+            for name in Set(row.spec.goals.map(\.app)) { byApp[name, default: []].append(row) }
+        }
+        reads.routes[app.namespace] = byApp
+        return byApp[app.name] ?? []
+    }
 
     /// Each current service of the examined apps, with the tasks that should run.
     package var services: [(app: AppPicture, service: ServiceRow, tasks: [TaskRow])] {

@@ -38,7 +38,7 @@ extension Facts {
     /// The routes that pass requests to a service; none unless its app was inspected.
     func routes(to service: ServiceRow, of app: AppPicture) throws -> [RouteUse] {
         guard app.tasks.contains(where: { sockets(of: $0) != nil }) else { return [] }
-        return try state.webRoutes(namespace: service.app.namespace).flatMap { (row: WebRouteRow) -> [RouteUse] in
+        return try routeRows(to: service.app).flatMap { (row: WebRouteRow) -> [RouteUse] in
             guard row.spec.redirect == nil, row.spec.maintenance != true else { return [] }
             return row.spec.goals.enumerated().compactMap { place, goal -> RouteUse? in
                 guard goal.weight > 0, goal.app == service.app.name,
