@@ -25,6 +25,17 @@ import Testing
         }
     }
 
+    @Test func `an inspection keeps only the start of a long line`() async throws {
+        let text: String = String(repeating: "a", count: 1 << 20)
+        let line = TaskLogLine(at: Timestamp(milliseconds: 0), stream: .stdout, text: text, bytes: text)
+        let batches = AsyncThrowingStream<TaskLogBatch, any Error> { output in
+            output.yield(TaskLogBatch([line, line]))
+            output.finish()
+        }
+        let lines: [TaskLogLine] = try await ObservationCall.shortLines(of: batches)
+        #expect(lines.map(\.text.utf8.count) == [1_000, 1_000] && lines.first?.bytes == nil)
+    }
+
     @Test func `sources are merged by time, each opened once`() async throws {
         let sources = [[1, 4, 6], [2, 3, 7], [], [5]].enumerated().map { index, numbers in
             LogSource(id: "\(index)") { Self.stream(numbers) }

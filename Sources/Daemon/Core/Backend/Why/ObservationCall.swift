@@ -17,9 +17,21 @@ enum ObservationCall: NodeCall {
     static let deadline: Duration = .milliseconds(1_300)
     fileprivate static let partDeadline: Duration = .milliseconds(1_000)
     fileprivate static let logLines: Int = 40
-    fileprivate static let lineBytesMax: Int = 1_000
+    private static let lineBytesMax: Int = 1_000
     /// For all logs of one answer.
     fileprivate static let logBytesMax: Int = 256 << 10
+
+    /// Keeps only the start of each line. A line can have 1 MiB, and the logs of many tasks are read together.
+    static func shortLines(of batches: AsyncThrowingStream<TaskLogBatch, any Error>) async throws -> [TaskLogLine] {
+        var lines: [TaskLogLine] = []
+        for try await batch in batches {
+            for line in batch.lines {
+                let text: String = String(decoding: line.text.utf8.prefix(lineBytesMax), as: UTF8.self)
+                lines.append(TaskLogLine(at: line.at, stream: line.stream, text: text))
+            }
+        }
+        return lines
+    }
 }
 
 extension NodeBackend {
@@ -64,7 +76,7 @@ extension NodeBackend {
             query.isEnding = task.status.state == .stopping && task.status.pid == nil
             var lines: [TaskLogLine] = []
             do {
-                for try await batch in effects.runtime.logs(query) { lines += batch.lines }
+                lines = try await ObservationCall.shortLines(of: effects.runtime.logs(query))
             } catch {
                 log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
                 continue
@@ -72,9 +84,8 @@ extension NodeBackend {
             var room: Int = ObservationCall.logBytesMax / tasks.count
             var kept: [TaskLogLine] = []
             for line in lines.suffix(ObservationCall.logLines).reversed() where room > 0 {
-                let text = String(decoding: line.text.utf8.prefix(ObservationCall.lineBytesMax), as: UTF8.self)
-                room -= text.utf8.count + 64
-                kept.append(TaskLogLine(at: line.at, stream: line.stream, text: text))
+                room -= line.text.utf8.count + 64
+                kept.append(line)
             }
             logs[task.id] = kept.reversed()
         }

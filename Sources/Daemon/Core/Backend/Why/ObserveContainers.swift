@@ -30,7 +30,7 @@ extension NodeBackend {
             networkNamespace: nil, address: nil, nameServers: [], hostname: spec.name)
         var lines: [TaskLogLine] = []
         do {
-            for try await batch in runtime.logs(TaskLogQuery(task: task.id, tail: 40)) { lines += batch.lines }
+            lines = try await ObservationCall.shortLines(of: runtime.logs(TaskLogQuery(task: task.id, tail: 40)))
         } catch {
             // The counters and the mounts are as true without it.
             log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
