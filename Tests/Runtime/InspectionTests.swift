@@ -35,6 +35,15 @@ struct InspectionTests {
         }
     }
 
+    @Test func `a loop of long links does not grow the path`() throws {
+        let root: String = "\(FileManager.default.temporaryDirectory.path)/view-\(UUID())"
+        defer { try? FileManager.default.removeItem(atPath: root) }
+        try TaskFiles.makeDirectories(root)
+        try #require(symlink("loop" + String(repeating: "/a", count: 500), "\(root)/loop") == 0)
+        let file: InspectedTask.File = ContainerView(root: root).find("/loop")
+        #expect(file.exists == nil && file.path.utf8.count < 5_000)
+    }
+
     @Test func `links stay in the container and lead into its mounts, and a pipe is not opened`() throws {
         let base: String = "\(FileManager.default.temporaryDirectory.path)/view-\(UUID())"
         defer { try? FileManager.default.removeItem(atPath: base) }

@@ -19,6 +19,8 @@ struct ContainerView: Hashable, Sendable {
     var targets: [String: String] = [:]
 
     private static let stepsMax: Int = 100
+    /// For the targets of all links in one path.
+    private static let linkBytesMax: Int = 4_096
 
     static func isBelow(_ path: String, _ directory: String) -> Bool {
         path == directory || path.hasBytePrefix(directory + "/")
@@ -35,6 +37,7 @@ struct ContainerView: Hashable, Sendable {
         }
         guard case .entry(let top) = step("/") else { return result(nil, "/") }
         entries = [top]
+        var linkBytes: Int = 0
         for _ in 0..<Self.stepsMax {
             let directory: String = entries[entries.count - 1].path
             guard let name = rest.popFirst() else { return result(true, directory) }
@@ -44,6 +47,8 @@ struct ContainerView: Hashable, Sendable {
             switch step(next) {
             case .entry(let entry): entries.append(entry)
             case .link(let target):
+                linkBytes += target.utf8.count
+                guard linkBytes <= Self.linkBytesMax else { return result(nil, next) }
                 if target.hasBytePrefix("/") { entries = [top] }
                 rest = (target.splitBytes(at: "/") + rest)[...]
             // The runtime creates the parents of a mount point.
