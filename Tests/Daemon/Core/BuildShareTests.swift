@@ -19,6 +19,27 @@ struct BuildShareTests {
         #expect(throws: Problem.self) { try ProjectTranslator.answer(large) }
     }
 
+    @Test func `a large project reaches the daemon only in its namespace's turn`() async throws {
+        var large = ProjectTranslation(request: PutAppRequest(services: []))
+        #expect(try !ProjectTranslator.answer(large, mayBeLarge: false).isEmpty)
+        let content = SecretBytes([UInt8](repeating: 97, count: 1 << 20))
+        large.request.files = ["a", "b"].map { AppFile(kind: .config, name: $0, data: content) }
+        #expect(try ProjectTranslator.answer(large, mayBeLarge: false).isEmpty)
+        #expect(try !ProjectTranslator.answer(large, mayBeLarge: true).isEmpty)
+
+        let turns: [ProjectTranslator.Turn] = ["a", "b", "a"].map { ProjectTranslator.Turn(for: $0) }
+        defer { for turn in turns { turn.end() } }
+        try await turns[0].begin()
+        try await turns[1].begin()
+        turns[1].end()
+        let waiting = Task { try await turns[2].begin() }
+        waiting.cancel()
+        await #expect(throws: CancellationError.self) { try await waiting.value }
+        turns[0].end()
+        try await turns[2].begin()
+        #expect(turns.map(\.isHeld) == [false, false, true])
+    }
+
     @Test func `the tasks of a namespace share a cache that is not that of the admins`() {
         let keys = ["a", "b"].map {
             Builder.cacheKey(for: Caller(kind: .task, name: $0, token: $0, role: .operator, namespace: "team"))

@@ -66,7 +66,10 @@ package struct ProjectDeploy: Sendable {
 
     /// Changes nothing and builds nothing.
     package func plan() async throws -> AppPlanView {
-        let (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate()
+        let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
+        defer { turn.end() }
+        let (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn)
+        let running: [ServiceSpec] = job.cluster.services
         var (plan, builds): (AppPlanView, [ImageBuild]) = try await plan(project, running: running)
         (plan.findings, plan.builds) = (project.findings, builds.map(\.image))
         return plan
@@ -74,7 +77,10 @@ package struct ProjectDeploy: Sendable {
 
     /// Like `plan`, for a form: a fault of the project or a rejection comes with the inputs that could resolve it.
     package func review() async throws -> ProjectReview {
-        var (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate(isReview: true)
+        let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
+        defer { turn.end() }
+        var (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn, isReview: true)
+        let running: [ServiceSpec] = job.cluster.services
         var review: ProjectReview = ProjectReview(inputs: project.inputs ?? ProjectInputs())
         review.problem = project.problem
         guard project.problem == nil else { return review }
@@ -94,36 +100,53 @@ package struct ProjectDeploy: Sendable {
     }
 
     package func apply() async throws -> Outcome {
-        let (project, running): (ProjectTranslation, [ServiceSpec]) = try await translate()
+        let turn: ProjectTranslator.Turn = ProjectTranslator.Turn(for: share)
+        defer { turn.end() }
+        var (project, job): (ProjectTranslation, ProjectJob) = try await translate(turn)
+        let running: [ServiceSpec] = job.cluster.services
         // A deploy that would be rejected builds nothing.
         let builds: [ImageBuild] = project.builds.isEmpty ? [] : try await plan(project, running: running).builds
+        // Builds take long, so a large project gives up its files and its turn meanwhile.
+        let dropsFiles: Bool = !builds.isEmpty && turn.isHeld
+        if dropsFiles {
+            project.request.files = nil
+            turn.end()
+        }
         // The key belongs to the write of the release, not to the jobs that build.
         try await NodeBackend.$writeKey.withValue(nil) { try await build(builds) }
+        if dropsFiles {
+            try await turn.begin()
+            let again: ProjectTranslation = try await translate(job, turn)
+            project.request.files = again.request.files
+        }
         if !builds.isEmpty { try await afterBuilds() }
         try await beforeApply()
+        let (request, app): (PutAppRequest, ObjectKey) = (Self.request(project, building: builds), job.app)
         let written: Written<AppView> = try await (authority ?? Authority.required()).perform {
-            try await Deployer(backend).apply(Self.request(project, building: builds), for: job.app, options)
+            try await Deployer(backend).apply(request, for: app, options)
         }
         return Outcome(written: written, notes: project.notes)
     }
 
-    /// - Returns: also the deployed services.
-    private func translate(isReview: Bool = false) async throws -> (ProjectTranslation, [ServiceSpec]) {
+    /// - Returns: also the job with the facts of the cluster.
+    private func translate(_ turn: ProjectTranslator.Turn, isReview: Bool = false) async throws -> (
+        ProjectTranslation, ProjectJob
+    ) {
         _ = try await backend.readBarrier(.linearizable)
         var job: ProjectJob = job
         job.isReview = isReview
         job.cluster = try await backend.state.read { [app = job.app] in try $0.projectFacts(of: app) }
-        let first: ProjectTranslation = try await translate(job)
+        let first: ProjectTranslation = try await translate(job, turn)
         job.cluster.configs = try await backend.state.read { [namespace = job.app.namespace] view in
             try first.comparedConfigs.reduce(into: [:]) { configs, name in
                 configs[name] = try view.config(ObjectKey(namespace: namespace, name: name))?.data
             }
         }
-        return (job.cluster.configs.isEmpty ? first : try await translate(job), job.cluster.services)
+        return (job.cluster.configs.isEmpty ? first : try await translate(job, turn), job)
     }
 
-    private func translate(_ job: ProjectJob) async throws -> ProjectTranslation {
-        do { return try await ProjectTranslator.translate(job, for: share) } catch let problem as Problem {
+    private func translate(_ job: ProjectJob, _ turn: ProjectTranslator.Turn) async throws -> ProjectTranslation {
+        do { return try await ProjectTranslator.translate(job, turn) } catch let problem as Problem {
             throw Failure(problem: problem)
         }
     }
