@@ -85,22 +85,9 @@ extension StoredWorkCase {
             return !answer.text.contains("is paused")
         })
 
-    /// A simulated database has no primary that could accept a bucket, so the rule is written to its state.
     private static let database = StoredWorkCase(
         kind: "database", name: "db", ending: .continues,
-        store: { scene in
-            try await scene.send(scene.team, "PUT", "/v1/databases/db", "{}")
-            let request = #"{"repository":{"url":"s3://b/db","bucket":{"credentials":"keys"}}}"#
-            let rule = try JSON.decode(DatabaseBackupRequest.self, from: .init(request.utf8)).rule(replacing: nil)
-            let grant = try await scene.teamGrant().grant
-            try await scene.backend.updateRecords(of: "the database", as: .duty("tests")) {
-                () -> (ChangeRecords?, Void) in
-                let stored = try await scene.backend.state.read { try StoredState.all($0, namespace: "team")[0] }
-                var state = stored.state
-                (state.backup, state.backupGrant) = (rule, grant)
-                return (ChangeRecords([try stored.replaced(by: state)]), ())
-            }
-        },
+        store: { scene in try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant) },
         raise: nil,
         runs: { scene in
             var service = try DatabaseSpec().service(named: "db")
@@ -162,6 +149,19 @@ extension WorkScene {
         try await send(team, "PUT", "/v1/resources/boxes/a/apps/web")
     }
 
+    /// A simulated database has no primary that could accept a bucket, so the rule is written to its state.
+    fileprivate func createDatabase(backedUpBy grant: StoredGrant) async throws {
+        try await send(team, "PUT", "/v1/databases/db", "{}")
+        let request = #"{"repository":{"url":"s3://b/db","bucket":{"credentials":"keys"}}}"#
+        let rule = try JSON.decode(DatabaseBackupRequest.self, from: .init(request.utf8)).rule(replacing: nil)
+        try await backend.updateRecords(of: "the database", as: .duty("tests")) { () -> (ChangeRecords?, Void) in
+            let stored = try await backend.state.read { try StoredState.all($0, namespace: "team")[0] }
+            var state = stored.state
+            (state.backup, state.backupGrant) = (rule, grant)
+            return (ChangeRecords([try stored.replaced(by: state)]), ())
+        }
+    }
+
     fileprivate func teamGrant() async throws -> (caller: Caller, grant: StoredGrant) {
         let caller = try await Authentication.caller("Bearer \(team.token)", backend)
         return (caller, try #require(try await backend.state.read { try backend.grants.grant(of: caller, in: $0) }))
@@ -182,6 +182,41 @@ extension WorkScene {
                 try await scene.backend.state.read { try $0.ownedApps(namespace: "team").isEmpty }
             }
             #expect(try await scene.backend.state.read { try $0.app(WorkScene.key("web"))?.deleting == false })
+        }
+    }
+}
+
+@Suite struct DatabaseGrantTests {
+    private static let path = "/v1/databases/db/backup?namespace=team"
+
+    @Test func `a team cannot end or replace an admin's backups of a database`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.createDatabase(backedUpBy: StoredGrant(kind: "socket", name: "root", role: .admin))
+            try await scene.send(scene.team, "PUT", "/v1/secrets/keys", #"{"data":"x"}"#)
+            let rule = VolumeBackupRule(
+                schedule: "@daily", directory: "s3://b/other", bucket: BucketAccess(credentials: "keys"))
+            var automation = ServiceAutomation()
+            automation.backups = [DeclaredBackup(mount: "/var/lib/postgresql/data", rule: rule)]
+            var service = try DatabaseSpec().service(named: "db")
+            service.automation = automation
+            let answers = [
+                try await scene.team.send("POST", Self.path, #"{"keep":1}"#),
+                try await scene.team.send("DELETE", Self.path),
+                try await scene.team.deploy(service, query: "?namespace=team"),
+            ]
+            for answer in answers {
+                #expect(answer.status == 403 && answer.text.contains("fewer permissions"), "\(answer.text)")
+            }
+            // One more backup changes no rule, and fails only for lack of a primary.
+            #expect(try await scene.team.send("POST", Self.path, "{}").status == 409)
+            #expect(try await scene.admin.send("DELETE", Self.path).status == 204)
+        }
+    }
+
+    @Test func `a team can end its own backups of a database`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
+            #expect(try await scene.team.send("DELETE", Self.path).status == 204)
         }
     }
 }

@@ -169,6 +169,11 @@ struct DatabaseAdmission: ServiceOperator {
                 let stored: StoredState? = try StoredState.find(ObjectKey(namespace: namespace, name: pattern), view)
                 if let stored, try !stored.isAbandoned(view) {
                     try DatabaseGrants.checkBuckets(of: spec, stored, backend.grants, in: view)
+                    // The declaration would replace the present rule.
+                    if let caller, let rule = DatabaseBackupRule(declaredBy: spec), !stored.state.meets(rule) {
+                        let grant: StoredGrant? = try backend.grants.grant(of: caller, in: view)
+                        try stored.state.permit(grant, toChangeBackupsOf: stored.databaseName)
+                    }
                     if stored.volume != upgraded {
                         let present: Database? = try stored.database(view).flatMap { $0.isDeleted ? nil : $0 }
                         try stored.state.check(

@@ -35,14 +35,16 @@ package enum DatabaseRoutes {
                 if body.testSchedule != nil || body.schedule != nil { try await backend.core.require(.level7) }
                 _ = try Problem.at("zone", ZoneFile.rule(named: body.zone))
                 body.repository = try await completed(body.repository, request, backend)
+                let grant: StoredGrant? = try await backend.currentGrant()
                 return try .json(
                     try await change(request, backend, choosesBucket: body.repository != nil) {
-                        try $0.request(body, $1)
+                        try $0.request(body, $1, by: grant)
                     }, .accepted)
             },
             Route(DatabaseAPI.endBackups, dryRun: .supported) { request in
                 request.audit(action: "end-backups")
-                _ = try await change(request, backend) { try $0.endBackups($1) }
+                let grant: StoredGrant? = try await backend.currentGrant()
+                _ = try await change(request, backend) { try $0.endBackups($1, by: grant) }
                 return APIReply(.noContent)
             },
             Route(DatabaseAPI.restore, dryRun: .supported) { request in
@@ -157,7 +159,8 @@ package enum DatabaseRoutes {
                 let keepsBucket: Bool = order.rule != nil && order.rule?.repository == state.backup?.repository
                 let grant: StoredGrant? = try await backend.currentGrant()
                 let exceedsOwner: Bool = state.backupGrant.flatMap { grant?.exceeds($0) } ?? true
-                state.orderGrant = keepsBucket && (exceedsOwner || !choosesBucket) ? state.backupGrant : grant
+                let keepsOwner: Bool = exceedsOwner || !choosesBucket || state.protectsBackups(from: grant)
+                state.orderGrant = keepsBucket && keepsOwner ? state.backupGrant : grant
             }
             for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
                 _ = try await backend.secret(database.key(name))

@@ -30,15 +30,36 @@ extension DatabaseState {
         return [own, cluster].compactMap { $0 }
     }
 
-    package mutating func request(_ request: DatabaseBackupRequest, _ view: DatabaseView) throws(Problem) {
+    /// Whether a user with more permissions has set the backup rule. A declared rule belongs to its app instead.
+    /// - Parameter user: nil for all permissions.
+    package func protectsBackups(from user: StoredGrant?) -> Bool {
+        guard let user, let backup, backup.declared != true else { return false }
+        return backupGrant?.exceeds(user) == true
+    }
+
+    package func permit(_ user: StoredGrant?, toChangeBackupsOf name: String) throws(Problem) {
+        guard protectsBackups(from: user), let user, let owner = backupGrant else { return }
+        throw Problem(
+            .forbidden,
+            "`\(user.name)` has fewer permissions than `\(owner.name)`, who set the backups of database `\(name)`",
+            hint: "ask an operator whose token has no limits")
+    }
+
+    package mutating func request(_ request: DatabaseBackupRequest, _ view: DatabaseView, by user: StoredGrant? = nil)
+        throws(Problem)
+    {
         let rule: DatabaseBackupRule = try request.rule(replacing: backup)
-        if rule != backup { try requireUndeclared(view) }
+        if rule != backup {
+            try requireUndeclared(view)
+            try permit(user, toChangeBackupsOf: view.name)
+        }
         try requirePrimary(view)
         try start(.backup, Order(rule: rule), view)
     }
 
-    package mutating func endBackups(_ view: DatabaseView) throws(Problem) {
+    package mutating func endBackups(_ view: DatabaseView, by user: StoredGrant? = nil) throws(Problem) {
         try requireUndeclared(view)
+        try permit(user, toChangeBackupsOf: view.name)
         removeBackupRule()
     }
 
