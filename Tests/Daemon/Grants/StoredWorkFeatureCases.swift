@@ -133,7 +133,7 @@ extension StoredWorkCase {
     }
 
     /// A port on loopback that refuses connections.
-    private static func closedURL() throws -> String {
+    fileprivate static func closedURL() throws -> String {
         let server = try TestHub { _ in TestHub.Reply() }
         server.stop()
         return server.url.replacing("http:", with: "https:")
@@ -217,6 +217,33 @@ extension WorkScene {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
             #expect(try await scene.team.send("DELETE", Self.path).status == 204)
+        }
+    }
+}
+
+@Suite struct SourceVariableTests {
+    @Test(arguments: [true, false])
+    func `an edit uses a source's variables only with the permissions of its owner`(isTeams: Bool) async throws {
+        try await WorkScene.run { scene in
+            var project = KeptProject(origin: "git")
+            project.files = [KeptProject.File(path: "compose.yaml", text: Secret("services: {}"))]
+            project.variables = [KeptProject.Variable(name: "NPM_TOKEN", value: Secret("x"))]
+            project.hidesVariables = true
+            var request = PutAppRequest(services: [WorkScene.web()])
+            request.project = project
+            #expect(try await scene.admin.send("PUT", "/v1/apps/web?namespace=team", json: request).status < 300)
+            let settings = #"{"git":"\#(try StoredWorkCase.closedURL())/web.git"}"#
+            try await scene.send(isTeams ? scene.team : scene.admin, "PUT", "/v1/apps/web/source", settings)
+
+            let version = try await scene.backend.state.read { try $0.project(of: WorkScene.key("web"))?.version }
+            var edit = ProjectEdit(version: try #require(version))
+            // The invalid domain ends a permitted edit before its files are read.
+            edit.domains = ["shop.example.com=web:0"]
+            let path = "/v1/apps/web/project/edit?namespace=team"
+            #expect(try await scene.team.send("POST", path, json: edit).status == (isTeams ? 400 : 403))
+            #expect(try await scene.admin.send("POST", path, json: edit).status == 400)
+            edit.variables = [KeptProject.Variable(name: "NPM_TOKEN", value: Secret("y"))]
+            #expect(try await scene.team.send("POST", path, json: edit).status == 400)
         }
     }
 }

@@ -106,11 +106,31 @@ package enum ProjectRoutes {
                 .preconditionFailed, "app `\(app)` was deployed or rolled back after you opened its files",
                 hint: "load the files again, and repeat your changes")
         }
+        try await permit(request.caller, toApply: edit, to: kept.project, of: app, backend)
         var job: ProjectJob = ProjectJob(app: app, origin: .edit, directory: "")
         (job.kept, job.edit, job.label) = (kept.project, try edit.applied(to: kept.project), "editor")
         job.domains = job.edit?.domains ?? []
         try Problem.at("domains", ProjectDomain.all(job.domains))
         return job
+    }
+
+    /// An edit can copy a git source's variables into a spec or an error, so it needs the permissions of the owner.
+    private static func permit(
+        _ caller: Caller, toApply edit: ProjectEdit, to kept: KeptProject, of app: ObjectKey, _ backend: NodeBackend
+    ) async throws {
+        let replaced: Set<String> = Set((edit.variables ?? []).map(\.name))
+        let hidden: [String] = kept.variables.map(\.name).filter {
+            !replaced.contains($0) && !$0.hasPrefix("HIVEMIND_GIT_")
+        }
+        guard caller.isRestricted, kept.hidesVariables == true, !hidden.isEmpty else { return }
+        let owner: StoredGrant? = try await backend.state.read { [grants = backend.grants] view in
+            let sources: [WorkItem] = try grants.work(in: view, namespace: app.namespace, kind: "source")
+            return sources.first { $0.work.key == app }?.work.grant
+        }
+        if let owner, let own = try await backend.currentGrant(), !owner.exceeds(own) { return }
+        throw Problem(
+            .forbidden, "\(caller) may not use the variables that app `\(app)` got from a git source",
+            hint: "enter new values for all variables, or ask an operator whose token has no limits")
     }
 
     /// A build can plant files in the cache, so only callers with equal rights share one. The key leaves out the token,
