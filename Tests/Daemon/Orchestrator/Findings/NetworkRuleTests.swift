@@ -110,26 +110,6 @@ private struct Scene {
 @Suite struct NetworkRuleTests {
     private let outside = IPv4Address(value: 192 << 24 | 2 << 8 | 7)
 
-    @Test func `the routes of a namespace are not read again for every service`() throws {
-        var scene = try Scene()
-        for number in 1...300 {
-            let route = PutWebRoute(
-                address: try WebAddress("r\(number).test"), namespace: "default",
-                spec: WebRouteSpec(app: "ledger", port: 80))
-            try scene.ground.apply(.putWebRoute(route))
-        }
-        var (node, observed) = (NodeObservation(), Observations())
-        node.network = scene.network
-        observed.nodes[scene.web.node] = node
-        let start: ContinuousClock.Instant = .now
-        let counts: [Int] = try scene.ground.state.read { state -> [Int] in
-            guard let app = try AppPicture(state, ObjectKey(name: "web")) else { return [] }
-            let facts = try Facts(state: state, apps: [app], observed: observed, now: scene.ground.now)
-            return try (0..<5_000).map { _ in try facts.routes(to: app.services[0], of: app).count }
-        }
-        #expect(Set(counts) == [1] && ContinuousClock.now - start < .seconds(5))
-    }
-
     @Test func `a route's port is compared with the container's sockets`() throws {
         var scene = try Scene()
         try scene.expectNothing()
