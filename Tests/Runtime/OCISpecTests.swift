@@ -115,6 +115,21 @@ struct OCISpecTests {
     }
 
     @Test
+    func `a variable for the node has its name, not the path of its cgroup`() {
+        var options = ContainerOptions()
+        options.facts = ["NODE": .node]
+        var service = ServiceSpec(name: "web", image: "web:1")
+        service.options = options
+        let container = ContainerSpec(
+            id: "abc.0", task: "abc", attempt: 0, service: service, app: ObjectKey(name: "shop"), mounts: [],
+            networkNamespace: nil, address: nil, nameServers: [], hostname: "web-1")
+        let spec = OCISpec(
+            container: container, image: ImageConfig(command: ["x"], environment: []), host: Self.host,
+            filesDirectory: "", node: GroupPlace(node: "n1", dataDirectory: "/data").own)
+        #expect(spec.environment().contains("NODE=n1"))
+    }
+
+    @Test
     func `secrets and configs come as read-only files or variables`() throws {
         func file(_ kind: FileKind, _ spec: FileSpec, _ text: String) -> ContainerFile {
             ContainerFile(kind: kind, spec: spec, content: SecretBytes(Array(text.utf8)))

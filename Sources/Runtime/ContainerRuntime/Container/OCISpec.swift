@@ -24,6 +24,9 @@ struct OCISpec {
     /// The block devices of `ContainerOptions.ioLimits`, by their paths.
     var disks: [String: OCIDocument.DeviceNode] = [:]
 
+    /// The first part of `node`.
+    private var nodeName: String { String(node.prefix { $0 != "/" }) }
+
     private static let path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
     func document() throws(RuntimeError) -> OCIDocument {
@@ -139,7 +142,7 @@ struct OCISpec {
             // With the node's own network, or none, it has no address.
             case .address where container.service.options?.network != nil: set("\(name)=")
             case .address: set("\(name)=\(container.address?.description ?? "")")
-            case .node: set("\(name)=\(node)")
+            case .node: set("\(name)=\(nodeName)")
             case .nodeAddress: set("\(name)=\(container.nodeAddress?.description ?? "")")
             case .task: set("\(name)=\(container.task.pod.raw)")
             // `ServiceSpec.replica` has put it into the environment.
