@@ -15,7 +15,7 @@ wrong_signatures() {
     done
     rm /srv/www/edited/SHA256SUMS
     sed 1d /srv/www/release/SHA256SUMS >/srv/www/edited/SHA256SUMS
-    package=$(echo /srv/www/damaged/hivemind_*.deb)
+    package=$(echo /srv/www/damaged/hivemind_*_amd64.deb)
     ln -sf /srv/www/foreign/hivemind_*.deb "$package"
 
     remember_files

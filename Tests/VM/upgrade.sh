@@ -67,7 +67,7 @@ remove_node() {
 # The CLI of 0.3.0 takes only a package, and installs no dependencies.
 upgrade_with_old_cli() {
     local package
-    package=$(echo /srv/www/release/hivemind_*.deb)
+    package=$(echo /srv/www/release/hivemind_*_amd64.deb)
     hivemind cluster init --advertise 10.0.2.15 >/dev/null
     rejects 7 'apt install restic' hivemind cluster upgrade "$package"
     hivemind --version | has -F 0.3.0
