@@ -40,6 +40,10 @@ class Switches(unittest.TestCase):
     def test_other_enums_may_have_a_default(self):
         self.assertEqual(lines(FEATURE, switch("case .putApp: 1", "case .somethingElse: 2", "default: 0")), [])
 
+    def test_no_enum_has_a_default_where_permissions_are_decided(self):
+        code = switch("case .exec: .exec", "default: nil")
+        self.assertEqual(lines("Sources/Daemon/Server/HTTP/Access/New.swift", code), [3])
+
     def test_a_default_of_an_inner_switch_is_not_that_of_the_outer(self):
         inner = ["    switch body.step {", "    case .begin: 1", "    default: 0", "    }"]
         self.assertEqual(lines(FEATURE, switch("case .restoreVolume(let body):", *inner)), [])

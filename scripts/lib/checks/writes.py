@@ -13,7 +13,16 @@ DECIDING_ENUMS = {
     "Command.swift": ("Change",),
     "ChangeImpact.swift": ("Deployment", "Access", "Start", "Operation", "Growth"),
 }
+# No switch in these folders has a `default`, whatever it switches over.
+DECIDING_FOLDERS = (
+    "Sources/Daemon/Core/Backend/Admission/",
+    "Sources/Daemon/Core/Backend/Grants/",
+    "Sources/Daemon/Server/HTTP/Access/",
+    "Sources/State/Quotas/",
+)
 SAFE_DEFAULTS = (
+    # It only words the hint of a denial.
+    "private static func hint(for caller: Caller, toGet role: APIRole) -> String {",
     # Its `default` applies a new command in a savepoint, which is the safe choice.
     "var mayUndo: Bool {",
     # After a new command, nodes read all tasks of its apps again, which is always correct.
@@ -87,7 +96,7 @@ def deciding_cases(files: Sequence[SwiftSource]) -> dict[str, set[str]]:
 
 
 def open_switches(file: SwiftSource, enums: dict[str, set[str]]) -> Iterator[Violation]:
-    """Switches that have a `default`, and whose cases all belong to one of the enums."""
+    """Switches with a `default` that are in `DECIDING_FOLDERS`, or whose cases all belong to one of the enums."""
     lines = file.code.split("\n")
     for start, line in enumerate(lines):
         if not re.search(r"\bswitch\b.*\{\s*$", line) or any(text in lines[start - 1] for text in SAFE_DEFAULTS):
@@ -103,6 +112,8 @@ def open_switches(file: SwiftSource, enums: dict[str, set[str]]) -> Iterator[Vio
             elif re.match(rf"{indent}(default|@unknown default|case _)\s*:", text):
                 if matching := [name for name, cases in enums.items() if named and named <= cases]:
                     yield Violation(file.path, number, f"name every case of `{matching[0]}` instead of `default`")
+                elif file.path.startswith(DECIDING_FOLDERS):
+                    yield Violation(file.path, number, "this code guards requests: name every case, not `default`")
 
 
 def check(files: Sequence[SwiftSource]) -> Iterator[Violation]:

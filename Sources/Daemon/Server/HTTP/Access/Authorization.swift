@@ -178,7 +178,11 @@ extension Authorization.Kind {
         case .exec: .exec
         case .secret: .secret
         case .forward: .forward
-        default: nil
+        case .app, .service, .task, .operation, .volume, .config, .event, .job, .cron, .timeline, .alert, .route,
+            .policy, .quota, .admission, .resource, .definition, .template, .why, .image, .login, .disk, .node, .status,
+            .cluster, .network, .identity, .query, .metrics, .profile, .membership, .security, .snapshot, .token,
+            .fleet, .other:
+            nil
         }
     }
 
