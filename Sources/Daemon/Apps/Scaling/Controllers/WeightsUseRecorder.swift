@@ -20,8 +20,9 @@ package struct WeightsUseRecorder: Controller {
     package func keys(for touched: Touched, in state: StateView) throws -> [WholeCluster] {
         let hasModels = touched.changes.contains { if case .changeWeights = $0 { true } else { false } }
         // The record of the last model must go with it.
-        let isConcerned = try hasModels || !touched.volumes.isEmpty || !touched.apps.isEmpty && state.hasWeights()
-        return try isConcerned && state.meta().level >= .level6 ? [WholeCluster()] : []
+        let isConcerned: Bool = hasModels || !touched.volumes.isEmpty || !touched.apps.isEmpty
+        guard isConcerned, try state.meta().level >= .level6 else { return [] }
+        return try hasModels || WeightsUse.isTracked(in: state) ? [WholeCluster()] : []
     }
 
     package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {

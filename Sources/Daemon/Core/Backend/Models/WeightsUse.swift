@@ -21,6 +21,11 @@ package enum WeightsUse {
         return times
     }
 
+    /// Whether there is a model, or a record of a removed one.
+    package static func isTracked(in view: StateView) throws -> Bool {
+        try view.hasWeights() || view.span(records).count > 0
+    }
+
     /// The changes that bring the records up to date.
     package static func changes(in view: StateView) throws -> [ChangeRecords.Item] {
         var recorded = try view.list(records).byKey
