@@ -18,6 +18,7 @@ PURE = (
     "Sources/Daemon/Apps/GitSources/Plan/",
     "Sources/Daemon/Data/Standby/Plan/",
     "Sources/Daemon/Monitoring/Findings/",
+    "Sources/Daemon/Server/OIDC/Plan/",
     "Sources/Fleet/Protocol/LinkPlan/",
     "Sources/Raft/Consensus/",
     "Sources/State/",
