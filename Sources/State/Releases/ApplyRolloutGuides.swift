@@ -313,8 +313,8 @@ extension Applier {
         for service in spec.services {
             guard let old = present.first(where: { $0.name == service.name }) else { continue }
             // The orchestrator cannot hold such a change at the canary, so it would reach every replica.
-            if level >= .level7, service.isGlobal || old.spec.isGlobal || !service.hasVolumes(of: old.spec),
-                old.spec.taskFields != service.taskFields
+            if service.isGlobal || old.spec.isGlobal || !service.hasVolumes(of: old.spec),
+                old.spec.taskFields != service.taskFields, try StateMachine.level(db) >= .level7
             {
                 return Problem(
                     .conflict,
