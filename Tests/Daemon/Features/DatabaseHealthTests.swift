@@ -67,4 +67,33 @@ import Testing
         #expect(throws: Problem.self) { try DatabaseSettings.check(command + words, present: command) }
         try DatabaseSettings.check(command + words, present: words)
     }
+
+    @Test(arguments: ["9999-12-31T23:59:59-01:00", "0000-01-01T00:00:00+01:00"])
+    func `a heartbeat with a time that cannot be stored is rejected`(text: String) throws {
+        let time: Timestamp = try #require(Timestamp(text))
+        var file = DatabaseBackupFile(name: "F", type: "full", finishedAt: Timestamp(milliseconds: 0), sizeBytes: 1)
+        let valid = ReplicaHeartbeat(
+            report: ReplicaHeartbeat.Report(epoch: 0, state: "primary", responsive: true),
+            action: ReplicaHeartbeat.Action(kind: .catalog, backups: [file]))
+        try valid.checkTimes()
+        file.finishedAt = time
+        var beats: [ReplicaHeartbeat] = [valid, valid, valid, valid]
+        beats[0].action?.backups = [file]
+        beats[1].action?.results = [DatabaseRecovery(backupAt: time)]
+        beats[2].action?.results = [DatabaseRecovery(reachedAt: time)]
+        beats[3].report.targets = [ReplicaHeartbeat.TargetReport(url: "s3://b/own", restorableUntil: time)]
+        for beat in beats { #expect(throws: Problem.self) { try beat.checkTimes() } }
+    }
+
+    @Test func `no backup is scheduled for a time that cannot be stored`() throws {
+        let time: Timestamp = try #require(Timestamp("9999-12-31T23:59:59Z"))
+        let repository = DatabaseRepository(
+            url: "s3://b/own", bucket: BucketAccess(credentials: "keys"), authority: nil)
+        var state = DatabaseState(id: "x", app: "db", service: "db", synchronous: true)
+        state.backup = DatabaseBackupRule(repository: repository, everySeconds: 86_400, keep: 7)
+        state.backup?.schedule = "0 9 * * *"
+        state.backups = [DatabaseBackupFile(name: "F", type: "full", finishedAt: time, sizeBytes: 1)]
+        try state.scheduleBackups { _ in .utc }
+        #expect(state.backupDueAt == nil)
+    }
 }

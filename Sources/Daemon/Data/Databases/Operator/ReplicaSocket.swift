@@ -31,8 +31,9 @@ package enum ReplicaSocket {
                 guard request.body.readableBytes <= 16_384 else {
                     throw Problem(.payloadTooLarge, "the heartbeat is too large")
                 }
-                let call: DatabaseCall = .databaseHeartbeat(
-                    task: TaskID(request.caller.token ?? ""), beat: try request.json(for: heartbeat))
+                let beat: ReplicaHeartbeat = try request.json(for: heartbeat)
+                try beat.checkTimes()
+                let call: DatabaseCall = .databaseHeartbeat(task: TaskID(request.caller.token ?? ""), beat: beat)
                 guard let reply = try await call.ask(backend, deadline: .milliseconds(1_500)).reply else {
                     throw Keepers.noLeader
                 }
