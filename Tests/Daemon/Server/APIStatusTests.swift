@@ -13,6 +13,14 @@ import Testing
         #"{\#(more)"services":[{"name":"web","image":"\#(image)","replicas":2}]}"#
     }
 
+    @Test func `a restore rejects a time that its record cannot store`() async throws {
+        try await withServer { server async throws in
+            let body: String = #"{"from":"","recovery_code":"code","to_time":"9999-12-31T23:59:59-01:00"}"#
+            let answer = try await server.request("POST", "/v1/cluster/restores", body: body)
+            #expect(answer.status == 400 && answer.text.contains("outside the years"), "\(answer.text)")
+        }
+    }
+
     @Test func `apps are scaled, restarted, stopped and deleted`() async throws {
         try await withServer { server async throws in
             try await server.node.deploy(
