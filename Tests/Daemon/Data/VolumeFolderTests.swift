@@ -98,4 +98,10 @@ import Testing
             #expect(view.items.count == VolumeFolder.itemsMax && view.count == VolumeFolder.itemsMax + 6)
         }
     }
+
+    @Test func `a file's time stays within the years that the API can write`() {
+        #expect(VolumeFolder.fileTime(seconds: .max, nanoseconds: 0).description == "9999-12-31T23:59:59.000Z")
+        #expect(VolumeFolder.fileTime(seconds: .min, nanoseconds: 0).description == "0000-01-01T00:00:00.000Z")
+        #expect(VolumeFolder.fileTime(seconds: 5, nanoseconds: 7_000_000).milliseconds == 5_007)
+    }
 }

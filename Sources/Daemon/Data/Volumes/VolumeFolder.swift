@@ -82,9 +82,14 @@ struct VolumeFolder: Sendable {
             case S_IFSOCK: .socket
             default: .device
             }
-        let time = Int64(info.st_mtim.tv_sec) * 1_000 + Int64(info.st_mtim.tv_nsec) / 1_000_000
         return VolumeFileView(
             name: name, kind: kind, sizeBytes: kind == .file ? Int64(info.st_size) : 0,
-            modifiedAt: Timestamp(milliseconds: time))
+            modifiedAt: fileTime(seconds: Int64(info.st_mtim.tv_sec), nanoseconds: Int64(info.st_mtim.tv_nsec)))
+    }
+
+    /// On Btrfs or tmpfs, a container can give a file any 64-bit time. The API has only the years 0 to 9999.
+    static func fileTime(seconds: Int64, nanoseconds: Int64) -> Timestamp {
+        let clamped: Int64 = min(max(seconds, -62_167_219_200), 253_402_300_799)
+        return Timestamp(milliseconds: clamped * 1_000 + nanoseconds / 1_000_000)
     }
 }
