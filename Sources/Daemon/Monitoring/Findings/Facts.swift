@@ -12,6 +12,10 @@ package struct Facts {
     private final class Reads {
         /// By namespace, and then by the name of each app that they point to.
         var routes: [String: [String: [WebRouteRow]]] = [:]
+        /// By namespace; nil for the whole cluster.
+        var services: [String?: [ServiceRow]] = [:]
+        /// By namespace.
+        var tasksWithSockets: [String: [TaskRow]] = [:]
     }
 
     package let state: StateView
@@ -50,6 +54,23 @@ package struct Facts {
         }
         reads.routes[app.namespace] = byApp
         return byApp[app.name] ?? []
+    }
+
+    /// Includes removed services. Rules ask for every task or service, so the rows are read once.
+    /// - Parameter namespace: nil for all.
+    func serviceRows(in namespace: String?) throws -> [ServiceRow] {
+        if let rows = reads.services[namespace] { return rows }
+        let rows: [ServiceRow] = try state.services(namespace: namespace)
+        reads.services[namespace] = rows
+        return rows
+    }
+
+    /// The tasks of a namespace whose sockets were observed. The rows are read once.
+    func tasksWithSockets(in namespace: String) throws -> [TaskRow] {
+        if let rows = reads.tasksWithSockets[namespace] { return rows }
+        let rows: [TaskRow] = try state.tasks(namespace: namespace).filter { sockets(of: $0) != nil }
+        reads.tasksWithSockets[namespace] = rows
+        return rows
     }
 
     /// Each current service of the examined apps, with the tasks that should run.

@@ -46,7 +46,7 @@ enum UnplacedReplicas {
     /// The scheduler's reason names no app of another namespace, but this caller may be allowed to read them.
     private static func foreignUsers(ofPortsOf service: ServiceRow, _ facts: Facts) throws -> [String] {
         let ports: Set<UInt16> = Set(service.spec.ports.compactMap(\.hostPort))
-        let lines: [String] = try facts.state.services().compactMap { other in
+        let lines: [String] = try facts.serviceRows(in: facts.visibleNamespace).compactMap { other in
             guard other.app.namespace != service.app.namespace, facts.isVisible(other.app.namespace),
                 let port = other.spec.ports.compactMap(\.hostPort).first(where: ports.contains)
             else { return nil }

@@ -41,7 +41,7 @@ enum LocalhostCall {
         // Without a port, only the end of the complaints shows that the app's own server has started.
         guard port.map({ !own.contains($0) }) ?? (own.isEmpty || facts.now - last.at < 5_000) else { return nil }
         settings.removeAll { $0.port != port && $0.port != nil }
-        let services: [ServiceRow] = try facts.state.services().filter { !$0.removed }
+        let services: [ServiceRow] = try facts.serviceRows(in: task.app.namespace).filter { !$0.removed }
         let servers: [ServiceRow] = try port.map { try Self.servers(on: $0, for: task, services, facts) } ?? []
         var finding: Finding = Finding(
             "localhost_call", facts.object(of: task),
@@ -76,17 +76,18 @@ enum LocalhostCall {
     }
 
     /// The services of the task's app that serve the port, or else those of its namespace.
+    /// - Parameter services: those of the task's namespace.
     private static func servers(on port: UInt16, for task: TaskRow, _ services: [ServiceRow], _ facts: Facts) throws
         -> [ServiceRow]
     {
-        let listening: [TaskRow] = try facts.state.tasks(namespace: task.app.namespace).filter {
+        let listening: [TaskRow] = try facts.tasksWithSockets(in: task.app.namespace).filter {
             $0.spec.options?.network != .host
                 && facts.sockets(of: $0)?.listener(on: HostPort(port, protocol: .tcp))?.scope == .reachable
         }
+        let byApp: [ObjectKey: [TaskRow]] = Dictionary(grouping: listening, by: \.app)
         let servers: [ServiceRow] = services.filter { service in
-            guard service.app.namespace == task.app.namespace, (service.app, service.name) != (task.app, task.service)
-            else { return false }
-            return listening.contains { $0.app == service.app && $0.service == service.name }
+            guard (service.app, service.name) != (task.app, task.service) else { return false }
+            return (byApp[service.app] ?? []).contains { $0.service == service.name }
                 || service.spec.ports.contains { $0.containerPort == port }
                 || imagesByPort[port]?.contains { service.spec.image.contains($0) } == true
         }
