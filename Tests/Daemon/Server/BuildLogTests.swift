@@ -24,4 +24,19 @@ import Testing
         #expect(log.view(after: .max, of: "a").text.isEmpty)
         #expect(log.view(after: 0, of: "a").end == 1_000_000)
     }
+
+    @Test func `overlapping, adjacent and long secrets are hidden completely`() {
+        let long: String = (0..<50).map { "k\($0)" }.joined()
+        let secrets: [Secret] = ["abcd", "abcdef", "efgh", "xyz", long].map { Secret($0) }
+        let text: String = "abcdefgh abcde abcdabcd xyz \(long) abc"
+        let expected: String = "<redacted> <redacted>e <redacted> xyz <redacted> abc"
+        #expect(lastLines(1, of: Array(text.utf8), hiding: secrets) == [expected])
+    }
+
+    @Test func `with too many secrets, the whole log is hidden`() {
+        let secrets: [Secret] = (0...100_000).map { Secret("password-\($0)") }
+        let log: [UInt8] = Array("use password-99999 now".utf8)
+        #expect(lastLines(1, of: log, hiding: Array(secrets.dropLast())) == ["use <redacted> now"])
+        #expect(lastLines(1, of: log, hiding: secrets) == ["<redacted>"])
+    }
 }
