@@ -54,4 +54,16 @@ import Testing
         #expect(end("/file", 5) == "half\n")
         for path in ["/out", "/magic", "/pipe", "/none", "/"] { #expect(end(path) == nil, "\(path)") }
     }
+
+    @Test func `a progress file may have any modification time`() throws {
+        // Unlike ext4, tmpfs stores every 64-bit time.
+        let name = "progress-\(getpid())"
+        let root = open("/dev/shm", O_RDONLY | O_DIRECTORY)
+        let file = openat(root, name, O_CREAT | O_WRONLY, 0o600)
+        defer { _ = (unlinkat(root, name, 0), close(file), close(root)) }
+        for seconds in [Int.max, Int.min] {
+            try #require(futimens(file, Array(repeating: timespec(tv_sec: seconds, tv_nsec: 0), count: 2)) == 0)
+            #expect(ContainerText(endOf: "/\(name)", in: root, bytesMax: 10)?.text == "")
+        }
+    }
 }

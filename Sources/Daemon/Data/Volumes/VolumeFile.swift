@@ -101,7 +101,7 @@ final class VolumeFile: Sendable {
             guard found.hasPrefix(own), found.hasSuffix(suffix) else { continue }
             var info = stat()
             let path = "\(directory)/\(found)"
-            guard lstat(path, &info) == 0, time(nil) - info.st_mtim.tv_sec > remainSeconds else { continue }
+            guard lstat(path, &info) == 0, info.st_mtim.tv_sec < time(nil) - remainSeconds else { continue }
             unlink(path)
         }
     }

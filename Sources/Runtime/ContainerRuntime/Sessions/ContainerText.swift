@@ -46,7 +46,9 @@ extension ContainerText {
         var bytes = [UInt8](repeating: 0, count: bytesMax)
         let count = pread(file, &bytes, bytesMax, max(0, facts.st_size - off_t(bytesMax)))
         guard count >= 0 else { return nil }
-        let milliseconds = Int64(facts.st_mtim.tv_sec) * 1000 + Int64(facts.st_mtim.tv_nsec) / 1_000_000
+        // On tmpfs, the container can give the file any 64-bit time. This keeps it within the years 1970 to 9999.
+        let seconds: Int64 = min(max(Int64(facts.st_mtim.tv_sec), 0), 253_402_300_799)
+        let milliseconds = seconds * 1000 + Int64(facts.st_mtim.tv_nsec) / 1_000_000
         self.init(
             text: String(decoding: bytes.prefix(count), as: UTF8.self), at: Timestamp(milliseconds: milliseconds))
     }
