@@ -17,8 +17,8 @@ struct Grammar: Sendable {
     static func load() throws -> Grammar { try Grammar(text() + ComposeRules.lines().joined(separator: "\n")) }
 
     static func text() throws -> String {
-        try ["common", "api", "compose", "docker", "hops"].map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }
-            .joined()
+        let names: [String] = ["common", "api", "compose", "docker", "features", "hops"]
+        return try names.map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }.joined()
     }
 
     private init(_ text: String) throws {

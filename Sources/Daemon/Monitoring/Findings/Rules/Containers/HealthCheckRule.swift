@@ -108,7 +108,7 @@ enum HealthCheckRule {
     }
 
     /// From a shell's `sh: curl: not found`, or runc's `exec: "curl": executable file not found`.
-    private static func missingProgram(_ text: String) -> String? {
+    static func missingProgram(_ text: String) -> String? {
         let parts: [String] = text.replacingBytes("\n", with: ":").splitBytes(at: ":")
         var errors: [String] = [" not found", " command not found", " executable file not found"]
         if text.containsBytes(" exec: ") { errors.append(" no such file") }
@@ -119,7 +119,7 @@ enum HealthCheckRule {
     }
 
     /// The URL of the container itself that a command such as `curl` requests.
-    private static func target(of probe: HealthCheck.Probe) -> (port: UInt16, path: String)? {
+    static func target(of probe: HealthCheck.Probe) -> (port: UInt16, path: String)? {
         guard case .command(let words) = probe else { return nil }
         for word in words.flatMap({ $0.split { " '\";".contains($0) } }) {
             let url: Substring = word.dropFirst(word.hasPrefix("http://") ? 7 : 0)

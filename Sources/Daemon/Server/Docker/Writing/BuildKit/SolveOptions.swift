@@ -79,7 +79,7 @@ struct SolveOptions: Sendable {
         return build
     }
 
-    private func settings(named names: [String]) throws -> ImageBuild {
+    func settings(named names: [String]) throws -> ImageBuild {
         guard values["requestid"] == nil, values["context"]?.hasBytePrefix("http://buildkit-session/") != true else {
             throw Problem(
                 .badRequest, "Hivemind does not implement --check, --call, or an archive on standard input",
@@ -99,7 +99,7 @@ struct SolveOptions: Sendable {
     }
 
     /// The image of another target of the same bake, as a context.
-    private func result(named name: String) throws -> String {
+    func result(named name: String) throws -> String {
         guard let text = JSONValue(parsing: values["input-metadata:\(name)"] ?? "")?[Self.imageKey]?.text,
             let image = Data(base64Encoded: text)
         else { throw Problem(.badRequest, "Hivemind cannot use context \(Validation.shown(name)) of the build") }
