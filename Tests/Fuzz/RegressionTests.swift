@@ -12,6 +12,8 @@ import struct TestSupport.TemporaryDirectory
 @testable import Console
 @testable import ContainerRuntime
 @testable import DockerWriting
+@testable import Findings
+@testable import ProjectDeploys
 @testable import ResourceAPI
 
 /// Inputs that once took unbounded time or memory.
@@ -48,6 +50,19 @@ extension Parsers {
         for input in inputs {
             let isValid: Bool = try error(of: input.parser, input.text) == nil
             #expect(isValid == input.isValid, "\(input.parser)")
+        }
+    }
+
+    @Test func `a build secret of flag emojis takes linear time`() throws {
+        let secret: Secret = Secret(String(repeating: "\u{1f1e9}", count: 128_000))
+        try Watchdog.run("a build secret of flag emojis") { _ in _ = BuildLog(id: "a", hiding: [secret]) }
+    }
+
+    @Test func `a variable of flag emojis is searched for a host in linear time`() throws {
+        let value: String = "db://user@web:80/" + String(repeating: "\u{1f1e9}", count: 250_000)
+        let spec: ServiceSpec = ServiceSpec(name: "a", image: "a", environment: ["URL": value])
+        try Watchdog.run("a variable of flag emojis") { _ in
+            try accept(if: HostSetting.all(naming: ["web"], in: spec).first?.port == 80)
         }
     }
 

@@ -16,8 +16,9 @@ struct HostSetting {
     static func all(naming hosts: [String], in spec: ServiceSpec) -> [HostSetting] {
         spec.environment.sorted { $0.key < $1.key }.compactMap { variable, value -> HostSetting? in
             let afterScheme: String.Index? = value.firstRange(of: "://")?.upperBound
-            let start: String.Index =
-                value.lastIndex(of: "@").map { value.index(after: $0) } ?? afterScheme ?? value.startIndex
+            // Walking backwards over characters takes quadratic time in a run of flag emojis.
+            let sign: String.Index? = value.utf8.lastIndex(of: UInt8(ascii: "@"))
+            let start: String.Index = sign.map { value.utf8.index(after: $0) } ?? afterScheme ?? value.startIndex
             let authority: Substring = value[start...].prefix { !"/?,; ".contains($0) }
             let parts: [Substring] = authority.split(separator: ":")
             guard let host = parts.first, hosts.contains(host.lowercased()) else { return nil }
