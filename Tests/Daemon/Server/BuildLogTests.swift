@@ -39,4 +39,10 @@ import Testing
         #expect(lastLines(1, of: log, hiding: Array(secrets.dropLast())) == ["use <redacted> now"])
         #expect(lastLines(1, of: log, hiding: secrets) == ["<redacted>"])
     }
+
+    @Test func `a secret with too many lines hides the whole log`() {
+        let log = BuildLog(id: "a", hiding: [Secret((0...100_000).map { "line \($0)\n" }.joined())])
+        log.append("step one\n")
+        #expect(log.view(after: 0, of: nil).text == "<redacted>\n")
+    }
 }

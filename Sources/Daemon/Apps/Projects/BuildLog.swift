@@ -12,6 +12,11 @@ final class BuildLog: Sendable {
     private struct State {
         var view: BuildLogView
         var tail: [UInt8] = []
+    }
+
+    private struct Input {
+        /// Nil after the end, because the node keeps the log for long.
+        var secrets: SecretIndex?
         /// A secret may arrive in two pieces, so a line is held back until it is whole.
         var pending: [UInt8] = []
     }
@@ -21,13 +26,21 @@ final class BuildLog: Sendable {
     /// Oldest first. The simulator runs several nodes in one process.
     private static let kept: Mutex<[(node: NodeID, app: ObjectKey, log: BuildLog)]> = Mutex([])
 
-    private let secrets: [Secret]
+    /// Readers do not take this lock, so they never wait for the search for secrets.
+    private let input: Mutex<Input>
     private let state: Mutex<State>
 
     init(id: String, hiding secrets: [Secret]) {
-        self.secrets = secrets.flatMap { $0.text.split(whereSeparator: \.isNewline) }.map { line in
-            Secret(String(line.reversed().drop(while: \.isWhitespace).reversed()))
+        var index: SecretIndex = SecretIndex()
+        for secret in secrets where !index.isFull {
+            for line in secret.text.split(whereSeparator: \.isNewline) {
+                // Walking backwards over characters takes quadratic time in a run of flag emojis.
+                let scalars: [Unicode.Scalar] = Array(line.unicodeScalars)
+                let end: Int = (scalars.lastIndex { !$0.properties.isWhitespace } ?? -1) + 1
+                index.add(Secret(String(String.UnicodeScalarView(scalars[..<end]))))
+            }
         }
+        input = Mutex(Input(secrets: index))
         state = Mutex(State(view: BuildLogView(id: id, startedAt: Clock.now())))
     }
 
@@ -60,18 +73,21 @@ final class BuildLog: Sendable {
     }
 
     func append(_ text: String) {
-        state.withLock { state in
-            state.pending += text.utf8
-            let end: Int? = state.pending.lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 }
-            flush(end ?? (state.pending.count > Self.bytesMax ? state.pending.count : 0), &state)
+        let bytes: [UInt8] = Array(text.utf8)
+        input.withLock { input in
+            let held: Int = input.pending.count
+            input.pending += bytes
+            let end: Int? = bytes.lastIndex(of: UInt8(ascii: "\n")).map { held + $0 + 1 }
+            flush(end ?? (input.pending.count > Self.bytesMax ? input.pending.count : 0), &input)
         }
     }
 
     func end(_ result: BuildLogView.State) {
-        state.withLock { state in
-            flush(state.pending.count, &state)
-            state.view.state = result
+        input.withLock { input in
+            flush(input.pending.count, &input)
+            input = Input(secrets: nil)
         }
+        state.withLock { $0.view.state = result }
     }
 
     /// - Parameter id: the log to which `after` refers. Another log is returned from its start.
@@ -84,12 +100,14 @@ final class BuildLog: Sendable {
         }
     }
 
-    private func flush(_ count: Int, _ state: inout State) {
-        guard count > 0 else { return }
-        let text: String = Secret.hide(secrets, in: String(decoding: state.pending[..<count], as: UTF8.self))
-        state.pending.removeFirst(count)
-        state.tail += text.utf8
-        state.view.end += text.utf8.count
-        if state.tail.count > 2 * Self.bytesMax { state.tail = Array(state.tail.suffix(Self.bytesMax)) }
+    private func flush(_ count: Int, _ input: inout Input) {
+        guard count > 0, let secrets = input.secrets else { return }
+        let text: String = secrets.hide(in: String(decoding: input.pending[..<count], as: UTF8.self))
+        input.pending.removeFirst(count)
+        state.withLock { state in
+            state.tail += text.utf8
+            state.view.end += text.utf8.count
+            if state.tail.count > 2 * Self.bytesMax { state.tail = Array(state.tail.suffix(Self.bytesMax)) }
+        }
     }
 }
