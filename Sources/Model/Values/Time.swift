@@ -70,8 +70,7 @@ public struct Timestamp: Hashable, Comparable, Codable, Sendable, CustomStringCo
             let hour = number(11, 2), let minute = number(14, 2), let second = number(17, 2),
             (1...12).contains(month), (1...31).contains(day), hour < 24, minute < 60, second < 61
         else { return nil }
-        var index = 19
-        var fraction = 0
+        var (index, fraction, offsetMinutes) = (19, 0, 0)
         if bytes[index] == UInt8(ascii: ".") {
             index += 1
             var digits = 0
@@ -83,7 +82,6 @@ public struct Timestamp: Hashable, Comparable, Codable, Sendable, CustomStringCo
             for _ in min(digits, 3)..<3 { fraction *= 10 }
         }
         guard index < bytes.count else { return nil }
-        var offsetMinutes = 0
         switch bytes[index] {
         case UInt8(ascii: "Z"), UInt8(ascii: "z"): break
         case UInt8(ascii: "+"), UInt8(ascii: "-"):
@@ -93,6 +91,8 @@ public struct Timestamp: Hashable, Comparable, Codable, Sendable, CustomStringCo
         }
         let days = Self.days(year: year, month: month, day: day)
         let seconds = Int64(days) * 86_400 + Int64(hour * 3600 + minute * 60 + second) - Int64(offsetMinutes * 60)
+        // An offset can move the time out of the years 0 to 9999. It could then be stored, but never read again.
+        guard (-62_167_219_200..<253_402_300_800).contains(seconds) else { return nil }
         milliseconds = seconds * 1000 + Int64(fraction)
     }
 

@@ -68,21 +68,9 @@ import Testing
         try DatabaseSettings.check(command + words, present: words)
     }
 
-    @Test(arguments: ["9999-12-31T23:59:59-01:00", "0000-01-01T00:00:00+01:00"])
-    func `a heartbeat with a time that cannot be stored is rejected`(text: String) throws {
-        let time: Timestamp = try #require(Timestamp(text))
-        var file = DatabaseBackupFile(name: "F", type: "full", finishedAt: Timestamp(milliseconds: 0), sizeBytes: 1)
-        let valid = ReplicaHeartbeat(
-            report: ReplicaHeartbeat.Report(epoch: 0, state: "primary", responsive: true),
-            action: ReplicaHeartbeat.Action(kind: .catalog, backups: [file]))
-        try valid.checkTimes()
-        file.finishedAt = time
-        var beats: [ReplicaHeartbeat] = [valid, valid, valid, valid]
-        beats[0].action?.backups = [file]
-        beats[1].action?.results = [DatabaseRecovery(backupAt: time)]
-        beats[2].action?.results = [DatabaseRecovery(reachedAt: time)]
-        beats[3].report.targets = [ReplicaHeartbeat.TargetReport(url: "s3://b/own", restorableUntil: time)]
-        for beat in beats { #expect(throws: Problem.self) { try beat.checkTimes() } }
+    @Test(arguments: ["9999-12-31T23:59:59-01:00", "9999-12-31T23:59:60Z", "0000-01-01T00:00:00+01:00"])
+    func `a time that could not be read again is rejected`(text: String) {
+        #expect(Timestamp(text) == nil)
     }
 
     @Test func `no backup is scheduled for a time that cannot be stored`() throws {

@@ -17,7 +17,7 @@ import Testing
         try await withServer { server async throws in
             let body: String = #"{"from":"","recovery_code":"code","to_time":"9999-12-31T23:59:59-01:00"}"#
             let answer = try await server.request("POST", "/v1/cluster/restores", body: body)
-            #expect(answer.status == 400 && answer.text.contains("outside the years"), "\(answer.text)")
+            #expect(answer.status == 400 && answer.text.contains("to_time"), "\(answer.text)")
         }
     }
 

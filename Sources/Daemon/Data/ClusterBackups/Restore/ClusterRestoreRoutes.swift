@@ -2,7 +2,6 @@
 internal import APIModel
 package import Backend
 internal import DaemonSupport
-internal import DatabasePlan
 internal import FeatureAPI
 internal import FoundationEssentials
 package import HTTPAPI
@@ -31,11 +30,6 @@ package enum ClusterRestoreRoutes {
                 let body: ClusterRestoreRequest = try request.json(for: ClusterRestoreAPI.start)
                 request.audit(action: body.dryRun == true ? "plan-restore" : "restore")
                 try Authorization.require(.secret, of: request.caller, to: "restore the secrets of a cluster")
-                guard body.toTime?.isStorable != false else {
-                    throw Problem(
-                        .badRequest, "`to_time` is outside the years 0 to 9999",
-                        hint: "omit it to restore the newest data")
-                }
                 let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
                 try await backend.core.require(.level7)
                 guard let grant = try await backend.currentGrant() else {

@@ -31,9 +31,8 @@ package enum ReplicaSocket {
                 guard request.body.readableBytes <= 16_384 else {
                     throw Problem(.payloadTooLarge, "the heartbeat is too large")
                 }
-                let beat: ReplicaHeartbeat = try request.json(for: heartbeat)
-                try beat.checkTimes()
-                let call: DatabaseCall = .databaseHeartbeat(task: TaskID(request.caller.token ?? ""), beat: beat)
+                let call: DatabaseCall = .databaseHeartbeat(
+                    task: TaskID(request.caller.token ?? ""), beat: try request.json(for: heartbeat))
                 guard let reply = try await call.ask(backend, deadline: .milliseconds(1_500)).reply else {
                     throw Keepers.noLeader
                 }

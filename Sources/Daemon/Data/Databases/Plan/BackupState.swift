@@ -139,9 +139,8 @@ extension DatabaseState {
             guard let rule, let schedule = rule.schedule.flatMap({ try? Schedule($0) }),
                 let last = backups.last(where: { $0.type == "full" })
             else { return nil }
-            // The replica reports `finishedAt`, so the next run may be after the year 9999.
-            let due: Timestamp? = schedule.next(after: last.finishedAt, in: try zone(rule.zone))
-            return due?.isStorable == true ? due : nil
+            // A replica reports `finishedAt`, so the next run may be after the year 9999, which cannot be decoded.
+            return schedule.next(after: last.finishedAt, in: try zone(rule.zone)).flatMap { Timestamp($0.description) }
         }
         backupDueAt = try next(backup, backups)
         if let cluster = clusterBackup { clusterBackup?.dueAt = try next(cluster.rule, cluster.backups) }

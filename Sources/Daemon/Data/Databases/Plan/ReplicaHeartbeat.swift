@@ -113,20 +113,3 @@ package struct Replica: Hashable, Sendable {
     /// It runs, or will run soon.
     package var isExpected: Bool { !isSurplus && (nodeState == .active || nodeState == .cordoned && task != nil) }
 }
-
-extension ReplicaHeartbeat {
-    /// A time that cannot be read back would make the database's state, and every list that shows it, unreadable.
-    package func checkTimes() throws(Problem) {
-        var times: [Timestamp?] = []
-        for target in report.targets ?? [] { times.append(target.restorableUntil) }
-        for file in action?.backups ?? [] { times.append(file.finishedAt) }
-        for result in action?.results ?? [] { times += [result.backupAt, result.reachedAt] }
-        guard times.contains(where: { $0?.isStorable == false }) else { return }
-        throw Problem(.badRequest, "the heartbeat has a time outside the years 0 to 9999")
-    }
-}
-
-extension Timestamp {
-    /// False outside the years 0 to 9999 in UTC. Such a time can be encoded, but not decoded again.
-    package var isStorable: Bool { Timestamp(description) != nil }
-}
