@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import FeatureAPI
 import Model
 import Store
 import Testing
@@ -95,6 +96,30 @@ import Testing
             }
             #expect(try await client.send("POST", "/v1/images/import?name=other:1", "tar").status == 200)
             #expect(try await owner.send("POST", "/v1/crons/report/trigger").status == 201)
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `a limited token cannot supply the image that a project is about to build`(isBound: Bool) async throws {
+        try await withTokenServer { server in
+            let job = ProjectJob(app: ObjectKey(namespace: "team", name: "shop"), origin: .commit, directory: "")
+            let image = "\(job.imagePrefix)web:0123456789abcdef"
+            let namespace: String? = isBound ? "team" : nil
+            let without: [APIRight] = isBound ? [] : [.secret]
+            let client = try await server.client("ci", namespace: namespace, without: without)
+            #expect(try await client.send("POST", "/v1/images/import?name=own:1", "tar").status == 200)
+            let imported = try await client.send("POST", "/v1/images/import?name=\(image)", "tar")
+            let tagged = try await client.send("POST", "/v1/images/tag", #"{"image":"own:1","target":"\#(image)"}"#)
+            for answer in [imported, tagged] {
+                #expect(answer.status == 403 && answer.text.contains("reserved"), "\(answer.text)")
+            }
+            let full = try await server.client("ops")
+            #expect(try await full.send("POST", "/v1/images/import?name=\(image)", "tar").status == 200)
+
+            let caller = Caller(kind: .token, name: "ci", role: .operator, namespace: namespace, without: without)
+            let check = try await server.node.backend.imageNameCheck(for: caller, projectPrefix: job.imagePrefix)
+            try check(image)
+            #expect(throws: Problem.self) { try check("\(ProjectJob.imagePrefix)team/shop2/web:1") }
         }
     }
 

@@ -34,6 +34,8 @@ package struct BuildRequest: Sendable {
     package var ceiling: Resources = Resources()
     /// The share of the runner whose user can read a directory source. Nil reads it as root, for an administrator's files.
     package var fileShare: String?
+    /// Set for a project, whose images have reserved names that start with it.
+    package var projectPrefix: String?
 
     /// A build whose files are in a directory of this node.
     package init(

@@ -66,7 +66,8 @@ package struct Builder: Sendable {
     }
 
     func checkNames(of request: BuildRequest) async throws {
-        let check: @Sendable (String) throws -> Void = try await backend.imageNameCheck(for: request.caller)
+        let check: @Sendable (String) throws -> Void = try await backend.imageNameCheck(
+            for: request.caller, projectPrefix: request.projectPrefix)
         for name in request.build.names { try check(name) }
     }
 

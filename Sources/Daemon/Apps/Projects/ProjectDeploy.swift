@@ -216,6 +216,7 @@ package struct ProjectDeploy: Sendable {
                 deadline: deadline)
             (request.basePull, request.memoryBytes, request.fileShare) = (.always, buildMemoryBytes, share)
             request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)
+            request.projectPrefix = job.imagePrefix
             try await builder.build(request) { text in
                 live.append(text)
                 let count: Int = log.state.withLock { state in

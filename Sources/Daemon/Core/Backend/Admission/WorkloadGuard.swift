@@ -34,14 +34,24 @@ extension NodeBackend {
 
     /// Returns the check for an image name that the caller is about to import, tag or push. The next run of a workload
     /// that uses the name would start the caller's program.
-    package func imageNameCheck(for caller: Caller) async throws -> @Sendable (String) throws -> Void {
+    /// - Parameter projectPrefix: starts the names that the daemon has chosen for the images of the caller's project.
+    package func imageNameCheck(for caller: Caller, projectPrefix: String? = nil) async throws
+        -> @Sendable (String) throws -> Void
+    {
         let checkReserved: @Sendable (String) throws -> Void = { image in
-            guard caller.role != .admin, Self.fullName(ScopedName(image).name).hasPrefix("hive.internal/") else {
-                return
+            let name: String = Self.fullName(ScopedName(image).name)
+            if caller.role != .admin, name.hasPrefix("hive.internal/") {
+                throw Problem(
+                    .forbidden, "image names in `hive.internal/` are reserved for the tools that all namespaces run",
+                    hint: "choose another name")
             }
-            throw Problem(
-                .forbidden, "image names in `hive.internal/` are reserved for the tools that all namespaces run",
-                hint: "choose another name")
+            guard caller.isRestricted else { return }
+            // A deploy skips the build of an image whose name exists.
+            if name.hasPrefix("git.hive.internal/"), projectPrefix.map({ name.hasPrefix($0) }) != true {
+                throw Problem(
+                    .forbidden, "image names in `git.hive.internal/` are reserved for the builds of projects",
+                    hint: "choose another name")
+            }
         }
         guard !caller.without.isEmpty else { return checkReserved }
         var unbound = caller
