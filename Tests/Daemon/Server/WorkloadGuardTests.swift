@@ -123,6 +123,17 @@ import Testing
         }
     }
 
+    @Test func `a limited token cannot import an image under a name that pins a digest`() async throws {
+        try await withTokenServer { server in
+            let client = try await server.client("ci", without: [.secret])
+            let digest = "sha256:" + String(repeating: "a", count: 64)
+            for name in ["base@\(digest)", "base:1@\(digest)"] {
+                let answer = try await client.send("POST", "/v1/images/import?name=\(name)", "tar")
+                #expect(answer.status == 403 && answer.text.contains("a name with a digest"), "\(answer.text)")
+            }
+        }
+    }
+
     @Test(arguments: ["users", "certificate"])
     func `naming a secret in a route needs the right, and its refusal never quotes the secret`(field: String)
         async throws

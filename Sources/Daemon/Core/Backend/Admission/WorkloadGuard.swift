@@ -46,6 +46,12 @@ extension NodeBackend {
                     hint: "choose another name")
             }
             guard caller.isRestricted else { return }
+            // The store does not compare this digest with the content, and a deploy may take the stored image by name.
+            if name.contains("@") {
+                throw Problem(
+                    .forbidden, "\(caller) may not give an image a name with a digest",
+                    hint: "name the image with a tag, such as web:1")
+            }
             // A deploy skips the build of an image whose name exists.
             if name.hasPrefix("git.hive.internal/"), projectPrefix.map({ name.hasPrefix($0) }) != true {
                 throw Problem(
