@@ -134,6 +134,26 @@ import Testing
         }
     }
 
+    @Test func `a token cannot reach a protected volume through the standby of its group`() async throws {
+        try await withTokenServer { server in
+            _ = try await prepare(server, hasSecret: false)
+            let mounts = ["data", "cache"].map { MountSpec(source: .volume($0), target: "/\($0)") }
+            let service = ServiceSpec(name: "web", image: "nginx", mounts: mounts)
+            try await server.node.deploy("web", [service], namespace: "team")
+            let client = try await server.client("ci", namespace: "team")
+            let rule = #"{"every_seconds":60}"#
+            for (method, action, body) in [
+                ("PUT", "standby", rule), ("POST", "standby/sync", nil), ("POST", "failover", nil),
+                ("DELETE", "standby", nil),
+            ] as [(String, String, String?)] {
+                let answer = try await client.send(method, "/v1/volumes/cache/\(action)", body)
+                #expect(answer.status == 403 && answer.text.contains("volume `data`"), "\(action): \(answer.text)")
+            }
+            let full = try await server.client("ops")
+            #expect(try await full.send("PUT", "/v1/volumes/cache/standby?namespace=team", rule).status == 200)
+        }
+    }
+
     @Test(arguments: ["users", "certificate"])
     func `naming a secret in a route needs the right, and its refusal never quotes the secret`(field: String)
         async throws

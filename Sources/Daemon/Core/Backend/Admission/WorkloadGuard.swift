@@ -32,6 +32,18 @@ extension NodeBackend {
         }
     }
 
+    /// Checks an action on a volume that also affects the other volumes of its group.
+    package func permit(_ caller: Caller, toUseContentOf volume: ObjectKey, group: [String]) async throws {
+        try await permit(caller, toUseContentOf: volume)
+        guard caller.isRestricted else { return }
+        try await state.read { view in
+            let workloads: Workloads = try Workloads(view, namespace: volume.namespace, caller: caller)
+            for name in group {
+                try workloads.judge(volume: name, "use volume `\(name)`, which is in one group with `\(volume)`")
+            }
+        }
+    }
+
     /// Returns the check for an image name that the caller is about to import, tag or push. The next run of a workload
     /// that uses the name would start the caller's program.
     /// - Parameter projectPrefix: starts the names that the daemon has chosen for the images of the caller's project.

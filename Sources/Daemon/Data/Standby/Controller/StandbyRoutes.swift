@@ -20,10 +20,11 @@ package enum StandbyRoutes {
             }
             return found
         }
-        /// A standby freezes the volume's apps, and a failover takes their data back in time.
+        /// A standby freezes the apps of the volume's group, and a failover takes their data back in time.
         @Sendable func permitted(_ request: APIRequest) async throws -> ObjectKey {
             let key: ObjectKey = try request.key("volume")
-            try await backend.permit(request.caller, toUseContentOf: key)
+            let group: StandbyGroup = try await backend.state.read { try StandbyGroup(of: key, $0) }
+            try await backend.permit(request.caller, toUseContentOf: key, group: group.members.map(\.volume.name))
             return key
         }
         return [
