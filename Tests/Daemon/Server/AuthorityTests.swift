@@ -133,6 +133,37 @@ import Testing
         }
     }
 
+    @Test func `the registry login of a Docker client serves only its own transfer`() async throws {
+        try await withSimulatedNode { node in
+            let (api, logins) = (try localAPI(of: node), ClientLogins())
+            node.backend.effects.runtime.useLogins { registry, _ in logins.find(registry) }
+            let image = "registry.example/private/app:1"
+            let pull = LocalCall("POST", "/v1/images/pull", body: Array(#"{"image":"\#(image)"}"#.utf8))
+            let other = Caller(kind: .token, name: "ci", role: .operator, without: [.secret])
+            let route = DockerRoute("POST", "/pull", .write, .image) { request in
+                let text: String = try await logins.using(request, for: image) { () async -> String in
+                    let foreign = await Task.detached { await api.call(pull, as: other) }.value
+                    let own = await api.call(pull, as: request.caller)
+                    return "own: \(own.isSuccess), foreign: \(foreign.isSuccess)"
+                }
+                return DockerReply(200, bytes: Array(text.utf8))
+            }
+            let server = DockerServer(
+                routes: [route], api: api, node: node.backend, dataDirectory: node.directory.path,
+                log: SimulatedNode.quiet)
+            let path = node.directory.file("docker.sock")
+            let socket = try SocketFile.listen(at: path, mode: 0o600)
+            // {"username":"ada","password":"sesame"}
+            let headers = ["X-Registry-Auth": "eyJ1c2VybmFtZSI6ImFkYSIsInBhc3N3b3JkIjoic2VzYW1lIn0="]
+            let answer: RawConnection.Answer = try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await server.serve(socket: socket, as: .root) }
+                defer { group.cancelAll() }
+                return try await onThread { try RawConnection(path).request("POST", "/pull", headers: headers) }
+            }
+            #expect(answer.text == "own: true, foreign: false")
+        }
+    }
+
     private func webSocketError(after message: String, _ client: TokenClient) async throws -> String {
         try await onThread {
             let connection = try RawConnection(client.server.socket)

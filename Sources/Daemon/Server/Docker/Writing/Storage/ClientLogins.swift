@@ -4,16 +4,16 @@ internal import DockerReading
 internal import FoundationEssentials
 internal import HTTPAPI
 package import Model
-internal import Synchronization
 
 /// The registry logins that Docker's clients send with a pull or a push. They are never stored.
 package final class ClientLogins: Sendable {
-    private let active: Mutex<[String: [RegistryLogin]]> = Mutex([:])
+    /// By registry. Only the tasks of the client's own transfer see its login.
+    @TaskLocal private static var sent: [String: RegistryLogin] = [:]
 
     package init() {}
 
     /// - Parameter registry: as in `LoginSource`.
-    package func find(_ registry: String) -> RegistryLogin? { active.withLock { $0[registry]?.last } }
+    package func find(_ registry: String) -> RegistryLogin? { Self.sent[registry] }
 
     func using<Value>(_ request: DockerRequest, for image: String, _ transfer: () async throws -> Value) async throws
         -> Value
@@ -22,14 +22,7 @@ package final class ClientLogins: Sendable {
             return try await transfer()
         }
         let key: String = ScopedName(owner: request.caller.namespace, name: RegistryName.of(image: image)).description
-        active.withLock { $0[key, default: []].append(login) }
-        defer {
-            active.withLock { all in
-                if let index = all[key]?.firstIndex(of: login) { all[key]?.remove(at: index) }
-                if all[key]?.isEmpty == true { all[key] = nil }
-            }
-        }
-        return try await transfer()
+        return try await Self.$sent.withValue([key: login]) { try await transfer() }
     }
 
     /// Go matches the keys without regard to case, and clients rely on that.
