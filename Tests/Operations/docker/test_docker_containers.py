@@ -134,6 +134,7 @@ class Containers(ContainerTest):
             status, body = limited.http("POST", "/containers/create", {"Image": "box", "HostConfig": host})
             self.assertEqual(status, 403, body)
         self.assertEqual(limited.http("PUT", "/containers/trusted/archive?path=/", tar({"a": b"x"}))[0], 403)
+        self.assertEqual(limited.http("POST", "/containers/trusted/resize?h=1&w=1")[0], 403)
         self.assertFalse(path.exists())
         self.assertEqual(limited.http("POST", "/containers/create?name=plain", {"Image": "box"})[0], 201)
         self.assertEqual(self.engine.names("all=1"), ["plain", "runner", "trusted"])

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import BaseText
 internal import ContainerRuntime
 internal import DaemonSupport
@@ -38,6 +39,10 @@ extension ContainerHandle {
     func resize() async throws -> DockerReply {
         try standalone(else: "attach")
         let size: TerminalSize = try request.terminalSize()
+        // Only a denial is audited, because clients resize often.
+        if (try? await backend.permit(request.caller, toEnter: row.id, for: .join)) == nil {
+            try await enter("resize", for: .join)
+        }
         guard let id = row.status.container, let pid = row.status.pid else { throw notRunning }
         try await runtime().attachInput(of: id, pid: pid).resize(size)
         return DockerReply(200)
