@@ -166,6 +166,8 @@ def main() -> None:
     used_later = used_in_cluster({one.address for one in functions}) - used
     # A standalone node maps only the first group.
     groups = ["".join(f".text.{each}\n" for each in patterns(functions, group)) for group in (used, used_later)]
+    # Private functions, such as the destructors of closures, have no symbols, so the trace misses them. They are small.
+    groups.insert(1, ".text..L*\n")
     sections = "".join(f"*(\n{group}) " for group in groups)
     OUTPUT.write_text(f"{HEADER}OVERWRITE_SECTIONS {{ .text : {{ {sections}*(.text .text.*) }} }}\n")
     print(f"{len(used | used_later):,} of {len(functions):,} functions ran; wrote {OUTPUT}")

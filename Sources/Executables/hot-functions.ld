@@ -7391,6 +7391,8 @@ OVERWRITE_SECTIONS { .text : { *(
 .text.swift_unow*
 .text.swift_w*
 ) *(
+.text..L*
+) *(
 .text.$s10Automation17DeclarationStatusV8*
 .text.$s10Automation21DeclarationControllerC4k*
 .text.$s10Automation21DeclarationControllerC6a*
