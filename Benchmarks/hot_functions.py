@@ -37,6 +37,8 @@ UNUSED_BYTES_MAX = 2048
 TRACEME, PEEKUSER, POKEUSER, CONT, SETOPTIONS, SEIZE = 0, 3, 6, 7, 0x4200, 0x4206
 TRACE_THREADS, KILL_ON_EXIT, WAIT_FOR_THREADS = 0x8, 0x100000, 0x40000000
 INSTRUCTION_POINTER, BREAKPOINT = 128, 0xCC
+# This function makes the kernel load the program's code again, which would remove every breakpoint.
+RELEASE_FUNCTION, RETURN_ZERO = "hm_release_program_pages", b"\x31\xc0\xc3"
 
 ptrace = ctypes.CDLL(None).ptrace
 ptrace.argtypes, ptrace.restype = [ctypes.c_long] * 4, ctypes.c_long
@@ -55,35 +57,38 @@ def functions_of(program: str) -> list[Function]:
     return sorted(one for one in found if one.size)
 
 
-def trace(command: list[str], addresses: set[int], started: list[int]) -> set[int]:
+def trace(command: list[str], functions: list[Function], started: list[int]) -> set[int]:
     """Runs the program until it ends, and returns the addresses that it reached. Appends its PID to `started`."""
     with open(f"{DIRECTORY}/daemon.log", "wb") as log:
         process = subprocess.Popen(command, stdout=log, stderr=log, preexec_fn=lambda: ptrace(TRACEME, 0, 0, 0))
     os.waitpid(process.pid, 0)
     ptrace(SETOPTIONS, process.pid, 0, TRACE_THREADS | KILL_ON_EXIT)
     started.append(process.pid)
-    return follow(process.pid, addresses)
+    return follow(process.pid, functions)
 
 
-def attach(pid: int, addresses: set[int]) -> set[int]:
+def attach(pid: int, functions: list[Function]) -> set[int]:
     """The same for a program that is running."""
     seized: set[str] = set()
     while threads := set(os.listdir(f"/proc/{pid}/task")) - seized:
         for thread in threads:
             ptrace(SEIZE, int(thread), 0, TRACE_THREADS | KILL_ON_EXIT)
         seized |= threads
-    return follow(pid, addresses)
+    return follow(pid, functions)
 
 
-def follow(pid: int, addresses: set[int]) -> set[int]:
+def follow(pid: int, functions: list[Function]) -> set[int]:
     base = int(Path(f"/proc/{pid}/maps").read_text().split("-")[0], 16)
-    first = min(addresses)
-    reached: set[int] = set()
+    release = next(one.address for one in functions if one.name == RELEASE_FUNCTION)
+    addresses = {one.address for one in functions} - {release}
+    first = min(one.address for one in functions)
+    reached = {release}
     with open(f"/proc/{pid}/mem", "r+b", buffering=0) as memory:
         code = os.pread(memory.fileno(), max(addresses) + 1 - first, base + first)
         patched = bytearray(code)
         for address in addresses:
             patched[address - first] = BREAKPOINT
+        patched[release - first : release - first + len(RETURN_ZERO)] = RETURN_ZERO
         os.pwrite(memory.fileno(), patched, base + first)
         ptrace(CONT, pid, 0, 0)
         while True:
@@ -122,11 +127,11 @@ def work(node: Node) -> None:
     time.sleep(5)
 
 
-def used_in_cluster(addresses: set[int]) -> set[int]:
+def used_in_cluster(functions: list[Function]) -> set[int]:
     # The tracers end when the site has stopped its nodes.
     with ThreadPoolExecutor(3) as tracers, contextlib.ExitStack() as stack:
         site = Site(stack)
-        traces = [tracers.submit(attach, node.process.pid, addresses) for node in site.nodes]
+        traces = [tracers.submit(attach, node.process.pid, functions) for node in site.nodes]
         for number, exercise in enumerate(EXERCISES):
             with Turn(site, site[number % 3], f"{exercise.__name__}{number}") as turn:
                 exercise(turn)
@@ -156,14 +161,14 @@ def main() -> None:
     command = [program, "daemon", "--data-dir", f"{DIRECTORY}/d", "--socket", node.socket, "--node-name", "bench"]
     started: list[int] = []
     with ThreadPoolExecutor(1) as tracer:
-        traced = tracer.submit(trace, command, {one.address for one in functions}, started)
+        traced = tracer.submit(trace, command, functions, started)
         try:
             work(node)
         finally:
             for pid in started:
                 os.kill(pid, signal.SIGKILL)
         used = traced.result()
-    used_later = used_in_cluster({one.address for one in functions}) - used
+    used_later = used_in_cluster(functions) - used
     # A standalone node maps only the first group.
     groups = ["".join(f".text.{each}\n" for each in patterns(functions, group)) for group in (used, used_later)]
     # Private functions, such as the destructors of closures, have no symbols, so the trace misses them. They are small.
