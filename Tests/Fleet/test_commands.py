@@ -4,6 +4,7 @@
 import contextlib
 import json
 import socket
+import sqlite3
 
 from hub import Cluster, HubTest, receive, run, status_body
 
@@ -70,7 +71,11 @@ class Views(HubTest):
         self.assertEqual([(task["cluster"], task["name"]) for task in tasks], [("oslo", "web-0")])
 
     def test_one_unreadable_status_does_not_hide_the_other_clusters(self):
-        self.lima.post("status", {"timestamp": "9999-12-31T23:59:59-12:00"})
+        # The hub rejects this time, but 0.3.0 stored it.
+        status = {"timestamp": "9999-12-31T23:59:59-12:00"}
+        self.assertEqual(self.lima.post("status", status), 400)
+        with contextlib.closing(sqlite3.connect(self.hub.directory / "fleet.db")) as database, database:
+            database.execute("INSERT INTO statuses VALUES (?, ?)", (self.lima.id, json.dumps(status).encode()))
         done = self.cli("ps", code=1)
         self.assertIn("web-0", done.stdout)
         self.assertIn("cannot read the tasks of lima", done.stderr)
