@@ -193,7 +193,8 @@ class Overlay(Apps):
         cls.deploy("remote", "cat /run/secrets/key", "--tmpfs", "/mnt", "--constraint", "node.hostname==node2")
 
     def test_a_crash_on_another_node_is_inspected(self):
-        self.assertIn("--secret key", explain(self.first, "remote", code="missing_file")["text"])
+        # The text comes from a second call, which may miss the deadline for the other node's inspection.
+        eventually(lambda: "--secret key" in explain(self.first, "remote", code="missing_file")["text"], "the advice")
         self.first.cli("stop", "remote")
 
     def test_the_test_traffic_of_doctor_is_no_call_of_an_app(self):
