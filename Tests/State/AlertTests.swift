@@ -28,6 +28,15 @@ import Testing
         #expect(try fixture.refusal(.answerAlert(AnswerAlert(id: "none", actor: "ann")))?.code == .notFound)
     }
 
+    @Test func `an alert keeps the ID that its rule chose`() throws {
+        let fixture = try F()
+        try fixture.rise()
+        var alert = Alert(rule: "backup_test_failed", kind: "database", namespace: "shop", name: "db", message: "no")
+        alert.id = "backup_test_failed/shop/database/db"
+        try fixture.apply(.changeAlerts(ChangeAlerts(present: [alert])))
+        #expect(try fixture.state.read { try $0.alerts() }.map(\.alert) == [alert])
+    }
+
     @Test func `an alert that comes again stays silent for as long as somebody said`() throws {
         let fixture = try F()
         try fixture.rise()

@@ -42,6 +42,8 @@ public struct AlertRow: Hashable, Sendable {
         alert = Alert(
             rule: row.text("rule"), kind: row.text("kind"), namespace: row.text("namespace"), name: row.text("name"),
             message: row.text("message"), hint: row.optionalText("hint"))
+        // A rule may choose an ID of its own, and ends its alert by that ID.
+        alert.id = row.text("id")
         since = row.time("since")
         endedAt = row.optionalTime("ended_at")
         ackedBy = row.optionalText("acked_by")
