@@ -8,7 +8,8 @@ from unittest import mock
 
 from replica import data, failover
 from replica.configuration import Configuration
-from replica.settings import DATA, VOLUME
+from replica.link import Link
+from replica.settings import DATA, VOLUME, now
 
 
 class Replica(unittest.TestCase):
@@ -80,6 +81,19 @@ class Replica(unittest.TestCase):
             store.act.return_value = is_accepted
             self.assertIs(failover.Store.set_sync_state_value(store, '{"sync_standby": "replica2"}', 7), result)
             store.act.assert_called_with("sync", revision=7, standby=2)
+
+    def test_a_restore_ends_an_agent_whose_patroni_is_still_starting(self):
+        # The operator does not accept `settle` from an earlier epoch, so the link may stay unsure.
+        for is_unsure in (False, True):
+            link = Link(-1)
+            link.reply = {"replica": 1, "name": "db", "state": {"epoch": 2}}
+            link.report["epoch"], link.is_unsure, link.heard_at = 1, is_unsure, now()
+            daemon = SimpleNamespace(dcs=failover.Store(link, {}))
+            with mock.patch("time.sleep", side_effect=AssertionError("Patroni waits for the earlier epoch")):
+                self.assertRaises(SystemExit, failover.Patroni.ensure_dcs_access, daemon)
+            # A running loop stops its server first.
+            link.cycle_at = now()
+            self.assertRaises(failover.patroni.exceptions.DCSError, daemon.dcs.get_cluster)
 
     def test_the_overridden_methods_exist_in_patroni(self):
         names = "process_sync_replication process_manual_failover_from_leader bootstrap while_not_sync_standby"

@@ -48,6 +48,9 @@ class Store(AbstractDCS):
         return LEASE
 
     def _load_cluster(self, path: str, loader: Any) -> Any:
+        if self.link.cycle_at is None and self.link.state["epoch"] != self.link.report["epoch"]:
+            # Patroni retries every error until its loop starts, and only the loop switches to the restored data.
+            raise SystemExit
         if self.link.is_unsure or now() - self.link.heard_at > REPLY_AGE_MAX:
             raise DCSError("the operator is unreachable")
         return loader(path)
