@@ -7,7 +7,7 @@ import shutil
 import unittest
 from types import SimpleNamespace
 
-from replica import clients, collation, initdb, loader, upgrade
+from replica import clients, collation, data, initdb, loader, upgrade
 from replica.script import Script
 from replica.settings import DATA, VOLUME, Fault
 
@@ -96,9 +96,9 @@ class Directories(unittest.TestCase):
         return {path.parent.name: path.read_text() for path in VOLUME.glob("*/PG_VERSION")}
 
     def swap(self, previous, epoch, progress=None, **more):
-        state = {"upgrade": {"epoch": epoch, "replica": 1, "progress": progress or {}, **more}}
+        record = {"epoch": epoch, "replica": 1, "progress": progress or {}, **more}
         for _ in range(2):
-            upgrade.swap_data(SimpleNamespace(state=state, reply={"replica": 1}), previous)
+            upgrade.swap_data(SimpleNamespace(reply={"replica": 1}), record, previous)
 
     def test_an_upgrade_and_its_undo_keep_both_directories_until_they_are_deleted(self):
         self.put(DATA.name, "15")
@@ -120,6 +120,17 @@ class Directories(unittest.TestCase):
                 self.swap(0, 1)
             self.swap(has_left, 2, {"error": "x"}, undoes={"epoch": 1, "own_epoch": 0})
             self.assertEqual(self.versions(), {"pgdata": "15"})
+
+    def test_a_replica_that_starts_while_an_upgrade_goes_back_returns_to_the_old_data(self):
+        self.put(DATA.name, "15")
+        self.put("restored-1", "18")
+        (VOLUME / "epoch").write_text("x 0")
+        old = {"epoch": 1, "own_epoch": 0, "replicas": [1, 2]}
+        undo = {"epoch": 2, "replica": 1, "progress": {"error": "it was cancelled"}, "undoes": old}
+        state = {"id": "x", "backups": [], "last_primary": 1, "upgrade": undo}
+        for epoch in (1, 2):
+            data.enter_epoch(SimpleNamespace(state=state, report={"epoch": epoch}, reply={"replica": 1}))
+        self.assertEqual(self.versions(), {"pgdata": "15"})
 
     def test_an_interrupted_creation_loses_only_its_own_files(self):
         (VOLUME / "mine").touch()

@@ -119,8 +119,8 @@ def enter_epoch(link: Link) -> None:
         if int(previous.split()[1]) > epoch:
             raise Fault("its data was restored after the time of the cluster's state")
         kept, restored = VOLUME / f"before-restore-{epoch}", VOLUME / f"restored-{epoch}"
-        if upgrade.is_epoch_of_upgrade(link):
-            upgrade.swap_data(link, int(previous.split()[1]))
+        if cause := upgrade.of_epoch(link):
+            upgrade.swap_data(link, cause, int(previous.split()[1]))
             return write_atomically(marker, current)
         if not kept.exists():
             for older in VOLUME.glob(f"before-restore-*/{ARCHIVED}"):

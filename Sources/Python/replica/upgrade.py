@@ -160,13 +160,17 @@ def copy(link: Link, given: dict[str, str], number: int) -> Json:
         return {"error": str(error)}
 
 
-def is_epoch_of_upgrade(link: Link) -> bool:
-    return bool(link.state.get("upgrade", {}).get("epoch") == link.report["epoch"])
+def of_epoch(link: Link) -> Json | None:
+    """The upgrade or undo that has started this agent's epoch; None after a restore."""
+    upgrade: Json = link.state.get("upgrade", {})
+    if (old := upgrade.get("undoes")) and old["epoch"] == link.report["epoch"]:
+        # An undo replaces the record of its upgrade before it starts an epoch of its own.
+        return {"epoch": old["epoch"], "replica": old["replicas"][0]}
+    return upgrade if upgrade.get("epoch") == link.report["epoch"] else None
 
 
-def swap_data(link: Link, previous: int) -> None:
+def swap_data(link: Link, upgrade: Json, previous: int) -> None:
     """Puts the data of the epoch `previous` aside, and the result of the upgrade or undo in its place. It can be repeated."""
-    upgrade = link.state["upgrade"]
     kept, result = VOLUME / f"before-upgrade-{upgrade['epoch']}", VOLUME / f"restored-{upgrade['epoch']}"
     if old := upgrade.get("undoes"):
         result = VOLUME / f"before-upgrade-{old['epoch']}"
