@@ -80,6 +80,35 @@ import Testing
         #expect(group.state != before && group.state.holder == before.holder)
     }
 
+    @Test func `a replica causes a limited number of writes, which delays neither other replicas nor a failover`() {
+        let group = Group(["a", "b", "c"], seed: 1)
+        var (keeper, state, now) = (group.keeper, group.state, group.now)
+        func admitted(_ replica: Int) -> Int {
+            var count = 0
+            for _ in 0..<100 where keeper.admitWrite(of: replica) { count += 1 }
+            return count
+        }
+        func pass(_ milliseconds: Int64) {
+            now += milliseconds
+            _ = keeper.step(&state, group.replicas, hearing: nil, now: now)
+        }
+        let limit = DatabaseKeeper.writesMax
+        var counts: [Int] = [admitted(1), admitted(2)]
+        pass(DatabaseKeeper.writeWindowMilliseconds - 1)
+        counts.append(admitted(2))
+        pass(1)
+        counts.append(admitted(2))
+        #expect(counts == [limit, limit, 0, limit])
+
+        // The standby has used up a window when the lease expires.
+        for _ in 0..<2 { pass(DatabaseKeeper.writeWindowMilliseconds) }
+        counts = [admitted(2)]
+        #expect(state.holder == 1)
+        pass(1)
+        counts.append(admitted(2))
+        #expect(state.holder == nil && counts == [limit, limit])
+    }
+
     /// Replicas that follow the operator as Patroni does, in a random order, and an orchestrator that stops released tasks.
     struct Group {
         var replicas: [Replica]

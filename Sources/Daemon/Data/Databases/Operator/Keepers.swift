@@ -125,10 +125,14 @@ actor Keepers {
         var keeper: DatabaseKeeper = keepers[state.id] ?? DatabaseKeeper(name: newID())
         let result: (accepted: Bool, renewed: Bool) = keeper.step(
             &state, database.replicas, hearing: message, now: Clock.monotonic())
-        keepers[state.id] = keeper
         let plan: RolePlan = keeper.plan(state, database.replicas)
         let roles: ServiceRoles = plan.roles(after: database.roles)
-        if state != stored.state || roles != database.roles {
+        let isChanged: Bool = state != stored.state || roles != database.roles
+        if isChanged, let sender = message?.replica, !keeper.admitWrite(of: sender) {
+            throw Problem(.busy, "replica \(sender) changes the state of its database too often", hint: "try again")
+        }
+        keepers[state.id] = keeper
+        if isChanged {
             let change: ChangeRecords = ChangeRecords([
                 try stored.replaced(by: state),
                 try ServiceRoles.records.put(ObjectPart(app, service), roles),

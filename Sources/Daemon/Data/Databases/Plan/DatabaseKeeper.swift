@@ -14,6 +14,9 @@ package struct DatabaseKeeper: Sendable {
     package static let leaseMilliseconds: Int64 = 9_000
     static let silenceMilliseconds: Int64 = 4_000
     private static let patienceMilliseconds: Int64 = 60_000
+    /// The writes that one replica may cause in a window. A window is too short to make the replica silent.
+    static let writesMax: Int = 20
+    static let writeWindowMilliseconds: Int64 = 3_000
 
     private struct Contact: Sendable {
         var report: ReplicaHeartbeat.Report?
@@ -24,6 +27,8 @@ package struct DatabaseKeeper: Sendable {
     private var name: String
     private var renewedAt: Int64?
     private var contacts: [TaskID: Contact] = [:]
+    /// By replica.
+    private var writes: [Int: (since: Int64, count: Int)] = [:]
     private var switchoverAt: Int64?
     private var unattendedAt: Int64?
     private var abandonedAt: Int64?
@@ -77,6 +82,8 @@ package struct DatabaseKeeper: Sendable {
         } else if let renewedAt, now - renewedAt > Self.leaseMilliseconds {
             (state.deposed, state.holder, state.switchoverTo) = (state.holder, nil, nil)
             state.revision += 1
+            // Earlier writes must not delay the failover.
+            writes = [:]
         }
         endStuckWork(&state, replicas)
         let plan: RolePlan = plan(state, replicas)
@@ -84,6 +91,16 @@ package struct DatabaseKeeper: Sendable {
         (state.needsStandby, state.switchoverTo) = (plan.needsStandby, state.switchoverTo ?? plan.successor)
         if !state.synchronous { state.followers = plan.followers }
         return result
+    }
+
+    /// Counts the write that the last step needs, if a heartbeat has caused that step.
+    /// - Returns: false if the replica has caused too many. The caller then keeps the earlier state and keeper.
+    package mutating func admitWrite(of replica: Int) -> Bool {
+        var window: (since: Int64, count: Int) = writes[replica] ?? (since: now, count: 0)
+        if now - window.since >= Self.writeWindowMilliseconds { window = (since: now, count: 0) }
+        guard window.count < Self.writesMax else { return false }
+        writes[replica] = (since: window.since, count: window.count + 1)
+        return true
     }
 
     package func plan(_ state: DatabaseState, _ replicas: [Replica]) -> RolePlan {
