@@ -5,6 +5,7 @@ import GRPCCore
 import Glibc
 import Model
 import SwiftProtobuf
+import Synchronization
 import TestSupport
 import Testing
 
@@ -415,5 +416,46 @@ struct ContainerdTests {
             print("create to running, median of 10: \(median)")
             #expect(median < .seconds(3), "slower than any load explains")
         }
+    }
+}
+
+@Suite struct RequestReplayTests {
+    private final class Recorder: RPCWriterProtocol {
+        typealias Element = Int
+
+        private let messages: Mutex<[Int]> = Mutex([])
+
+        var all: [Int] { messages.withLock { $0 } }
+
+        func write(_ element: Int) async throws { messages.withLock { $0.append(element) } }
+
+        func write(contentsOf elements: some Sequence<Int>) async throws {
+            for element in elements { try await write(element) }
+        }
+    }
+
+    /// The messages that reach the server if the first reads of the request find no message.
+    private func sent(_ type: MethodDescriptor.RPCType, emptyReads: Int) async throws -> [Int] {
+        let (reads, server) = (Recorder(), Recorder())
+        let request = StreamingClientRequest<Int> { writer in
+            try await reads.write(0)
+            if reads.all.count > emptyReads { try await writer.write(7) }
+        }
+        let method = MethodDescriptor(fullyQualifiedService: "test.Images", method: "Get", type: type)
+        let context = ClientContext(descriptor: method, remotePeer: "", localPeer: "")
+        let _: StreamingClientResponse<Int> = try await RequestReplay().intercept(request: request, context: context) {
+            try await $0.producer(RPCWriter<Int>(wrapping: server))
+            return StreamingClientResponse<Int>(error: RPCError(code: .notFound, message: $1.descriptor.method))
+        }
+        return server.all
+    }
+
+    @Test func `a unary call sends its message once, also if the first read misses it`() async throws {
+        #expect(try await sent(.unary, emptyReads: 0) == [7])
+        #expect(try await sent(.unary, emptyReads: 1) == [7])
+    }
+
+    @Test func `a stream may stay empty`() async throws {
+        #expect(try await sent(.bidirectionalStreaming, emptyReads: 1).isEmpty)
     }
 }

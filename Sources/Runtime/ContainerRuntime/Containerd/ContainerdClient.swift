@@ -121,7 +121,7 @@ public final class ContainerdClient: Sendable {
             config: config,
             serviceConfig: ServiceConfig(methodConfig: CallPolicy.all)
         )
-        return GRPCClient(transport: transport, interceptors: [ContainerdHeaders()])
+        return GRPCClient(transport: transport, interceptors: [ContainerdHeaders(), RequestReplay()])
     }
 }
 
