@@ -19,6 +19,7 @@ REJECTED = [
     ("swift", "func stop(within limit: Duration = .milliseconds(500)) {}"),
     ("swift", "#expect(ContinuousClock.now - start < .milliseconds(500))"),
     ("swift", "withKnownIssue(isIntermittent: true) {}"),
+    ("swift", "guard case .events(let events, _) = page else { return }"),
 ]
 ACCEPTED = [
     ("py", 'eventually(look, "a restore", within=300)'),
@@ -26,6 +27,7 @@ ACCEPTED = [
     ("swift", "#expect(median(times) < .milliseconds(200))"),
     ("swift", "#expect(ContinuousClock.now - start < .seconds(60))"),
     ("swift", "#expect(backoff.delay <= .seconds(2))"),
+    ("swift", "guard case .events(let events, _) = page else { return [] }"),
 ]
 
 

@@ -37,7 +37,10 @@ import Testing
         let view = try #require(try secret(fixture))
         #expect(view.version == second.index && view.versions.map(\.version) == [second.index, first.index])
         #expect(try fixture.state.read { try $0.secret(Self.key, version: first.index) }?.sealedData == "sealed 1")
-        guard case .events(let events, _) = try fixture.state.events(after: first.index - 1, limit: 100) else { return }
+        guard case .events(let events, _) = try fixture.state.events(after: first.index - 1, limit: 100) else {
+            Issue.record("the events were compacted")
+            return
+        }
         #expect(events.isEmpty)
         for _ in 0..<20 { try fixture.apply(Self.put("more")) }
         #expect(try secret(fixture)?.versions.count == 10, "old ones go")

@@ -336,7 +336,10 @@ import Testing
         }
         #expect(fire.due == due && fire.at == due + 31_536_000_000 && fire.next == fire.at + 600_000 && !fire.isLate)
         try schedule(&ground, at: due, window: 4_000)
-        guard case .fireCron(let late)? = try queue(ground).changes.first else { return }
+        guard case .fireCron(let late)? = try queue(ground).changes.first else {
+            Issue.record("nothing fires")
+            return
+        }
         #expect(late.isLate)
     }
 

@@ -320,7 +320,10 @@ import Testing
         let fixture = try F()
         try fixture.apply(Self.changes[2])
         // The condition names a version that is not there.
-        guard case .putApp(var put) = Self.changes[2] else { return }
+        guard case .putApp(var put) = Self.changes[2] else {
+            Issue.record("the third example is not an app")
+            return
+        }
         put.condition = .none
         try fixture.apply(.putApp(put))
         let spec = try #require(try fixture.state.read { try $0.services(namespace: "team", app: "web") }.first?.spec)

@@ -49,7 +49,10 @@ import Testing
         try fixture.endRollout("x", .succeeded)
         #expect(try all(fixture, after: 5) == ["6.0 app default/x updated"])
         let app = try #require(try fixture.state.read { try $0.app(ObjectKey(name: "x")) })
-        guard case .events(let ended, _) = try fixture.state.events(after: 5, limit: 9) else { return }
+        guard case .events(let ended, _) = try fixture.state.events(after: 5, limit: 9) else {
+            Issue.record("the events were compacted")
+            return
+        }
         #expect(ended.map(\.version) == [app.version], "the end of a rollout is no change of the app's spec")
         try fixture.apply(F.put("x", [F.service("a", volumes: ["v"])]))
         #expect(try all(fixture, after: 6).contains("7.2 service default/x/b updated"))
@@ -134,7 +137,10 @@ import Testing
             var after: UInt64 = 0
             while true {
                 let page = try fixture.state.events(after: after, limit: limit)
-                guard case .events(let events, let through) = page else { return }
+                guard case .events(let events, let through) = page else {
+                    Issue.record("the events were compacted")
+                    return
+                }
                 told += words(page)
                 #expect(events.last.map { $0.index <= through } ?? true)
                 if events.isEmpty { break }
@@ -173,7 +179,10 @@ import Testing
         try fixture.assign("x", "a", id: "a1", offset: 2)
         try fixture.apply(.putConfig(PutConfig(config: ObjectKey(name: "c"), data: "", condition: .none)))
         try fixture.apply(.putConfig(PutConfig(config: ObjectKey(name: "c"), data: "", condition: .none)))
-        guard case .events(let events, _) = try fixture.state.events(after: 0, limit: 100) else { return }
+        guard case .events(let events, _) = try fixture.state.events(after: 0, limit: 100) else {
+            Issue.record("the events were compacted")
+            return
+        }
         let same = try fixture.state.read { view in
             try events.filter { try view.version(of: $0) == $0.version }.map { "\($0.index) \($0.kind.rawValue)" }
         }

@@ -54,6 +54,11 @@ RULES = [
         r"""addCleanup\([\w.\[\]]+\.cli, [^=\n]*"(delete|rm)"[^=\n]*\)\n""",
         "clean-up must accept that the object is gone; use `node.discard`",
     ),
+    Rule(
+        ".swift",
+        r"guard case .* else \{ return \}",
+        "the test would pass without its other expectations; call `Issue.record` before `return`",
+    ),
     Rule(".swift", r"isIntermittent: true", "fix the test or the product; a test must not fail now and then"),
     Rule(".py", r"@(unittest\.)?expectedFailure|@(flaky|retry)\b", "fix the test or the product; never repeat a test"),
 ]
