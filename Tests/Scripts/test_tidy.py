@@ -264,6 +264,18 @@ class GraphTests(unittest.TestCase):
             messages(modules.cli_code_in_daemon(manifest)), ["the daemon must not use Parse: Routes -> API -> Parse"]
         )
 
+    def test_a_feature_in_the_core_is_found(self):
+        manifest = manifest_of(
+            Module("Backend", "Sources/Daemon/Core/Backend", ["Logs"]),
+            Module("Logs", "Sources/Daemon/Monitoring/Logs", ["Builds"]),
+            Module("Builds", "Sources/Daemon/Apps/Builds"),
+            Module("Standby", "Sources/Daemon/Data/Standby", ["Backend"]),
+        )
+        self.assertEqual(
+            messages(modules.features_in_core(manifest)),
+            ["the core must not use the feature Builds: Backend -> Logs -> Builds"],
+        )
+
     def test_a_folder_that_does_not_fit_on_a_screen_is_found(self):
         files = {f"Sources/A/{number}/File.swift": "" for number in range(folders.ENTRIES_MAX)}
         self.assertEqual(list(folders.crowded(planted.tree_of(self, files))), [])

@@ -55,6 +55,10 @@ SERVER_PACKAGES = ("swift-nio", "hummingbird", "grdb", "grpc")
 HOPS = "hops"
 HOPS_FOLDER = "Sources/Hops/"
 HUB = "hivemind-fleet"
+CORE_FOLDER = "Sources/Daemon/Core/"
+FEATURE_FOLDERS = ("Sources/Daemon/Apps/", "Sources/Daemon/Data/", "Sources/Daemon/Monitoring/")
+# The modules in those folders that the core uses, directly or through others. Decision 38 lists them.
+BELOW_CORE = ("Alerts", "Findings", "Logs", "ModelWeights", "NodeMetrics", "VolumeData", "VolumeDelta")
 
 
 def undeclared_imports(file: SwiftSource, manifest: Manifest) -> Iterator[Violation]:
@@ -126,6 +130,14 @@ def cli_code_in_daemon(manifest: Manifest) -> Iterator[Violation]:
             for name, chain in manifest.chains_from([module.name]).items():
                 if manifest.modules[name].folder.startswith("Sources/CLI/"):
                     yield Violation("Package.swift", 1, f"the daemon must not use {name}: {' -> '.join(chain)}")
+
+
+def features_in_core(manifest: Manifest) -> Iterator[Violation]:
+    """A feature imports the core, and `Services` registers it there."""
+    core = [module.name for module in manifest.shipped if f"{module.folder}/".startswith(CORE_FOLDER)]
+    for name, chain in manifest.chains_from(core).items():
+        if name not in BELOW_CORE and f"{manifest.modules[name].folder}/".startswith(FEATURE_FOLDERS):
+            yield Violation("Package.swift", 1, f"the core must not use the feature {name}: {' -> '.join(chain)}")
 
 
 def outdated_copies(benchmarks: Manifest, manifest: Manifest) -> Iterator[Violation]:
