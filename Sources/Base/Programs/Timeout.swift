@@ -11,7 +11,7 @@ package enum Timeout {
     package static func sleep(for duration: Duration) async throws {
         let milliseconds: Int = Int((max(.zero, min(duration, longest)) / .milliseconds(1)).rounded(.up))
         let (ends, end) = AsyncStream<Void>.makeStream()
-        let timer: any DispatchSourceTimer = DispatchSource.makeTimerSource()
+        let timer = DispatchSource.makeTimerSource(queue: .global())  // The default queue starts a thread per timer.
         timer.setEventHandler { end.finish() }
         timer.schedule(deadline: .now() + .milliseconds(milliseconds))
         timer.activate()
