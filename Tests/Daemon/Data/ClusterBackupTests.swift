@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import FeatureAPI
+import FoundationEssentials
 import Model
 import OfflineTools
 import Replication
@@ -113,6 +114,18 @@ import Testing
         #expect(contents.backups.map(\.id) == ["1"] && contents.expired(keep: 1).map(\.id) == ["a", "b"])
         contents.files.append(RepositoryContents.File(id: "c", name: "manifest-2.json", tags: ["kind=later"]))
         #expect(contents.expired(keep: 1).isEmpty)
+    }
+
+    @Test func `a manifest that keeps an impossible number of backups is damaged`() throws {
+        for keep in [-1, 0, 1, ClusterBackupRule.keepMax, ClusterBackupRule.keepMax + 1] {
+            let manifest: ClusterManifest = ClusterManifest(
+                clusterId: "c", createdAt: Self.time(0), recoveryCode: Secret("a"), dataKey: Secret("b"),
+                rule: ClusterBackupRule(target: Self.target, keep: keep), credentials: nil, images: [])
+            let bytes: [UInt8] = Array(try JSON.encode(manifest))
+            let isRead: Bool = (try? ClusterManifest.decode(bytes)) != nil
+            let isValid: Bool = keep == 1 || keep == ClusterBackupRule.keepMax
+            #expect(isRead == isValid, "\(keep)")
+        }
     }
 
     @Test func `the archive of an image with an index names that index`() {

@@ -32,7 +32,9 @@ struct ClusterManifest: Hashable, Codable, Sendable {
                 .conflict, "the backup has format \(head.format), but this version reads format \(currentFormat)",
                 hint: "install the version that wrote it: \(Validation.shown(head.version))")
         }
-        guard let manifest = try? JSON.decode(ClusterManifest.self, from: Data(bytes)) else {
+        guard let manifest = try? JSON.decode(ClusterManifest.self, from: Data(bytes)),
+            (1...ClusterBackupRule.keepMax).contains(manifest.rule.keep)
+        else {
             throw Problem(.conflict, "the manifest of the backup is damaged", hint: "use an older backup")
         }
         return manifest
