@@ -128,6 +128,15 @@ import Testing
         }
     }
 
+    @Test func `a backup with an impossible time is not listed`() {
+        var contents = RepositoryContents(files: [])
+        Self.add(.manual, to: &contents)
+        Self.add(.manual, at: 253_402_300_800, to: &contents)
+        Self.add(.manual, at: Int64.min / 1_000, to: &contents)
+        let ids: [String] = contents.backups.map { $0.id }
+        #expect(ids == ["1"])
+    }
+
     @Test func `the archive of an image with an index names that index`() {
         func member(_ name: String) -> ImageArchivePart { .bytes(Array("\(name)\0".utf8)) }
         let parts = ["oci-layout", "index.json", "manifest.json", ""].map(member)

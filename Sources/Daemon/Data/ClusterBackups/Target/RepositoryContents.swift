@@ -17,6 +17,8 @@ struct RepositoryContents: Sendable {
 
     /// The number of backups that are kept of those made after a change.
     static let changesKept: Int = 5
+    /// The years 0 to 9999. A record with another time could not be read again.
+    private static let validMilliseconds: Range<Int64> = -62_167_219_200_000..<253_402_300_800_000
 
     /// Oldest first. Of several with one name, the last one counts.
     var files: [File]
@@ -71,7 +73,7 @@ struct RepositoryContents: Sendable {
     private static func entry(_ file: File) -> (number: Int, entry: ClusterBackupEntry)? {
         guard let number = file.values("backup").first.flatMap({ Int32($0) }), file.name == manifestName("\(number)"),
             let kind = file.values("kind").first.flatMap(ClusterBackupEntry.Kind.init),
-            let time = file.values("at").first.flatMap({ Int64($0) })
+            let time = file.values("at").first.flatMap({ Int64($0) }), validMilliseconds.contains(time)
         else { return nil }
         return (Int(number), ClusterBackupEntry(id: "\(number)", at: Timestamp(milliseconds: time), kind: kind))
     }
