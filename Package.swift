@@ -221,7 +221,7 @@ let targets: [Target] = [
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
-    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsFeatures Projects TestSupport"),
+    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsFeatures Projects TestSupport GRPCCore"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

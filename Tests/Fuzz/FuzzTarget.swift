@@ -36,7 +36,7 @@ struct FuzzTarget: Sendable {
 
     struct Rejected: Error {}
 
-    static let all: [FuzzTarget] = api + compose + docker + features + hops
+    static let all: [FuzzTarget] = api + compose + docker + features + hops + uploads
 
     let name: String
     /// The most that a caller can send to this parser.

@@ -17,7 +17,7 @@ struct Grammar: Sendable {
     static func load() throws -> Grammar { try Grammar(text() + ComposeRules.lines().joined(separator: "\n")) }
 
     static func text() throws -> String {
-        let names: [String] = ["common", "api", "compose", "docker", "features", "hops"]
+        let names: [String] = ["common", "api", "compose", "docker", "features", "hops", "uploads"]
         return try names.map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }.joined()
     }
 

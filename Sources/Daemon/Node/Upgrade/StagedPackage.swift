@@ -84,12 +84,19 @@ struct StagedPackage: Codable, Sendable {
         }
         let names: [String] = try FileManager.default.contentsOfDirectory(atPath: root)
         guard names.count == 1, names[0] != "bin" else { return (view, root) }
-        let halves: [Substring] = names[0].split(separator: "-linux-")
-        if halves.count == 2, halves[0].hasPrefix("hivemind-") {
-            view.version = version(halves[0].dropFirst("hivemind-".count))
-            view.architecture = NodePlatform.architecture(named: String(halves[1]))
+        if let named = Self.label(ofFolder: names[0]) {
+            view.version = named.version
+            view.architecture = named.architecture
         }
         return (view, "\(root)/\(names[0])")
+    }
+
+    /// Reads `hivemind-VERSION-linux-ARCH`; nil for another name.
+    static func label(ofFolder name: String) -> (version: String?, architecture: String)? {
+        let halves: [Substring] = name.split(separator: "-linux-")
+        guard halves.count == 2, halves[0].hasPrefix("hivemind-") else { return nil }
+        let release: String? = version(halves[0].dropFirst("hivemind-".count))
+        return (version: release, architecture: NodePlatform.architecture(named: String(halves[1])))
     }
 
     /// Nil if the text is not a version.
@@ -99,7 +106,7 @@ struct StagedPackage: Codable, Sendable {
     }
 
     /// From the ELF header; nil for a script.
-    private static func architecture(of program: String) throws -> String? {
+    static func architecture(of program: String) throws -> String? {
         let header: [UInt8] = try UpgradeFiles.bytes(of: program, at: 0, count: 20)
         guard header.count == 20, header.starts(with: "\u{7f}ELF".utf8) else { return nil }
         let machine: Int = Int(header[18]) | Int(header[19]) << 8
