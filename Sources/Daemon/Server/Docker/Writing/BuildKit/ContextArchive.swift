@@ -45,7 +45,7 @@ actor ContextArchive {
         var (count, isListed): (Int, Bool) = (0, false)
         for try await packet in packets {
             switch packet.number(1) {
-            case 0:
+            case 0 where !isListed:
                 if let status = try packet.messages(2).first {
                     missing[count] = try add(status, to: folder)
                     if missing[count] != nil { reply.yield(ProtoMessage().with(1, 1).with(3, count)) }
