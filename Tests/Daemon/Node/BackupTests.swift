@@ -86,6 +86,16 @@ import Testing
         #expect(try Self.refusal(Self.small(schema: schema)).contains("schema \(schema)"))
     }
 
+    @Test func `a head that claims the largest size is damaged`() throws {
+        let manifest: SnapshotManifest = SnapshotManifest(
+            position: LogPosition(index: 33, term: 2),
+            configuration: ConfigurationPoint(index: 1, membership: Membership(voters: [1, 2])), clusterID: "c",
+            schemaVersion: FeatureLevel.newest.rawValue, bytes: UInt64.max, sha256: [],
+            createdAt: Timestamp(milliseconds: 5))
+        let bytes: [UInt8] = Self.sealed(try BackupFile.head(of: manifest, node: "n1"))
+        #expect(try Self.refusal(bytes).contains("damaged"))
+    }
+
     // MARK: - Restoring
 
     /// A stopped node of a cluster with an authority, and a backup of it.
