@@ -123,9 +123,9 @@ public struct BackupCheck {
                 "the state in \(name) has schema \(manifest.schemaVersion), but this version reads schemas \(schemas)",
                 hint: "install the version that wrote it: \(decoded.version)")
         }
-        guard total == offset + manifest.bytes + UInt64(BackupFile.sumBytes) else { throw Self.damaged(name) }
-        return Contents(
-            head: decoded, bytes: total, index: manifest.index, stateOffset: offset)
+        let (size, overflows) = manifest.bytes.addingReportingOverflow(offset + UInt64(BackupFile.sumBytes))
+        guard !overflows, total == size else { throw Self.damaged(name) }
+        return Contents(head: decoded, bytes: total, index: manifest.index, stateOffset: offset)
     }
 
     /// The fields of the snapshot's manifest that this check needs. A restore validates the rest.
