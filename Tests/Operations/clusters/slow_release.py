@@ -108,10 +108,9 @@ class RealRelease(ReleaseTest):
             subprocess.Popen(["docker-registry", "serve", directory / "registry.json"], **quiet)
         )
         self.addCleanup(registry.kill)
-        (configuration := directory / "registries.conf").write_text(
-            f'[[registry]]\nlocation = "{address}"\ninsecure = true\n'
-        )
-        variables = self.environment(RELEASE_DIR=self.folder, CONTAINERS_REGISTRIES_CONF=configuration)
+        (configuration := directory / ".config/containers").mkdir(parents=True)
+        (configuration / "registries.conf").write_text(f'[[registry]]\nlocation = "{address}"\ninsecure = true\n')
+        variables = self.environment(RELEASE_DIR=self.folder, HOME=directory)
         eventually(lambda: run("curl", "-fs", f"http://{address}/v2/", env=variables), "the registry")
         run(CHECKOUT / "scripts/ci", "push", f"{address}/Team", "main", env=variables, timeout=600)
         for name in ("client", "fleet"):
