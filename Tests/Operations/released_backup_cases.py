@@ -34,7 +34,6 @@ class ReleasedBackups(unittest.TestCase):
                 return server.execute("pgbackrest", "--no-config", f"--repo1-path={path}", *words)
 
             store = repository(Objects({name: bytes(size) for name, size in read(folder / "sizes.json").items()}))
-            store.file = None
             with mock.patch.object(pgbackrest, "execute", execute):
                 self.assert_listed(folder, found := store.backups())
             self.assertEqual(store.incomplete(found), [])

@@ -17,7 +17,11 @@ from .link import Json
 from .server import execute
 from .settings import DATA, ROLE, RUN, TOOLS, Fault, write_atomically
 
+# pgBackRest fails instead of waiting for its locks, which are per purpose and stanza. One thread runs the commands of a
+# purpose, except that a target's archiver also pushes and creates. A push is synchronous, so it takes no lock.
 CREATING: dict[str, threading.Lock] = defaultdict(threading.Lock)
+# The purposes with a running backup.
+BACKING_UP: set[str] = set()
 # The directories of a stanza. Each has a catalog, PART.info, and a copy of it.
 PARTS = ("archive", "backup")
 
@@ -102,8 +106,10 @@ class PgBackRest:
         return not self.lost_catalogs(self.stanza)
 
     def create(self) -> None:
-        # pgBackRest fails instead of waiting for its own lock.
+        """Does nothing during a backup. The archiver must not wait for its end, because the backup waits for WAL."""
         with CREATING[self.file.stem]:
+            if self.file.stem in BACKING_UP:
+                return
             lost = self.lost_catalogs(self.stanza)
             if lost and any(self.bucket.names(f"{part}/{self.stanza}") for part in PARTS):
                 self.repair(lost)
@@ -131,7 +137,12 @@ class PgBackRest:
     def back_up(self, kind: str, keep: int) -> None:
         # A resumed backup would trust the files of an attempt that a full bucket has cut short.
         flags = [f"--type={kind}", f"--repo1-retention-full={keep}", processes(2), "--no-resume"]
-        self.execute(f"--stanza={self.stanza}", "backup", *flags, seconds_max=None)
+        with CREATING[self.file.stem]:
+            BACKING_UP.add(self.file.stem)
+        try:
+            self.execute(f"--stanza={self.stanza}", "backup", *flags, seconds_max=None)
+        finally:
+            BACKING_UP.remove(self.file.stem)
 
     def delete(self, stanza: str) -> None:
         self.execute(f"--stanza={stanza}", "stop", "--force")
@@ -140,8 +151,11 @@ class PgBackRest:
     def backups(self, needed: str = "") -> list[Json]:
         """The backups of all stanzas, oldest first. Fails if it cannot read a stanza whose name starts with `needed`."""
         found = [] if self.bucket.password else basebackups.backups(self.bucket)
+        # `info` tests each lock by taking it for a moment.
+        with CREATING[self.file.stem]:
+            stanzas = json.loads(self.execute("--output=json", "info"))
         empty = []
-        for stanza in json.loads(self.execute("--output=json", "info")):
+        for stanza in stanzas:
             if not stanza["backup"] and stanza["name"].startswith(needed):
                 empty.append({"stanza": stanza["name"]})
             for status in (repository["status"] for repository in stanza["repo"]):

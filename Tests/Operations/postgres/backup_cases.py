@@ -4,7 +4,9 @@
 import gzip
 import shutil
 import struct
+import threading
 import unittest
+from concurrent import futures
 from unittest import mock
 
 from replica import archiver, basebackups, pgbackrest, recovery, target, wal
@@ -39,7 +41,7 @@ def segment(number, timeline=1):
 
 def repository(objects):
     found = pgbackrest.PgBackRest.__new__(pgbackrest.PgBackRest)
-    found.bucket, found.stanza = objects, "mine-5"
+    found.file, found.bucket, found.stanza = VOLUME / "cluster.conf", objects, "mine-5"
     return found
 
 
@@ -97,6 +99,66 @@ class Choice(unittest.TestCase):
         for name in whole:
             rest = Objects({other: content for other, content in whole.items() if other != name})
             self.assertEqual(repository(rest).incomplete([full, changes]), [full, changes]["2F" in name :], name)
+
+
+class Locks(unittest.TestCase):
+    """A new target: its archiver finds no stanza while its other thread starts the first backup."""
+
+    def setUp(self):
+        self.lock, self.commands, self.during = threading.Lock(), [], {}
+        self.enterContext(mock.patch.object(pgbackrest, "execute", self.execute))
+        self.threads = self.enterContext(futures.ThreadPoolExecutor())
+        self.target = target.Target(mock.Mock(), target.CLUSTER)
+        self.target.repository = repository(Objects())
+
+    def execute(self, _program, *words, timeout):
+        """Like pgBackRest, it does not wait for its lock."""
+        command = next(word for word in words if not word.startswith("--"))
+        lock = threading.Lock() if command == "archive-push" else self.lock
+        if not lock.acquire(blocking=False):
+            raise Fault(f"{command} is unable to acquire lock")
+        try:
+            self.commands.append(command)
+            self.during.pop(command, lambda: None)()
+        finally:
+            lock.release()
+        return "[]"
+
+    def push(self):
+        return self.target.push(DATA / segment(1))
+
+    def back_up(self):
+        self.target.repository.back_up("full", 1)
+
+    def run_during_creation(self, step):
+        started = []
+
+        def start():
+            started.append(self.threads.submit(step))
+            futures.wait(started, timeout=0.2)
+
+        self.during["stanza-create"] = start
+        self.assertTrue(self.push())
+        started[0].result()
+
+    def test_a_backup_waits_for_the_creation_of_the_stanza(self):
+        self.run_during_creation(self.back_up)
+        self.assertCountEqual(self.commands, ["stanza-create", "archive-push", "backup"])
+
+    def test_a_listing_waits_for_the_creation_of_the_stanza(self):
+        self.run_during_creation(self.target.repository.backups)
+        self.assertCountEqual(self.commands, ["stanza-create", "archive-push", "info"])
+
+    def test_a_running_backup_gets_its_wal(self):
+        self.during["backup"] = lambda: self.threads.submit(self.push).result(timeout=60)
+        self.back_up()
+        self.assertEqual(self.commands, ["backup", "archive-push"])
+
+    def test_the_stanza_is_created_after_a_failed_backup(self):
+        self.during["backup"] = mock.Mock(side_effect=Fault("has no stanza"))
+        self.assertRaises(Fault, self.back_up)
+        self.push()
+        self.assertEqual(self.commands, ["backup", "stanza-create", "archive-push"])
 
 
 class Archive(unittest.TestCase):
