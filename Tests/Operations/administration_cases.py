@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The decisions of upgrades, dumps and collation checks. test_database.py runs them with Debian's Python."""
 
+import contextlib
 import gzip
 import io
 import shutil
@@ -100,6 +101,10 @@ class Directories(unittest.TestCase):
         for _ in range(2):
             upgrade.swap_data(SimpleNamespace(reply={"replica": 1}), record, previous)
 
+    def enter(self, epoch, state, replica=1):
+        link = SimpleNamespace(state={"epoch": epoch} | state, report={"epoch": epoch}, reply={"replica": replica})
+        data.enter_epoch(link)
+
     def test_an_upgrade_and_its_undo_keep_both_directories_until_they_are_deleted(self):
         self.put(DATA.name, "15")
         self.assertRaisesRegex(Fault, "lacks", self.swap, 0, 1)
@@ -129,8 +134,20 @@ class Directories(unittest.TestCase):
         undo = {"epoch": 2, "replica": 1, "progress": {"error": "it was cancelled"}, "undoes": old}
         state = {"id": "x", "backups": [], "last_primary": 1, "upgrade": undo}
         for epoch in (1, 2):
-            data.enter_epoch(SimpleNamespace(state=state, report={"epoch": epoch}, reply={"replica": 1}))
+            self.enter(epoch, state)
         self.assertEqual(self.versions(), {"pgdata": "15"})
+
+    def test_an_empty_start_during_the_start_of_a_replica_deletes_no_files(self):
+        self.put(DATA.name, "damaged")
+        self.put("before-restore-3", "earlier")
+        (VOLUME / "before-restore-3" / data.ARCHIVED).touch()
+        (VOLUME / "epoch").write_text("lost 4")
+        state = {"id": "new", "epoch": 5, "backups": [], "last_primary": 1}
+        # The first heartbeat still had the epoch of the lost data.
+        with contextlib.suppress(SystemExit):
+            self.enter(4, state)
+        self.enter(5, state)
+        self.assertEqual(self.versions(), {"before-restore-3": "earlier", "before-restore-5": "damaged"})
 
     def test_an_interrupted_creation_loses_only_its_own_files(self):
         (VOLUME / "mine").touch()

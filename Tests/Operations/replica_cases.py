@@ -116,7 +116,7 @@ class Replica(unittest.TestCase):
             DATA.mkdir(exist_ok=True)
             (DATA / "table").write_text("rows")
             (VOLUME / "epoch").write_text("x 0")
-            state = {"id": "x", "backups": [], "last_primary": 1}
+            state = {"id": "x", "epoch": epoch, "backups": [], "last_primary": 1}
             with mock.patch("shutil.disk_usage", return_value=SimpleNamespace(free=free)):
                 data.enter_epoch(SimpleNamespace(state=state, report={"epoch": epoch}, reply={"replica": replica}))
             self.assertEqual((VOLUME / f"before-restore-{epoch}/table").exists(), is_kept)

@@ -113,7 +113,11 @@ def adopt_layout() -> None:
 
 def enter_epoch(link: Link) -> None:
     """After a restore, puts the old data aside. Only the replica that restored has new data; the others copy it."""
-    marker, identity, epoch = VOLUME / "epoch", link.state["id"], link.report["epoch"]
+    state, epoch = link.state, link.report["epoch"]
+    if state["epoch"] != epoch:
+        # `restore --empty` also changes the ID, which must not enter the marker with an earlier epoch.
+        raise SystemExit
+    marker, identity = VOLUME / "epoch", state["id"]
     previous, current = marker.read_text() if marker.exists() else "", f"{identity} {epoch}"
     if previous.startswith(f"{identity} ") and previous != current:
         if int(previous.split()[1]) > epoch:
@@ -127,16 +131,16 @@ def enter_epoch(link: Link) -> None:
                 shutil.rmtree(older.parent)
             DATA.mkdir(exist_ok=True)
             DATA.rename(kept)
-            if link.state["backups"]:
+            if state["backups"]:
                 (kept / ARCHIVED).touch()
         if restored.exists():
             restored.rename(DATA)
-        elif link.state["last_primary"] != link.reply["replica"]:
+        elif state["last_primary"] != link.reply["replica"]:
             # Commits wait for this replica's copy, so it must fit. The replica that restored keeps the old data.
             if shutil.disk_usage(VOLUME).free < 1.2 * sum(path.lstat().st_size for path in kept.rglob("*")):
                 shutil.rmtree(kept)
         flush(VOLUME)
-    elif previous != current and epoch > 0 and "system_id" not in link.state and DATA.exists():
+    elif previous != current and epoch > 0 and "system_id" not in state and DATA.exists():
         # After `restore --empty`, the rest of the lost data must not become the new data.
         DATA.rename(VOLUME / f"before-restore-{epoch}")
     if previous != current:
