@@ -149,6 +149,22 @@ class Directories(unittest.TestCase):
         self.enter(5, state)
         self.assertEqual(self.versions(), {"before-restore-3": "earlier", "before-restore-5": "damaged"})
 
+    def test_a_standby_that_starts_late_after_an_empty_start_puts_the_lost_data_aside(self):
+        self.put(DATA.name, "15")
+        state = {"id": "new", "system_id": "7", "last_primary": 1, "standby": 2}
+        for marker, epoch, replica, place in [
+            # These files may be the database's own.
+            ("lost 0", 5, 1, DATA.name),
+            ("lost 0", 5, 2, DATA.name),
+            ("adopted 0", 0, 3, DATA.name),
+            ("", 5, 3, DATA.name),
+            ("new 5", 5, 3, DATA.name),
+            ("lost 0", 5, 3, "before-restore-5"),
+        ]:
+            (VOLUME / "epoch").write_text(marker)
+            self.enter(epoch, state, replica)
+            self.assertEqual(self.versions(), {place: "15"}, (marker, replica))
+
     def test_an_interrupted_creation_loses_only_its_own_files(self):
         (VOLUME / "mine").touch()
         initdb.UNFINISHED.write_text(f'{{"home": "{VOLUME}", "entries": ["mine"]}}')

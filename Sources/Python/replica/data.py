@@ -140,9 +140,11 @@ def enter_epoch(link: Link) -> None:
             if shutil.disk_usage(VOLUME).free < 1.2 * sum(path.lstat().st_size for path in kept.rglob("*")):
                 shutil.rmtree(kept)
         flush(VOLUME)
-    elif previous != current and epoch > 0 and "system_id" not in state and DATA.exists():
-        # After `restore --empty`, the rest of the lost data must not become the new data.
-        DATA.rename(VOLUME / f"before-restore-{epoch}")
+    elif previous != current and epoch > 0 and DATA.exists():
+        # After `restore --empty`, the rest of the lost data must neither become the new data nor block a copy of it.
+        is_late_standby = bool(previous) and link.reply["replica"] not in (state["last_primary"], state.get("standby"))
+        if "system_id" not in state or is_late_standby:
+            DATA.rename(VOLUME / f"before-restore-{epoch}")
     if previous != current:
         write_atomically(marker, current)
 
