@@ -152,8 +152,9 @@ class Target:
             self.fault = f"files of the backup {max(self.incomplete)} are missing; a new backup is in progress"
             self.back_up("full")
         elif is_new_primary or self.queue.has_hole or self.gap not in (None, self.bridged):
-            self.bridged = self.gap
+            gap = self.gap
             self.back_up("incr")
+            self.bridged = gap
         if self.gap:
             raise Fault(f"the WAL file {self.gap} is missing in the bucket")
         self.fault = None

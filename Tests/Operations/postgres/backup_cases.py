@@ -101,6 +101,28 @@ class Choice(unittest.TestCase):
             self.assertEqual(repository(rest).incomplete([full, changes]), [full, changes]["2F" in name :], name)
 
 
+class Schedule(unittest.TestCase):
+    def setUp(self):
+        rule = {"repository": {"url": "s3://backups"}, "every_seconds": 10**12}
+        self.link = mock.Mock(state={"id": "mine", "backups": [], "backup": rule}, report={}, reply={"name": "db"})
+        self.target = target.Target(self.link, target.OWN)
+        self.store = mock.Mock(stanza="mine-0", **{"incomplete.return_value": [], "archive.return_value": {}})
+        self.target.open, self.target.complete_archive = lambda: self.store, lambda *_: {}
+        self.enterContext(mock.patch.multiple(target, control_number=lambda *_: SEGMENT, log=mock.Mock()))
+
+    def fill(self, kinds, gap=None):
+        facts = {"archive": {"stop": segment(1)}, "info": {"repository": {"delta": 4}}}
+        self.store.backups.return_value = [backup("mine-0", at, type=kind, **facts) for at, kind in enumerate(kinds)]
+        self.store.history.return_value.first_gap.return_value = gap
+
+    def test_a_gap_causes_backups_until_one_succeeds(self):
+        self.fill(["full"], gap=segment(2))
+        self.target.back_up = mock.Mock(side_effect=[Fault("is full"), None])
+        for _ in range(3):
+            self.target.attempt(is_requested=False)
+        self.assertEqual(self.target.back_up.mock_calls, [mock.call("incr")] * 2)
+
+
 class Locks(unittest.TestCase):
     """A new target: its archiver finds no stanza while its other thread starts the first backup."""
 
