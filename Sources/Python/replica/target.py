@@ -242,6 +242,10 @@ class Target:
                 notes.append(
                     f"the WAL file {earlier} is missing, so times from there to the next backup cannot be restored"
                 )
+        shown = complete[:1] + complete[1:][-29:]
+        if (fulls := [one for one in complete if one["type"] == "full"]) and fulls[-1] not in shown:
+            # The operator schedules the next full backup from the last one in this list.
+            shown[1] = fulls[-1]
         files = [
             {
                 "name": backup["label"],
@@ -249,7 +253,7 @@ class Target:
                 "finished_at": timestamp(backup["timestamp"]["stop"]),
                 "size_bytes": backup["info"]["repository"]["delta"],
             }
-            for backup in complete[:1] + complete[1:][-29:]
+            for backup in shown
         ]
         notes += other_data(found, identity, self.link.reply["name"])
         if url != self.url:

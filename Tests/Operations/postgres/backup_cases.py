@@ -122,6 +122,13 @@ class Schedule(unittest.TestCase):
             self.target.attempt(is_requested=False)
         self.assertEqual(self.target.back_up.mock_calls, [mock.call("incr")] * 2)
 
+    def test_the_operator_always_gets_the_full_backup_from_which_it_schedules_the_next(self):
+        for count, expected in [(0, [0, 1]), (28, range(30)), (29, [0, 1, *range(3, 31)])]:
+            self.fill(["full", "full", *["incr"] * count])
+            self.target.check(self.store)
+            names = [file["name"] for file in self.link.insist.call_args.kwargs["backups"]]
+            self.assertEqual(names, [f"{number}F" for number in expected])
+
 
 class Locks(unittest.TestCase):
     """A new target: its archiver finds no stanza while its other thread starts the first backup."""
