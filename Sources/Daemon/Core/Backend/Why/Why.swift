@@ -148,10 +148,45 @@ extension NodeBackend {
         }
         clauses += states.removeValue(forKey: .app(key)) ?? []
         let first: String = "app `\(key.name)` is \(app.status.rawValue) (replicas: \(app.replicas.summary))"
-        return WhyView(
+        var view = WhyView(
             kind: "app", name: key.name,
             answer: ([first] + (reason.map { [$0.message] } ?? []) + clauses).joined(separator: "; "),
             summary: ([first] + clauses).joined(separator: "; "), report)
+        // Released behaviour: `items` and `causes` name each node that rejects a service, or each replica that waits.
+        let unplaced: [Finding] = report.findings.filter { $0.code == "not_placed" && $0.object.overlaps(object) }
+        if unplaced.isEmpty { return view }
+        let verdicts: [String: [WhyView.Item]] = try await state.read { (rows: StateView) -> [String: [WhyView.Item]] in
+            guard let picture = try AppPicture(rows, key) else { return [:] }
+            let scheduler = Scheduler(try ClusterPicture(rows), now: Clock.now())
+            var found: [String: [WhyView.Item]] = [:]
+            for row in picture.services where unplaced.contains(where: { $0.object.service == row.name }) {
+                if row.spec.hasReplicaVolumes, !row.spec.isGlobal {
+                    found[row.name] = picture.missingReplicas(of: row).map { (number: Int) -> WhyView.Item in
+                        let refusal: Reason? = scheduler.refusal(of: row, replica: number)
+                        return WhyView.Item(about: "replica \(number) of service \(row.name)", reason: refusal)
+                    }
+                } else {
+                    found[row.name] = scheduler.verdicts(on: row).map {
+                        WhyView.Item(about: "service \(row.name) on node \($0.node.name)", reason: $0.reason)
+                    }
+                }
+            }
+            return found
+        }
+        for finding in unplaced {
+            let general = WhyView.Item(about: finding.subject, reason: finding.reason)
+            guard let name = finding.object.service, let items = verdicts[name],
+                items.contains(where: { $0.reason != nil })
+            else { continue }
+            view.items = view.items.flatMap { (item: WhyView.Item) -> [WhyView.Item] in
+                item == general ? items : [item]
+            }
+            let causes: [WhyView.Cause] = view.causes ?? []
+            view.causes = causes.flatMap { (cause: WhyView.Cause) -> [WhyView.Cause] in
+                cause.about == general.about && cause.reason == finding.reason ? WhyView.Cause.grouped(items) : [cause]
+            }
+        }
+        return view
     }
 
     private func whyTask(_ idOrPrefix: String, visible: String?) async throws -> WhyView {
