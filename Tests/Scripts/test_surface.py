@@ -20,3 +20,12 @@ class Surface(unittest.TestCase):
         for key in ["code", "title", "about", "data", "schedule"]:
             self.assertEqual(len(missing({key: "a b"}, {key: "a c"}, "step")), 1, key)
         self.assertEqual(len(missing({"changes": [{"field": "a"}]}, {"changes": [{"field": "b"}]}, "step")), 1)
+
+    def test_only_the_app_url_of_a_database_may_be_a_new_secret(self):
+        def differences(old, new):
+            old, new = ([{"name": name} for name in names] for names in (old, new))
+            return missing(old, new, "1 secret ls -o json/out/items")
+
+        self.assertEqual(differences(["pg.url"], ["pg.app-url", "pg.url"]), [])
+        self.assertEqual(len(differences(["pg.url"], ["pg.url", "spare.app-url"])), 1)
+        self.assertEqual(len(differences(["pg.app-url", "pg.url"], ["pg.url"])), 1)
