@@ -46,12 +46,14 @@ class ModelHub:
 
     `requests` lists the path and the Authorization header of each request. Set `status` to answer every request with
     that error. Clear the event `downloads` to hold downloads until it is set again. A gated model requires TOKEN.
+    Downloads of the models in `lost` get a 404, including those that are already held.
     """
 
     def __init__(self, models=None, address="127.0.0.1"):
         self.models = standard_models() if models is None else models
         self.requests = []
         self.status = None
+        self.lost = set()
         self.downloads = threading.Event()
         self.downloads.set()
         self.server = http.server.ThreadingHTTPServer((address, 0), Handler)
@@ -126,9 +128,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if path.startswith("/api/models/"):
             return self.reply(200, hub.describe(name))
         data = hub.models[name]["files"].get("/".join(parts[4:]))
-        if data is None:
+        if data is not None:
+            hub.downloads.wait()
+        if data is None or name in hub.lost:
             return self.reply(404, {"error": "not found"}, [("X-Error-Code", "EntryNotFound")])
-        hub.downloads.wait()
         if "Range" not in self.headers:
             return self.reply(200, data)
         first, _, last = self.headers["Range"].removeprefix("bytes=").partition("-")

@@ -253,12 +253,12 @@ class Commands(ManagerTest):
             ("jobs cancel job.install", "job.install"),
         ])  # fmt: skip
         self.assertNotIn("job", self.names("weights list"))
-        files = self.hub.models["acme/job"]["files"]
         self.mllm("weights install acme/job --no-wait")
-        good, files["model.safetensors"] = files["model.safetensors"], None
+        self.hub.lost.add("acme/job")
+        self.addCleanup(self.hub.lost.clear)
         self.hub.downloads.set()
         self.mllm("jobs watch job.install", code=1)
-        files["model.safetensors"] = good
+        self.hub.lost.clear()
         self.hub.downloads.clear()
         self.mllm("jobs retry job.install --no-wait")
         logs = self.background("jobs logs job.install --follow")
