@@ -18,7 +18,9 @@ let package = Package(
     targets: [.executableTarget(name: "Main", dependencies: ["CNumber", "Word"]), .systemLibrary(name: "CNumber"),
         .target(name: "Word")])
 """
-MAIN = "import CNumber\nimport Word\nprint(word, NUMBER)\n"
+# The build writes its stamp behind this marker.
+STAMP = "hivemind-build-stamp-v1:".ljust(256, "-")
+MAIN = f'import CNumber\nimport Word\nprint(CommandLine.argc > 1 ? "{STAMP}" : word, NUMBER)\n'
 FILES = {
     "Package.swift": MANIFEST,
     "Sources/Main/main.swift": MAIN,
