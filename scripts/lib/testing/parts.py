@@ -73,6 +73,8 @@ SWIFT_PARTS = [
     SwiftPart("threads", Load.COMPUTES, r".", is_parallel=False),
 ]
 PYTHON_FOLDERS = {"Tests/Operations": Load.WAITS, "Tests/Fleet": Load.WAITS, "Tests/Hops": Load.COMPUTES}
+# These modules are parts of their own, because their folder would take more than an hour with them.
+LONG_MODULES = ("postgres.slow_administration", "postgres.slow_backups")
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
@@ -93,7 +95,10 @@ def python_parts(root: Path, runs_slow: bool) -> list[PythonPart]:
     for folder, load in PYTHON_FOLDERS.items():
         by_name: dict[str, list[str]] = {}
         for module in modules(folder, "test", *["slow"] * runs_slow):
-            by_name.setdefault("/".join([Path(folder).name.lower(), *module.split(".")[:-1]]), []).append(module)
+            *path, file = module.split(".")
+            if module in LONG_MODULES:
+                path.append(file.removeprefix("slow_"))
+            by_name.setdefault("/".join([Path(folder).name.lower(), *path]), []).append(module)
         parts += [PythonPart(name, load, folder, tuple(found)) for name, found in by_name.items()]
     if runs_slow:
         # The commands must behave the same when the store is behind a server.
@@ -111,9 +116,9 @@ def all_parts(root: Path, runs_slow: bool) -> list[Part]:
 
 
 def named(name: str, parts: list[Part]) -> list[Part]:
-    """The parts that a part's name, its first component or an alias selects."""
+    """The parts that a part's name, its first components or an alias selects."""
     names = ALIASES.get(name, (name,))
-    return [part for part in parts if part.name in names or part.name.partition("/")[0] in names]
+    return [part for part in parts if any(f"{part.name}/".startswith(f"{each}/") for each in names)]
 
 
 def slow_prefixes(root: Path) -> list[str]:
