@@ -40,6 +40,8 @@ extension BlackBox.Installation {
                 mount -t tmpfs none root/usr/local
                 mount -t proc none root/proc
                 mount --rbind /dev root/dev
+                # Indexing the manual pages of the whole machine can take minutes.
+                rm -f root/var/lib/man-db/auto-update
                 cp "$2" root/full.deb
                 cp "$3" root/client.deb
                 inside() { chroot root env DEBIAN_FRONTEND=noninteractive PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@"; }
