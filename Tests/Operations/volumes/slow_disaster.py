@@ -164,6 +164,8 @@ class Disaster(NodeTest):
         why = " ".join(node.cli("why", "notes", "--namespace", "team").stdout.split())
         self.assertIn("waits for the restore of volume `team/notes`", why)
         self.assertNotIn("stopped manually", why)
+        leftovers = [each.data / "volumes/team/notes/data" for each in self.new]
+        eventually(lambda: not any(path.exists() for path in leftovers), "the failed restore to delete its directory")
 
         repair()
         report = node.json(*self.restore, timeout=LONG)

@@ -138,7 +138,10 @@ package final class VolumeRestorer: Service {
                 let (volume, move) = try await core.state.read { (try $0.volume(key), try $0.volumeMove(of: key)) }
                 // The directory may belong to a move by now.
                 guard move?.phase.isOver ?? true else { return }
-                if let volume, (volume.node ?? node) == node {
+                // No task can use an imported volume, so its empty directory is the restore's.
+                var isLeftover = false
+                if volume?.data?.fault == .imported { isLeftover = try await volumes.inspect(key)?.hasFiles != true }
+                if let volume, (volume.node ?? node) == node, !isLeftover {
                     try await volumes.discardStaged(key)
                 } else {
                     _ = try await volumes.deleteCopy(of: key)
