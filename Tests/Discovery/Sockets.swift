@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Glibc
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -73,13 +74,19 @@ final class FakeUpstream: Sendable {
                 try channel.pipeline.syncOperations.addHandler(Stream { receive($0, true) })
             }
         }.bind(host: host, port: port).get()
-        let port = stream.localAddress?.port ?? 0
-        let datagram = try await DatagramBootstrap(group: group).channelInitializer { channel in
-            channel.eventLoop.makeCompletedFuture {
-                try channel.pipeline.syncOperations.addHandler(Datagrams { receive($0, false) })
-            }
-        }.bind(host: host, port: port).get()
-        return FakeUpstream([stream, datagram], port, seen)
+        let chosen = stream.localAddress?.port ?? 0
+        do {
+            let datagram = try await DatagramBootstrap(group: group).channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(Datagrams { receive($0, false) })
+                }
+            }.bind(host: host, port: chosen).get()
+            return FakeUpstream([stream, datagram], chosen, seen)
+        } catch let error as IOError where port == 0 && error.errnoCode == EADDRINUSE {
+            // The kernel chose a port that is free only for TCP.
+            try await stream.close()
+            return try await start(group, host: host, answer)
+        }
     }
 
     private init(_ channels: [any Channel], _ port: Int, _ seen: SeenQuestions) {
