@@ -87,7 +87,8 @@ class RealRelease(ReleaseTest):
 
     def test_a_vulnerable_image_fails_the_scan(self):
         needs(scanners.TRIVY, "Trivy")
-        for package, code in (("libfoo", 0), ("busybox-static", 1)):
+        # Advisories name the source package, here that of busybox-static.
+        for package, code in (("libfoo", 0), ("busybox", 1)):
             (database := (cache := self.directory()) / "db").mkdir()
             for name, content in scanners.database(advisories={"CVE-2099-1": (package, "HIGH", "9:9", "")}).items():
                 (database / name).write_bytes(content.encode() if isinstance(content, str) else content)
