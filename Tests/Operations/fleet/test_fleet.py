@@ -237,8 +237,13 @@ class Commands(SharedNode):
         self.fails("missing", "deploy", {"name": "never", "image": "missing"})
         self.assertEqual(self.one.http("GET", "/v1/apps/never")[0], 404)
         self.succeeds("delete", {"name": "never"})
+
+    def test_a_command_expires_by_the_clock_of_the_hub(self):
+        # Before the first call: the daemon believes the reply that it reads last, and replies overtake each other.
         self.plane.clock_ahead = -3600
+        self.connect()
         self.succeeds("get_resources", created_at=stamp(-3600), expires_at=stamp(-3000))
+        self.fails("expired", "get_resources", created_at=stamp(-3700), expires_at=stamp(-3605))
 
     def test_a_hub_that_is_limited_to_a_namespace_sees_no_other(self):
         self.one.cli("deploy", "private", "--image", "nginx:1")
