@@ -38,7 +38,11 @@ public struct TemporaryDirectory: Sendable {
     }
 
     /// Removes the directory with what is in it; no error when it is gone.
-    public func remove() { try? FileManager.default.removeItem(atPath: path) }
+    public func remove() {
+        // `removeItem` gives up when a file vanishes meanwhile. SQLite deletes its `-wal` and `-shm` files when it
+        // closes, and the state of a stopped node is closed on the thread of its reader.
+        for _ in 0..<10 where access(path, F_OK) == 0 { try? FileManager.default.removeItem(atPath: path) }
+    }
 }
 
 /// Runs `body` with a directory that is removed afterwards, also when `body` throws.
