@@ -54,13 +54,26 @@ import Testing
         try shell("cmp hole to/hole && [ $(du -k to/hole | cut -f 1) -lt 1024 ]", in: directory.path)
     }
 
-    /// Their sizes are 0 and 4096, whatever is in them.
-    @Test(arguments: ["/proc/version", "/sys/kernel/mm/transparent_hugepage/enabled", "/sys/kernel/notes"])
-    func `files that the kernel makes come with their content`(path: String) throws {
-        guard access(path, R_OK) == 0 else { return }
+    private func expectWholeCopy(ofKernelFile path: String) throws {
         let directory = try OwnedDirectory()
         try unpack(try stream(path, in: "/"), to: "/copy", in: directory.path)
         try shell("[ -s copy ] && cat \(path) | cmp - copy", in: directory.path)
+    }
+
+    /// Its size is 0, whatever is in it.
+    @Test func `a file of procfs comes with its content`() throws {
+        try expectWholeCopy(ofKernelFile: "/proc/version")
+    }
+
+    /// Its size is 4096, whatever is in it.
+    @Test(.enabled(if: access("/sys/kernel/mm/transparent_hugepage/enabled", R_OK) == 0, "needs huge pages in sysfs"))
+    func `a text file of sysfs comes with its content`() throws {
+        try expectWholeCopy(ofKernelFile: "/sys/kernel/mm/transparent_hugepage/enabled")
+    }
+
+    @Test(.enabled(if: access("/sys/kernel/notes", R_OK) == 0, "needs /sys/kernel/notes"))
+    func `a binary file of sysfs comes with its content`() throws {
+        try expectWholeCopy(ofKernelFile: "/sys/kernel/notes")
     }
 
     @Test func `a file that is copied to a link goes where the link leads`() throws {
@@ -154,7 +167,8 @@ import Testing
             """, in: directory.path)
         let second = try copy(isSecond: true)
         // Memory as a disk does not say what changed: there all of it comes twice.
-        if memory.isUsable { #expect(second < 100_000) }
+        let expected: Range<Int> = memory.isUsable ? 0..<100_000 : 2_000_000..<2_100_000
+        #expect(expected.contains(second))
         try shell("rm -r to/.first && diff -r from to && [ $(stat -c %a to) = 750 ]", in: directory.path)
     }
 

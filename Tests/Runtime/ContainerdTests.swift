@@ -193,7 +193,15 @@ struct ContainerdTests {
         }
     }
 
-    @Test
+    private static var isX86: Bool {
+        #if arch(x86_64)
+            return true
+        #else
+            return false
+        #endif
+    }
+
+    @Test(.enabled(if: isX86, "needs an x86-64 CPU for its programs"))
     func `programs get the rights of their owner unless that is forbidden, and those of 32 bits may seek and select`()
         async throws
     {
@@ -210,11 +218,9 @@ struct ContainerdTests {
                 _ = try await fixture.runtime.start(spec)
                 return try await fixture.exit(of: spec.id).code
             }
-            #if arch(x86_64)
-                #expect(try await code("root", "/start/euid") == 0)
-                #expect(try await code("web", "/start/euid") { $0.noNewPrivileges = true } == 1000 & 255)
-                #expect(try await code("seek", "/start/seek") == 9)
-            #endif
+            #expect(try await code("root", "/start/euid") == 0)
+            #expect(try await code("web", "/start/euid") { $0.noNewPrivileges = true } == 1000 & 255)
+            #expect(try await code("seek", "/start/seek") == 9)
         }
     }
 

@@ -10,7 +10,7 @@ extension BlackBox {
             Set(try await node.ask("/v1/nodes").items.compactMap { $0["encryption"]["public_key"].string })
         }
 
-        @Test func `nodes know one another's keys, and who cannot encrypt stays out`() async throws {
+        @Test func `nodes know one another's keys, and forget that of a node that leaves`() async throws {
             try await withDevCluster("secret", runtime: "simulated", flags: ["--encrypt"]) { cluster in
                 let (first, second, third) = (cluster.nodes[0], cluster.nodes[1], cluster.nodes[2])
                 for node in cluster.nodes {
@@ -37,7 +37,15 @@ extension BlackBox {
                     try await third.cli("cluster", "leave", "--yes").checked().succeeded
                 }
                 try await eventually("nobody encrypts for who has left") { try await Self.keys(first).count == 2 }
-                guard Host.canRunContainers, !Host.hasWireGuard else { return }
+            }
+        }
+
+        @Test(.enabled(if: !Host.hasWireGuard, "this kernel has WireGuard"))
+        func `a node without WireGuard can neither join nor create an encrypted cluster`() async throws {
+            try await withDevCluster("nowire", runtime: "simulated", flags: ["--encrypt"]) { cluster in
+                let (first, third) = (cluster.nodes[0], cluster.nodes[2])
+                try await third.cli("cluster", "leave", "--yes").checked()
+                try await eventually("the third node is gone") { try await Self.keys(first).count == 2 }
                 // The same machine with its real network.
                 try await cluster.stop(third)
                 try await cluster.start(third, flags: ["--runtime", "containerd"])
@@ -46,6 +54,9 @@ extension BlackBox {
                 let refused = try await third.cli("cluster", "join", token, "--advertise", third.address)
                 #expect(refused.status == 7 && refused.stderr.contains("does not support WireGuard"), "\(refused)")
                 #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
+                let alone = try await third.cli("cluster", "init", "--encrypt")
+                #expect(alone.status == 7 && alone.stderr.contains("does not support WireGuard"), "\(alone)")
+                #expect(alone.stderr.contains("hint: load the module"), "\(alone)")
             }
         }
     }

@@ -95,10 +95,9 @@ extension BlackBox {
                     #expect(isNamed, "the reference lacks \(name)")
                 }
                 #expect(metrics.contains("hivemind_node_registry_pulls_total{"))
-                if Host.program("promtool") != nil {
-                    let judged = try await Shell.run(["promtool", "check", "metrics"], input: metrics)
-                    #expect(judged.succeeded && judged.stdout.isEmpty && judged.stderr.isEmpty, "\(judged)")
-                }
+                try #require(Host.program("promtool") != nil, "needs promtool (scripts/setup test)")
+                let judged = try await Shell.run(["promtool", "check", "metrics"], input: metrics)
+                #expect(judged.succeeded && judged.stdout.isEmpty && judged.stderr.isEmpty, "\(judged)")
                 let rows = try await daemon.json("query", "select count(*) as n from tasks")
                 #expect(rows["columns"].array == [.string("n")] && rows["rows"][0][0].int ?? 0 >= 3, "\(rows)")
             }

@@ -193,11 +193,6 @@ extension BlackBox {
                 try await run(third, "ip", "link", "set", "eth0", "mtu", "1500")
                 let away = try await third.cli("cluster", "join", token, "--advertise", "192.0.2.1", "--check")
                 #expect(away.status == 1 && away.stdout.contains("does not have the address"), "\(away)")
-                if !Host.hasWireGuard {
-                    let unsafe = try await third.cli("cluster", "init", "--encrypt")
-                    #expect(unsafe.status == 7 && unsafe.stderr.contains("does not support WireGuard"), "\(unsafe)")
-                    #expect(unsafe.stderr.contains("hint: load the module"), "\(unsafe)")
-                }
                 #expect(try await cluster.states(seenBy: first).keys.sorted() == ["node1", "node2"])
 
                 try await third.cli("cluster", "join", token, "--advertise", third.address).checked()
