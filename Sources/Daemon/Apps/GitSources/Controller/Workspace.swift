@@ -15,6 +15,8 @@ struct Workspace: Sendable {
     private var temporary: String { "\(dataDirectory)/git" }
     private var caches: String { BuildCache.root(in: dataDirectory) }
 
+    var hasCaches: Bool { !ScratchDirectories.names(in: caches).isEmpty }
+
     func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {
         try await ScratchDirectories(root: temporary).withDirectory(body)
     }
