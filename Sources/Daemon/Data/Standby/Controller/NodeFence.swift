@@ -17,6 +17,10 @@ actor NodeFence {
         "this node has no lease from a quorum or the standby node, so the apps are suspended to prevent a split brain",
         hint: "they continue when the node reaches a quorum; run `hivemind cluster status` to check it")
 
+    /// Wakes `StandbyService`. A freeze for a backup gives it work without a write.
+    nonisolated let wakes: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
+        AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingOldest(1))
+
     private let node: NodeID
     private let state: StateMachine
     private let cache: RecordCache
@@ -204,6 +208,7 @@ actor NodeFence {
             throw error
         }
         watched.formUnion(own.map(\.task))
+        wakes.continuation.yield()
         return own
     }
 

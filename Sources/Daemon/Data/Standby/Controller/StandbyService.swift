@@ -95,16 +95,23 @@ package final class StandbyService: Service {
     package func run() async throws {
         let keeper: CopyKeeper = CopyKeeper(host: host, backend: backend)
         await Authority.duty("standbys").performUntilShutdown { [self] in
-            var unused: StateMark?
-            repeat {
-                // A standby starts with a write, but a freeze for a backup does not.
-                if unused?.isCurrent == true, await host.fence.isIdle { continue }
-                let mark: StateMark = StateMark(backend.core.proposals)
-                if await hasWork() { await maintain(keeper) } else { unused = mark }
-            } while await Clock.tick(every: .seconds(1))
+            await withDiscardingTaskGroup { group in
+                group.addTask { await self.wakeAfterWrites() }
+                for await _ in self.host.fence.wakes.stream {
+                    if await self.hasWork() { await self.maintain(keeper) }
+                }
+            }
         }
         for session in senders.withLock({ Array($0.values) }) { await session.close() }
         await keeper.stop()
+    }
+
+    /// Also wakes the service at the start, for the copies and frozen containers of an earlier daemon.
+    private func wakeAfterWrites() async {
+        var rounds = Rounds(every: .seconds(1), backend.core.proposals)
+        repeat {
+            host.fence.wakes.continuation.yield()
+        } while await rounds.next(hasWork: false)
     }
 
     /// An error counts as work, so that the loops report it.
