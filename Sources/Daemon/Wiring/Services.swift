@@ -328,7 +328,7 @@ struct Services {
         controllers.append(sources)
         services.append(SourceCleaner(controller: sources, disk: disk))
         if peers != nil, !(effects.runtime is SimulatedRuntime) {
-            services.append(ImageReplicator(disk: disk, calls: calls))
+            services.append(ImageReplicator(disk: disk, calls: calls, proposals: core.proposals))
         }
         services.append(DiscoveryService(backend: backend))
         controllers.append(fleet)
@@ -521,7 +521,8 @@ struct Services {
                 authentication: .container(identities, RateLimitedLogger(log))),
             try ReplicaSocket.server(backend, dataDirectory: configuration.dataDirectory),
             IdentityRenewer(
-                node: identity.id, state: state, runtime: effects.runtime, identities: identities, log: log),
+                node: identity.id, state: state, proposals: core.proposals, runtime: effects.runtime,
+                identities: identities, log: log),
         ]
     }
 

@@ -2,6 +2,7 @@
 internal import DaemonSupport
 package import Logging
 package import Model
+package import Replication
 internal import ServiceLifecycle
 package import Store
 
@@ -14,10 +15,15 @@ package struct IdentityRenewer: Service {
     package let runtime: any Runtime
     package let identities: TaskIdentities
     package let log: Logger
+    private let proposals: Proposals
 
-    package init(node: NodeID, state: StateMachine, runtime: any Runtime, identities: TaskIdentities, log: Logger) {
+    package init(
+        node: NodeID, state: StateMachine, proposals: Proposals, runtime: any Runtime, identities: TaskIdentities,
+        log: Logger
+    ) {
         self.node = node
         self.state = state
+        self.proposals = proposals
         self.runtime = runtime
         self.identities = identities
         self.log = log
@@ -27,10 +33,24 @@ package struct IdentityRenewer: Service {
         await cancelWhenGracefulShutdown {
             var renewed: [ContainerID: Timestamp] = [:]
             while !Task.isCancelled {
-                renewed = await renew(renewed, now: Clock.now())
+                let mark: StateMark = StateMark(proposals, milliseconds: TaskIdentities.renewalMilliseconds)
+                if await hasWork() {
+                    renewed = await renew(renewed, now: Clock.now())
+                } else {
+                    await mark.waitForChange()
+                }
                 do { try await Task.sleep(for: Self.interval) } catch { return }
             }
         }
+    }
+
+    /// An error counts as work, so that `renew` reports it.
+    private func hasWork() async -> Bool {
+        do {
+            return try await state.read { view in
+                try view.livingTasks(node: node).contains { $0.spec.identity != nil }
+            }
+        } catch { return true }
     }
 
     /// - Parameter last: when each container got one; those of an earlier life of the daemon get one at once.

@@ -29,11 +29,13 @@ package struct ImageReplicator: Service {
 
     private let disk: NodeDisk
     private let calls: NodeCalls
+    private let proposals: Proposals
 
     /// Also makes the node accept copies.
-    package init(disk: NodeDisk, calls: NodeCalls) {
+    package init(disk: NodeDisk, calls: NodeCalls, proposals: Proposals) {
         self.disk = disk
         self.calls = calls
+        self.proposals = proposals
         calls.register(Call.self) { call, _ in
             switch call {
             case .copyImage(let name, let digest):
@@ -51,13 +53,17 @@ package struct ImageReplicator: Service {
             var known = Situation()
             var dueAt: Int64 = 0
             while await Clock.tick(every: .seconds(2)) {
+                let mark: StateMark = StateMark(proposals)
                 do {
                     let now: Situation = try await situation(after: known)
                     let isChanged: Bool = now.nodes != known.nodes || now.digests != known.digests
                     let isDue: Bool = Clock.monotonic() >= dueAt
                     known = now
                     if isDue { known.digests = [] }
-                    guard !now.nodes.isEmpty, isChanged || isDue else { continue }
+                    guard !now.nodes.isEmpty, isChanged || isDue else {
+                        await mark.waitForChange(deadline: now.nodes.isEmpty ? .max : dueAt)
+                        continue
+                    }
                     dueAt = Clock.monotonic() + 15_000
                     if try await replicate(to: now.nodes) { dueAt = Clock.monotonic() + 120_000 }
                 } catch {
