@@ -22,6 +22,8 @@ package actor UpgradeAgent: Service {
     private let stableMilliseconds: Int64
     private let stopNode: @Sendable () -> Void
     private let restarts = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingOldest(1))
+    private let starts: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation) =
+        AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingOldest(1))
 
     private var lock: UpgradeLock?
     private var renewedAt: Int64 = Clock.monotonic()
@@ -135,6 +137,7 @@ package actor UpgradeAgent: Service {
             throw Problem(.conflict, "another upgrade is in progress", hint: "wait until it has finished")
         }
         (lock, renewedAt, failure, uploaded, prepared) = (new, Clock.monotonic(), nil, [:], nil)
+        starts.continuation.yield()
         try await job(new.id) { [files] in
             try UpgradeFiles.remove(files.work)
             try files.write(new, files.lock)
@@ -293,6 +296,9 @@ package actor UpgradeAgent: Service {
             // The client is silent while the node that it talks to restarts.
             if let lock, Clock.monotonic() - renewedAt > lock.silenceMilliseconds { await release() }
             await cleanUp()
+            guard round >= 15, lock == nil, !hasFiles, !UpgradeProcess.hasInheritedChildren else { continue }
+            // Nothing is left to do until the next upgrade takes the lock.
+            for await _ in starts.stream { break }
         }
     }
 

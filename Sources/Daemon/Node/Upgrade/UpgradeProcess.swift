@@ -96,6 +96,8 @@ package enum UpgradeProcess {
         inheritedChildren.withLock { $0.removeAll { waitpid($0, nil, WNOHANG) != 0 } }
     }
 
+    static var hasInheritedChildren: Bool { inheritedChildren.withLock { !$0.isEmpty } }
+
     static func text(of sockets: [String: Int32]) -> String {
         String(decoding: (try? JSON.encodeExact(sockets)) ?? Data(), as: UTF8.self)
     }
