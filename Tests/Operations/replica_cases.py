@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Safety rules of a database replica that real faults hit too rarely. test_database.py runs them with the tools' Python."""
 
+import os
 import shutil
+import struct
 import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from replica import data, failover
+from replica import data, failover, upgrade
 from replica.configuration import Configuration
 from replica.link import Link
 from replica.settings import DATA, VOLUME, now
@@ -18,6 +20,31 @@ class Replica(unittest.TestCase):
         VOLUME.mkdir()
         self.addCleanup(shutil.rmtree, VOLUME)
         DATA.mkdir()
+
+    def fill(self, system_id, directory=DATA):
+        """Without a system ID, the files are not a data directory."""
+        (directory / "global").mkdir(parents=True, exist_ok=True)
+        (directory / "table").write_text(f"rows of {system_id}")
+        if system_id:
+            (directory / "global/pg_control").write_bytes(struct.pack("=Q", system_id))
+            (directory / "PG_VERSION").write_text("15")
+
+    def tables(self):
+        return {path.parent.name: path.read_text() for path in VOLUME.glob("*/table")}
+
+    def link(self, epoch, replica, **state):
+        state = {"id": "x", "epoch": epoch, "system_id": "7", "backups": ["1F"], "last_primary": 1} | state
+        return mock.Mock(state=state, report={"epoch": epoch}, reply={"replica": replica})
+
+    def start(self, epoch, replica, free=10**9, **state):
+        """Prepares the volume as a starting agent does, without PostgreSQL's programs."""
+        programs = {"check": lambda _: "15", "has_other_data": lambda _: False, "collation": mock.Mock()}
+        with (
+            mock.patch.multiple(data, RUN=VOLUME, Path=lambda *_: VOLUME / "absent", **programs),
+            mock.patch("shutil.disk_usage", return_value=SimpleNamespace(free=free)),
+            mock.patch.dict(os.environ),
+        ):
+            data.prepare(self.link(epoch, replica, **state), {})
 
     def test_a_standby_must_catch_up_again_after_any_partner_could_acknowledge(self):
         loop = mock.MagicMock()
@@ -113,10 +140,55 @@ class Replica(unittest.TestCase):
 
     def test_after_a_restore_only_a_standby_without_space_deletes_its_old_data(self):
         for epoch, (replica, free, is_kept) in enumerate([(1, 0, True), (2, 10**9, True), (2, 0, False)], 1):
-            DATA.mkdir(exist_ok=True)
-            (DATA / "table").write_text("rows")
+            self.fill(7)
             (VOLUME / "epoch").write_text("x 0")
-            state = {"id": "x", "epoch": epoch, "backups": [], "last_primary": 1}
+            state = {"id": "x", "epoch": epoch, "system_id": "7", "backups": [], "last_primary": 1}
             with mock.patch("shutil.disk_usage", return_value=SimpleNamespace(free=free)):
                 data.enter_epoch(SimpleNamespace(state=state, report={"epoch": epoch}, reply={"replica": replica}))
             self.assertEqual((VOLUME / f"before-restore-{epoch}/table").exists(), is_kept)
+
+    def test_no_restore_or_upgrade_deletes_the_foreign_files_of_a_stopped_replica(self):
+        self.start(0, 2)
+        self.fill(9)
+        self.start(1, 2)
+        self.fill(None)
+        self.start(2, 2, free=0)
+        self.fill(8)
+        self.start(3, 2, free=0, upgrade={"epoch": 3, "replica": 1})
+        self.start(4, 2)
+        self.assertEqual(
+            self.tables(), {"other-data-1": "rows of 9", "other-data-2": "rows of None", "other-data-3": "rows of 8"}
+        )
+
+    def test_a_restore_deletes_only_the_earlier_data_of_this_database(self):
+        # Version 0.3.0 recorded no system IDs, and also marked foreign files.
+        (VOLUME / "epoch").write_text("x 2")
+        for system_id, name in [(9, "before-restore-1"), (7, "before-restore-2")]:
+            self.fill(system_id, VOLUME / name)
+            (VOLUME / name / data.ARCHIVED).touch()
+        # The later restores bring the backups of other databases.
+        for epoch, (old, new) in enumerate([(7, 7), (7, 5), (5, 6), (6, 6)], 3):
+            self.fill(old)
+            self.start(epoch, 2, system_id=str(new))
+            self.assertEqual(
+                self.tables(), {"before-restore-1": "rows of 9", f"before-restore-{epoch}": f"rows of {old}"}
+            )
+
+    def test_a_standby_keeps_unknown_files_but_not_those_of_an_interrupted_removal(self):
+        for _ in range(2):
+            self.fill(None)
+            self.start(0, 2)
+        self.fill(None)
+        data.REWRITING.touch()
+        self.start(0, 2)
+        self.assertEqual(sorted(self.tables()), ["other-data-0", "other-data-0-2"])
+
+    def test_a_removal_within_a_copy_leaves_the_copy_marked(self):
+        remove = data.rewriting(DATA.rmdir, success=None)
+        self.assertTrue(data.rewriting(lambda: remove() or data.REWRITING.exists(), success=True)())
+
+    def test_only_numbered_directories_are_the_leftovers_of_an_upgrade(self):
+        for name in ("upgrade-1", "upgrade-notes"):
+            self.fill(None, VOLUME / name)
+        upgrade.remove_leftovers(self.link(0, 1))
+        self.assertEqual(list(self.tables()), ["upgrade-notes"])

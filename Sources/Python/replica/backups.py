@@ -67,7 +67,7 @@ class Backups:
             if not self.obey() and not data.has_other_data(self.link):
                 raise SystemExit
             time.sleep(1)
-        DATA.rename(VOLUME / f"other-data-{self.link.state['epoch']}")
+        data.keep_other_data(self.link.state["epoch"])
         raise SystemExit
 
     def start(self) -> None:
@@ -205,7 +205,8 @@ class Backups:
         if backup.get("error"):
             notes.append(damaged_pages(backup))
         for old in VOLUME.glob("restored-*"):
-            shutil.rmtree(old)
+            if old.name.removeprefix("restored-").isdigit():
+                shutil.rmtree(old)
         for name, one in self.targets.items():
             if self.is_primary and backup["stanza"] == one.stanza and one.url == place["url"]:
                 archive_all(name)

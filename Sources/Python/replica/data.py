@@ -4,6 +4,7 @@
 import contextlib
 import os
 import shutil
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -18,6 +19,8 @@ from .settings import DATA, ROLE, RUN, VOLUME, Fault, flush, write_atomically
 REWRITING = VOLUME / "rewriting"
 # Marks data from before a restore that also had backups. The next restore deletes only such data.
 ARCHIVED = "hivemind.archived"
+# The database's ID, then the system IDs of its data. A restore or an upgrade replaces the one in the state.
+SYSTEM_IDS = VOLUME / "system-ids"
 
 
 class OtherData(Fault):
@@ -32,10 +35,40 @@ def has_other_data(link: Link) -> bool:
     return True
 
 
+def own_ids(link: Link) -> list[str]:
+    """The system IDs that this replica has seen in its database, with the current one last."""
+    words = SYSTEM_IDS.read_text().split() if SYSTEM_IDS.exists() else []
+    known = words[1:] if words[:1] == [link.state["id"]] else []
+    current = link.state.get("system_id")
+    return [one for one in known[-100:] if one != current] + [current] if current else known
+
+
+def is_own(link: Link, directory: Path) -> bool:
+    """The system ID is the first field of pg_control in every version, so this works for any image."""
+    with contextlib.suppress(OSError), (directory / "global/pg_control").open("rb") as control:
+        return str(int.from_bytes(control.read(8), sys.byteorder)) in own_ids(link)
+    return False
+
+
+def keep_other_data(epoch: int) -> None:
+    """Moves the files of the data directory to a name that is never deleted."""
+    if not any(DATA.glob("*")):
+        return
+    kept, count = VOLUME / f"other-data-{epoch}", 1
+    while kept.exists():
+        count += 1
+        kept = VOLUME / f"other-data-{epoch}-{count}"
+    DATA.rename(kept)
+    flush(VOLUME)
+
+
 def rewriting(action: Callable[..., Any], success: object) -> Callable[..., Any]:
-    """Wraps pg_basebackup or pg_rewind. If one fails or is interrupted, its files may look valid, but they are not."""
+    """Wraps pg_basebackup, pg_rewind or a removal. After a failure or an interruption, the files only look valid."""
 
     def marked(*arguments: Any) -> Any:
+        if REWRITING.exists():
+            # Patroni removes the directory within a copy.
+            return action(*arguments)
         REWRITING.touch()
         flush(VOLUME)
         result = None
@@ -92,8 +125,11 @@ def prepare(link: Link, given: dict[str, str]) -> None:
     if has_other_data(link):
         raise OtherData("its volume holds the data of another database, or a damaged pg_control")
     if not exists and link.reply["replica"] not in (link.state["last_primary"], link.state.get("standby")):
-        # The rest of a directory whose removal was interrupted.
-        shutil.rmtree(DATA, ignore_errors=True)
+        # A copy of the primary needs an empty directory.
+        keep_other_data(link.report["epoch"])
+    # A full disk must not prevent the start. Without the record, a restore only keeps more files.
+    with contextlib.suppress(OSError):
+        write_atomically(SYSTEM_IDS, " ".join([link.state["id"], *own_ids(link)]))
     if not is_new:
         collation.check_image(link, given, exists)
 
@@ -123,12 +159,18 @@ def enter_epoch(link: Link) -> None:
         if int(previous.split()[1]) > epoch:
             raise Fault("its data was restored after the time of the cluster's state")
         kept, restored = VOLUME / f"before-restore-{epoch}", VOLUME / f"restored-{epoch}"
-        if cause := upgrade.of_epoch(link):
+        cause = upgrade.of_epoch(link)
+        # The volume may have changed while the replica was stopped. The primary of an upgrade has just run its data.
+        if not (cause and cause["replica"] == link.reply["replica"]) and not is_own(link, DATA):
+            keep_other_data(epoch)
+        if cause:
             upgrade.swap_data(link, cause, int(previous.split()[1]))
             return write_atomically(marker, current)
         if not kept.exists():
             for older in VOLUME.glob(f"before-restore-*/{ARCHIVED}"):
-                shutil.rmtree(older.parent)
+                # An empty directory holds only the mark.
+                if is_own(link, older.parent) or list(older.parent.iterdir()) == [older]:
+                    shutil.rmtree(older.parent)
             DATA.mkdir(exist_ok=True)
             DATA.rename(kept)
             if state["backups"]:

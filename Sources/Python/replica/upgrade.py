@@ -108,7 +108,8 @@ def attend(link: Link) -> None:
 
 def remove_leftovers(link: Link) -> None:
     # The directories are listed first, so none of them is newer than the state that judges it.
-    works, kept = list(VOLUME.glob("upgrade-*")), list(VOLUME.glob("before-upgrade-*"))
+    works = [path for path in VOLUME.glob("upgrade-*") if path.name.removeprefix("upgrade-").isdigit()]
+    kept = list(VOLUME.glob("before-upgrade-*"))
     state = link.state
     upgrade = state.get("upgrade", {})
     phase = upgrade.get("progress", {}).get("phase")
