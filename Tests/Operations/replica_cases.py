@@ -8,7 +8,7 @@ import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from replica import data, failover, upgrade
+from replica import backups, data, failover, upgrade
 from replica.configuration import Configuration
 from replica.link import Link
 from replica.settings import DATA, VOLUME, now
@@ -192,3 +192,21 @@ class Replica(unittest.TestCase):
             self.fill(None, VOLUME / name)
         upgrade.remove_leftovers(self.link(0, 1))
         self.assertEqual(list(self.tables()), ["upgrade-notes"])
+
+    def test_a_restore_from_a_volume_copy_can_be_repeated_after_a_timeout(self):
+        self.fill(7)
+        link = self.link(0, 1, lost="imported", order={"replica": 1, "from_volume": True})
+        (VOLUME / "epoch").write_text("x 0")
+        agent = backups.Backups(link)
+        agent.adapt = mock.Mock()
+        with mock.patch.multiple(backups, private_server=mock.MagicMock(), system_id=lambda _: "7"):
+            # The operator has given up the first job, so the epoch stays.
+            for job in (5, 6):
+                link.state["job"] = {"id": job, "kind": "restore"}
+                agent.obey()
+                link.insist.assert_called_with("finish", job=job, system_id="7", results=[{}])
+        self.start(6, 1)
+        self.assertEqual(self.tables(), {DATA.name: "rows of 7"})
+        self.fill(8, VOLUME / "restored-9")
+        self.start(9, 1, system_id="8")
+        self.assertEqual(self.tables(), {DATA.name: "rows of 8", "before-restore-9": "rows of 7"})

@@ -157,7 +157,12 @@ class Backups:
         job = state["job"]["id"]
         outcome: Json
         try:
-            if state["job"]["kind"] == "restore":
+            if order.get("from_volume"):
+                self.recover_copy()
+                # The copy stays in place, because the operator may have given up this job and order another.
+                write_atomically(data.RECOVERED, f"{state['id']} {job}")
+                outcome = {"system_id": system_id(DATA), "results": [{}]}
+            elif state["job"]["kind"] == "restore":
                 result = self.restore(job, order)
                 outcome = {"system_id": system_id(VOLUME / f"restored-{job}"), "results": [result]}
             else:
@@ -178,12 +183,6 @@ class Backups:
     def restore(self, job: int, order: Json) -> Json:
         """Recovers a backup beside the live data. `data.enter_epoch` swaps the two once the operator has agreed."""
         restored = VOLUME / f"restored-{job}"
-        if order.get("from_volume"):
-            if not restored.exists():
-                self.recover_copy()
-                DATA.rename(restored)
-                flush(VOLUME)
-            return {}
         target = order.get("microseconds")
         if target and target > time.time() * 10**6:
             raise Fault(f"{recovery.moment(target)} is in the future")

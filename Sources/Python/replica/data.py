@@ -21,6 +21,8 @@ REWRITING = VOLUME / "rewriting"
 ARCHIVED = "hivemind.archived"
 # The database's ID, then the system IDs of its data. A restore or an upgrade replaces the one in the state.
 SYSTEM_IDS = VOLUME / "system-ids"
+# Names the epoch whose data is a copy of a volume, which was recovered in the data directory itself.
+RECOVERED = VOLUME / "recovered"
 
 
 class OtherData(Fault):
@@ -158,6 +160,8 @@ def enter_epoch(link: Link) -> None:
     if previous.startswith(f"{identity} ") and previous != current:
         if int(previous.split()[1]) > epoch:
             raise Fault("its data was restored after the time of the cluster's state")
+        if RECOVERED.exists() and RECOVERED.read_text() == current:
+            return write_atomically(marker, current)
         kept, restored = VOLUME / f"before-restore-{epoch}", VOLUME / f"restored-{epoch}"
         cause = upgrade.of_epoch(link)
         # The volume may have changed while the replica was stopped. The primary of an upgrade has just run its data.
