@@ -14,7 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from .push import FIRST, SOCKET
-from .settings import DATA, RUN, now, wal_megabytes_max
+from .settings import DATA, RUN, VOLUME, flush, now, wal_megabytes_max
 
 # Without this file, `archive.sh` succeeds immediately.
 ARCHIVING = RUN / "archiving"
@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 class Queue:
     """The WAL that waits for one target."""
 
-    def __init__(self, push: Callable[[Path], bool]) -> None:
+    def __init__(self, push: Callable[[Path], bool], name: str) -> None:
         """`push` returns False to skip a file, and raises an exception to keep it."""
         self.push = push
         self.is_on = False
@@ -33,8 +33,9 @@ class Queue:
         self.done: set[str] = set()
         # The last segment that the target has received, and the time at which that was complete.
         self.last: tuple[str, float] = ("", 0)
-        # A file was skipped, so only a new backup makes later times restorable.
-        self.has_hole = False
+        # A file was skipped, so only a new backup makes later times restorable. The mark outlives the agent.
+        self.hole_mark = VOLUME / f"archive-hole-{name}"
+        self.has_hole = self.hole_mark.exists()
         self.fault: str | None = None
         self.retry_at = 0.0
         self.waiters = 0
@@ -45,6 +46,22 @@ class Queue:
         with self.changed:
             self.is_on, self.done, self.last, self.fault, self.retry_at = is_on, set(), ("", 0), None, 0
             self.changed.notify_all()
+
+    def note_hole(self) -> None:
+        with self.changed:
+            self.has_hole = True
+            # A full disk must not keep WAL from being dropped.
+            try:
+                self.hole_mark.touch()
+                flush(VOLUME)
+            except OSError as error:
+                log.warning("cannot record the hole in the WAL archive: %s", error)
+
+    def note_backup(self) -> None:
+        """A backup has ended. It bridges only the holes from before its start."""
+        with self.changed:
+            if not self.has_hole:
+                self.hole_mark.unlink(missing_ok=True)
 
     def run(self, is_primary: Callable[[], bool]) -> None:
         while True:
@@ -64,7 +81,7 @@ class Queue:
             segments = [name for name in waiting if len(name) == 24]
             if segments and len(segments) * (DATA / "pg_wal" / segments[0]).stat().st_size > wal_megabytes_max() << 20:
                 log.warning("dropped %d WAL files to keep the disk from filling up", len(segments))
-                self.has_hole = True
+                self.note_hole()
                 self.finish(done, segments)
                 continue
             if not waiting or now() < self.retry_at:
@@ -76,7 +93,8 @@ class Queue:
                 self.fault, self.retry_at = str(error), now() + RETRY_SECONDS
                 return self.finish(done, [])
             self.fault = None
-            self.has_hole |= not is_sent
+            if not is_sent:
+                self.note_hole()
             if is_sent and len(name) == 24:
                 self.last = (name, ended)
             self.finish(done, [name])

@@ -99,9 +99,9 @@ class Backups:
             report.update(targets=None, backup_fault=None)
             return
         if FAILED.exists():
-            FAILED.unlink()
             for target in targets:
-                target.queue.has_hole = True
+                target.queue.note_hole()
+            FAILED.unlink()
         faults = [f"{target.url}: {target.problem}" for target in targets if target.problem]
         report["backup_fault"] = faults[0][:500] if faults else None
         report["targets"] = [self.describe(target) for target in targets]

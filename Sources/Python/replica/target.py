@@ -40,7 +40,7 @@ def other_data(backups: list[Json], known: str, name: str) -> list[str]:
 class Target:
     def __init__(self, link: Link, name: str) -> None:
         self.link, self.name = link, name
-        self.queue = Queue(self.push)
+        self.queue = Queue(self.push, name)
         self.lock = threading.RLock()
         self.configured: object = None
         self.url: str | None = None
@@ -86,6 +86,8 @@ class Target:
             self.queue.reset(is_on=bool(place))
             # The bucket may have backups from before they were turned off.
             self.queue.has_hole |= not entry.get("backups")
+            if place and self.queue.has_hole:
+                self.queue.note_hole()
 
     def open(self) -> PgBackRest:
         if repository := self.repository:
@@ -196,6 +198,7 @@ class Target:
                 raise
             finally:
                 self.is_bridging = False
+            self.queue.note_backup()
         log.info("finished a backup to %s", self.url)
         found = repository.backups(repository.stanza)
         newest = [one for one in found if one["stanza"] == repository.stanza][-1:]

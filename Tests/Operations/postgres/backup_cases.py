@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The decisions of a replica's backups and restores. test_database.py runs them with Debian's Python."""
 
+import contextlib
 import gzip
 import shutil
 import struct
@@ -9,7 +10,7 @@ import unittest
 from concurrent import futures
 from unittest import mock
 
-from replica import archiver, basebackups, pgbackrest, recovery, target, wal
+from replica import archiver, backups, basebackups, pgbackrest, recovery, target, wal
 from replica.bucket import Missing
 from replica.settings import DATA, VOLUME, Fault
 
@@ -204,8 +205,8 @@ class Archive(unittest.TestCase):
 
     def test_a_failing_target_keeps_its_wal_up_to_the_limit_and_the_other_gets_all(self):
         sent = []
-        good = archiver.Queue(lambda file: sent.append(file.name) or True)
-        bad = archiver.Queue(mock.Mock(side_effect=Fault("is full")))
+        good = archiver.Queue(lambda file: sent.append(file.name) or True, "good")
+        bad = archiver.Queue(mock.Mock(side_effect=Fault("is full")), "bad")
         self.enterContext(mock.patch.multiple(archiver, wal_megabytes_max=lambda: 2, log=mock.Mock()))
         for queue in (good, bad):
             queue.reset(is_on=True)
@@ -216,6 +217,36 @@ class Archive(unittest.TestCase):
             self.assertEqual((good.wait(segment(number)), good.has_hole), (None, False))
             self.assertEqual((bad.wait(segment(1)), bad.has_hole), ("is full", False) if number < 3 else (None, True))
         self.assertEqual(sent, [segment(1), segment(2), segment(3)])
+
+    def test_a_hole_outlives_the_agent_until_a_backup_has_bridged_it(self):
+        rule = {"repository": {"url": "s3://backups", "bucket": {"credentials": "keys"}}, "keep": 1}
+        state = {"id": "mine", "backups": ["1F"], "backup": rule}
+        link = mock.Mock(state=state, reply={"secrets": {"buckets": []}})
+        self.enterContext(mock.patch.multiple(archiver, wal_megabytes_max=lambda: 0, log=mock.Mock()))
+
+        def restarted():
+            agent = backups.Backups(link)
+            one = agent.targets[target.OWN]
+            one.configure()
+            one.own, one.queue.last = [backup("mine-0", 1, type="full")], (segment(2), 60)
+            return one, agent.describe(one)["restorable_until"]
+
+        one, until = restarted()
+        self.assertEqual(until, target.timestamp(60))
+        self.offer(segment(1))
+        one.queue.send_waiting()
+        one, until = restarted()
+        self.assertEqual(until, target.timestamp(1))
+        self.assertFalse(target.Target(link, target.CLUSTER).queue.has_hole)
+
+        one.check = mock.Mock()
+        one.repository = mock.Mock(stanza="mine-0", backups=lambda _: one.own, incomplete=lambda _: [])
+        # The agent is killed during the first backup, and WAL is dropped during the second.
+        for during, end in [(SystemExit, 1), (lambda *_: one.queue.note_hole(), 1), (None, 60)]:
+            one.repository.back_up.side_effect = during
+            with contextlib.suppress(SystemExit):
+                one.back_up("incr")
+            self.assertEqual(restarted()[1], target.timestamp(end))
 
     def test_a_target_without_a_reported_backup_gets_wal_until_it_fails(self):
         one = target.Target(mock.Mock(state={"cluster_backup": {"backups": []}}), target.CLUSTER)
