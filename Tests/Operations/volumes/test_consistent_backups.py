@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 from nodes import Network, NodeTest, eventually, image_archive
+from projects import RARELY
 from standbys import describe, files
 
 from volumes.test_standby import fill
@@ -53,11 +54,11 @@ class ConsistentBackups(NodeTest):
     def test_volumes_of_one_task_are_from_one_instant_and_a_missing_backup_raises_an_alert(self):
         node, target = self.home, self.home.directory / "backups"
         target.mkdir()
-        declared = {"schedule": "@yearly", "to": str(target), "test_schedule": "@yearly", "freeze": True}
+        declared = {"schedule": RARELY, "to": str(target), "test_schedule": RARELY, "freeze": True}
         self.up("shop", WRITER, {"data": {}, "more": {"x-hivemind": {"backup": declared}}})
         eventually(lambda: self.backups("shop-more")["rule"]["test_schedule"], "the declared schedule")
         fill(files(node, "shop-data"), node.directory)
-        schedule = ["volume", "backup", "shop-data", "--schedule", "@yearly", "--to", target]
+        schedule = ["volume", "backup", "shop-data", "--schedule", RARELY, "--to", target]
         node.cli(*schedule, "--test-schedule", "often", code=2)
         node.cli(*schedule, "--now")
 
