@@ -129,7 +129,7 @@ struct PeerRefusalTests {
                     }
                         && member.recorder.logged("peer connection rejected")
                 }
-                #expect(member.recorder.refused.contains(.otherCluster))
+                try await eventually("the refusal is reported") { member.recorder.refused.contains(.otherCluster) }
                 #expect(member.transport.status().allSatisfy { !$0.isConnected && !$0.isHeard })
             }
         }

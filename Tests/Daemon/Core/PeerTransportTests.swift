@@ -119,7 +119,10 @@ struct PeerTransportTests {
             let port = try #require(b.transport.port)
             await b.transport.stop()
             try await eventually("the loss is told") { a.recorder.disconnected.contains(2) }
-            #expect(a.transport.status().allSatisfy { !$0.isHeard })
+            // Each direction has its own connection, and the first one to end reports the loss.
+            try await eventually("both connections have ended") {
+                a.transport.status().allSatisfy { !$0.isConnected && !$0.isHeard }
+            }
             // While it is away the newest few messages are kept, the others are lost and counted.
             a.transport.send((1...200).map { heartbeat(1, 2, round: $0) })
             #expect(a.transport.status()[0].messagesDropped >= 100)
@@ -151,7 +154,7 @@ struct PeerTransportTests {
                 [Peer(id: 2, name: "b", address: PeerAddress(host: "127.0.0.1", port: port))], removed: [])
             try await eventually("it is connected") { a.transport.status()[0].isConnected }
             try await eventually("it is given up") { a.recorder.disconnected.contains(2) }
-            #expect(a.recorder.logged("no response to 4 pings"))
+            try await eventually("the cause is logged") { a.recorder.logged("no response to 4 pings") }
             #expect(raw.frames.contains { $0.kind == .ping })
         }
     }
