@@ -101,7 +101,10 @@ extension BlackBox {
                 try await eventually("it is not ready") {
                     try await daemon.cli("ps", "web", "-o", "json").stdout.contains("its readiness probe is failing")
                 }
-                #expect(try await daemon.inContainer(task, "wget", "-qO-", "http://web:8080/alive").status != 0)
+                // The node changes its rules after the state has changed.
+                try await eventually("it gets no traffic") {
+                    try await daemon.inContainer(task, "wget", "-qO-", "http://web:8080/alive").status != 0
+                }
                 #expect(try await daemon.runningTasks("web").map(\.pid) == [task.pid])
                 try await daemon.inContainer(task, "rm", "/tmp/alive").checked()
                 try await eventually("it restarts") {
