@@ -148,13 +148,19 @@ extension NodeBackend {
         }
         clauses += states.removeValue(forKey: .app(key)) ?? []
         let first: String = "app `\(key.name)` is \(app.status.rawValue) (replicas: \(app.replicas.summary))"
-        var view = WhyView(
+        let view = WhyView(
             kind: "app", name: key.name,
             answer: ([first] + (reason.map { [$0.message] } ?? []) + clauses).joined(separator: "; "),
             summary: ([first] + clauses).joined(separator: "; "), report)
-        // Released behaviour: `items` and `causes` name each node that rejects a service, or each replica that waits.
         let unplaced: [Finding] = report.findings.filter { $0.code == "not_placed" && $0.object.overlaps(object) }
-        if unplaced.isEmpty { return view }
+        return try await listingPlacements(in: view, of: key, unplaced: unplaced)
+    }
+
+    /// Released behaviour: `items` and `causes` name each node that rejects a service, or each replica that waits.
+    private func listingPlacements(in original: WhyView, of key: ObjectKey, unplaced: [Finding]) async throws -> WhyView
+    {
+        if unplaced.isEmpty { return original }
+        var view: WhyView = original
         let verdicts: [String: [WhyView.Item]] = try await state.read { (rows: StateView) -> [String: [WhyView.Item]] in
             guard let picture = try AppPicture(rows, key) else { return [:] }
             let scheduler = Scheduler(try ClusterPicture(rows), now: Clock.now())
