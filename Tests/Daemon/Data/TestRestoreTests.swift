@@ -1,7 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+import Foundation
 import Model
+import Store
+import TestSupport
 import Testing
 
+@testable import Backend
+@testable import DaemonSupport
+@testable import SimulatedEffects
 @testable import VolumeData
 
 @Suite struct TestRestoreTests {
@@ -49,5 +55,59 @@ import Testing
         #expect(!ScratchVolumes.isLeftover(ScratchVolumes.newKey(for: .snapshot)))
         #expect(!ScratchVolumes.isLeftover(ObjectKey(name: "test-restore-x-1")))
         #expect(!ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "data")))
+    }
+}
+
+@Suite struct FailedRestoreTests {
+    private static let key: ObjectKey = ObjectKey(name: "data")
+
+    /// Restores a file into a volume that is on no node. The state rejects the commit, as it lists no restore.
+    private static func failCommit(on node: SimulatedNode) async throws -> (VolumeRestorer, SimulatedVolumes) {
+        let volumes = SimulatedVolumes(directory: node.directory.file("restored"))
+        let restorer = VolumeRestorer(
+            node: node.backend.identity.id, core: node.backend.core, runtime: node.runtime, volumes: volumes,
+            log: SimulatedNode.quiet)
+        try await node.write(.putVolume(PutVolume(volume: key, node: nil)))
+        let staged: String = try await volumes.stage(key)
+        try Data("restored".utf8).write(to: URL(fileURLWithPath: staged + "/file"))
+        await #expect(throws: Problem.self) { try await restorer.commitStaged(key, as: DataLabel(DataID("d1"))) }
+        #expect(try await volumes.inspect(key)?.hasFiles == true)
+        return (restorer, volumes)
+    }
+
+    @Test func `a rejected commit leaves no files of a volume that is on no node`() async throws {
+        try await withSimulatedNode { node async throws in
+            let (restorer, volumes) = try await Self.failCommit(on: node)
+            await restorer.abandon(Self.key)
+            #expect(try await volumes.list().isEmpty)
+        }
+    }
+
+    @Test func `a deletion that fails is repeated after the state has forgotten the restore`() async throws {
+        try await withSimulatedNode { node async throws in
+            let (restorer, volumes) = try await Self.failCommit(on: node)
+            var faults = Faults()
+            faults.fail(.deleteVolume, with: Reason(.volumeFailed, "input/output error"))
+            volumes.setFaults(faults)
+            await restorer.abandon(Self.key)
+            #expect(try await volumes.list() == [Self.key])
+            _ = try await restorer.tidy()
+            #expect(try await volumes.list().isEmpty)
+        }
+    }
+
+    @Test func `the files stay while a commit can take effect, and after it has`() async throws {
+        try await withSimulatedNode { node async throws in
+            let (restorer, volumes) = try await Self.failCommit(on: node)
+            // As after a timeout: the state lists the restore, and the node does not learn the commit's result.
+            for step in [RestoreVolume.Step.begin, .commit] {
+                let change = RestoreVolume(volume: Self.key, node: node.backend.identity.id, step: step)
+                try await node.write(.restoreVolume(change))
+                _ = try await restorer.tidy()
+                #expect(try await volumes.inspect(Self.key)?.hasFiles == true)
+            }
+            await restorer.abandon(Self.key)
+            #expect(try await volumes.inspect(Self.key)?.hasFiles == true)
+        }
     }
 }

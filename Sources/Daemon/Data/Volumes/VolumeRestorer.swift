@@ -26,6 +26,13 @@ package final class VolumeRestorer: Service {
     private let log: Logger
     /// One restore at a time writes a volume's directory.
     private let claimed = Mutex<Set<ObjectKey>>([])
+    /// The volumes whose directories have restored files without a confirmed commit.
+    private let uncommitted: Mutex<[ObjectKey: RestoredFiles]> = Mutex([:])
+
+    private struct RestoredFiles: Sendable {
+        /// Nil below feature level 7.
+        var label: DataLabel?
+    }
 
     package init(node: NodeID, core: CoreOwner, runtime: any Runtime, volumes: any VolumeDriver, log: Logger) {
         self.node = node
@@ -57,12 +64,19 @@ package final class VolumeRestorer: Service {
                     .conflict, "files appeared in the directory of volume `\(key)` during the restore; they were kept",
                     hint: "check them with `hivemind volume info \(key.name)`, or run the restore again")
             }
-            try await volumes.replaceByStaged(key, as: label)
-            try await propose(.commit, key, data: label?.id)
+            try await commitStaged(key, as: label)
             if isOver.raise() { release(key) }
         } discard: { [self] in
             if isOver.raise() { await abandon(key) }
         }
+    }
+
+    /// Moves the staged files into the volume's directory, and makes this node the volume's home.
+    func commitStaged(_ key: ObjectKey, as label: DataLabel?) async throws {
+        try await volumes.replaceByStaged(key, as: label)
+        uncommitted.withLock { $0[key] = RestoredFiles(label: label) }
+        try await propose(.commit, key, data: label?.id)
+        uncommitted.withLock { $0[key] = nil }
     }
 
     /// The volume starts again without files, and is filled from its image like a new one.
@@ -129,23 +143,13 @@ package final class VolumeRestorer: Service {
     }
 
     /// Deletes the files of a restore that did not complete, and releases its claim.
-    private func abandon(_ key: ObjectKey) async {
+    func abandon(_ key: ObjectKey) async {
         // A task of its own, as the restore's task may be cancelled.
         await Task {
             do {
                 // A commit whose answer was lost may still take effect until this step is in the log.
                 try await propose(.abandon, key)
-                let (volume, move) = try await core.state.read { (try $0.volume(key), try $0.volumeMove(of: key)) }
-                // The directory may belong to a move by now.
-                guard move?.phase.isOver ?? true else { return }
-                // No task can use an imported volume, so its empty directory is the restore's.
-                var isLeftover = false
-                if volume?.data?.fault == .imported { isLeftover = try await volumes.inspect(key)?.hasFiles != true }
-                if let volume, (volume.node ?? node) == node, !isLeftover {
-                    try await volumes.discardStaged(key)
-                } else {
-                    _ = try await volumes.deleteCopy(of: key)
-                }
+                try await deleteUnusedFiles(of: key)
             } catch {
                 log.warning(
                     "cannot delete the files of a failed restore yet",
@@ -153,6 +157,49 @@ package final class VolumeRestorer: Service {
             }
         }.value
         release(key)
+    }
+
+    /// Requires that no commit can take effect any more, so that the state shows whether the files are the volume's.
+    private func deleteUnusedFiles(of key: ObjectKey) async throws {
+        let (volume, move) = try await core.state.read { (try $0.volume(key), try $0.volumeMove(of: key)) }
+        // The directory may belong to a move by now.
+        guard move?.phase.isOver ?? true else { return }
+        let hasRestoredFiles: Bool = uncommitted.withLock { $0[key] != nil }
+        // A commit would have given the volume a node.
+        var isLeftover: Bool = hasRestoredFiles && volume?.node == nil
+        // No task can use an imported volume, so its empty directory is the restore's.
+        if !isLeftover, volume?.data?.fault == .imported {
+            isLeftover = try await volumes.inspect(key)?.hasFiles != true
+        }
+        if let volume, (volume.node ?? node) == node, !isLeftover {
+            try await volumes.discardStaged(key)
+        } else {
+            _ = try await volumes.deleteCopy(of: key)
+        }
+        uncommitted.withLock { $0[key] = nil }
+    }
+
+    /// Finishes an `abandon` whose step reached the log after its deadline, or that could not delete the files.
+    private func retryDeletion(of key: ObjectKey) async {
+        guard claimed.withLock({ $0.insert(key).inserted }) else { return }
+        defer { release(key) }
+        guard let files = uncommitted.withLock({ $0[key] }) else { return }
+        do {
+            try await core.readBarrier()
+            let restores: [VolumeRestoreRow] = try await core.state.read { [node] in try $0.volumeRestores(on: node) }
+            // A commit can take effect as long as the state lists the restore.
+            guard !restores.contains(where: { $0.volume == key }) else { return }
+            if let label = files.label, try await volumes.inspect(key)?.label?.id != label.id {
+                // Other files have taken their place.
+                uncommitted.withLock { $0[key] = nil }
+            } else {
+                try await deleteUnusedFiles(of: key)
+            }
+        } catch {
+            log.debug(
+                "cannot delete the files of a failed restore yet",
+                metadata: ["volume": "\(key)", "reason": "\(failureText(error))"])
+        }
     }
 
     private func propose(_ step: RestoreVolume.Step, _ key: ObjectKey, data: DataID? = nil) async throws {
@@ -186,7 +233,7 @@ package final class VolumeRestorer: Service {
     }
 
     /// - Returns: whether this node has restores or old copies to attend to.
-    private func tidy() async throws -> Bool {
+    func tidy() async throws -> Bool {
         let (restores, copies) = try await core.state.read { [node] in
             (try $0.volumeRestores(on: node), try $0.pendingOldCopies(on: node))
         }
@@ -197,7 +244,9 @@ package final class VolumeRestorer: Service {
             try await volumes.setAside(copy.directory, as: copy.volume.name)
             try await record(copy.volume)
         }
-        return !restores.isEmpty || !copies.isEmpty
+        let waiting: [ObjectKey] = uncommitted.withLock { Array($0.keys) }
+        for key in waiting where !restores.contains(where: { $0.volume == key }) { await retryDeletion(of: key) }
+        return !restores.isEmpty || !copies.isEmpty || !waiting.isEmpty
     }
 
     /// The copies that this machine set aside when it left a cluster.
