@@ -1,14 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import Foundation
 import Model
 import Orchestrator
 import Store
+import TestSupport
 import Testing
 
 @testable import Backend
 @testable import HTTPAPI
+@testable import SimulatedEffects
 
 @Suite struct ReleaseReportTests {
+    @Test func `why lists each failing task in its items, and their common cause once`() async throws {
+        try await withServer { server async throws in
+            var service = ServiceSpec(name: "web", image: "nginx")
+            service.replicas = 2
+            let tasks: [TaskView] = try await server.node.deploy("web", [service])
+            try await server.node.waitForRollout(of: "web")
+            let view: WhyView = try await eventually("both tasks are listed") { () -> WhyView? in
+                for container in try await server.node.runtime.containers() {
+                    server.node.runtime.end(container.id, code: 3)
+                }
+                let text: String = try await server.request("GET", "/v1/why/app/web").text
+                let answer: WhyView = try JSON.decode(WhyView.self, from: Data(text.utf8))
+                let subjects: [String] = answer.items.map(\.about)
+                for task in tasks {
+                    let name: String = "task \(task.id)"
+                    guard subjects.contains(name), subjects.contains(where: { $0.hasPrefix("\(name) at ") })
+                    else { return nil }
+                }
+                let causes: [WhyView.Cause] = answer.causes ?? []
+                return causes.contains(where: { $0.replicas == 2 }) ? answer : nil
+            }
+            #expect(view.items.allSatisfy { $0.reason != nil && $0.task == nil })
+            #expect(view.findings?.contains { $0.subject.hasPrefix("task ") } == false)
+        }
+    }
+
     @Test(arguments: [
         ("shop", "team", false), ("other/shop", "team", false), ("team/shop", "team", true), ("shop", "default", true),
     ])

@@ -148,12 +148,51 @@ extension NodeBackend {
         }
         clauses += states.removeValue(forKey: .app(key)) ?? []
         let first: String = "app `\(key.name)` is \(app.status.rawValue) (replicas: \(app.replicas.summary))"
-        let view = WhyView(
+        var view = WhyView(
             kind: "app", name: key.name,
             answer: ([first] + (reason.map { [$0.message] } ?? []) + clauses).joined(separator: "; "),
             summary: ([first] + clauses).joined(separator: "; "), report)
+        view.items = try await itemsByTask(of: view, key, service: service)
         let unplaced: [Finding] = report.findings.filter { $0.code == "not_placed" && $0.object.overlaps(object) }
         return try await listingPlacements(in: view, of: key, unplaced: unplaced)
+    }
+
+    /// Released behaviour: `items` has `task ID` for each failing task, and `task ID at TIME` for its last failure.
+    private func itemsByTask(of view: WhyView, _ key: ObjectKey, service: String?) async throws -> [WhyView.Item] {
+        let tasks: [WhyView.Item] = try await state.read { (rows: StateView) -> [WhyView.Item] in
+            guard let picture = try AppPicture(rows, key) else { return [] }
+            let incidents: [TaskID: [TaskIncident]] = try rows.incidents()
+            var found: [WhyView.Item] = []
+            for row in picture.services where !row.removed && (service == nil || row.name == service) {
+                for task in picture.tasks where task.service == row.name && task.goal == .run {
+                    let own: Reason? = task.status.ready ? nil : task.status.reason
+                    if let current = Views.silence(of: task, picture.silent) ?? own {
+                        let reason: Reason = TaskFaults.explained(current, of: task)
+                        found.append(WhyView.Item(about: "task \(task.id)", reason: reason))
+                    }
+                    if let last = incidents[task.id]?.first {
+                        let reason: Reason = TaskFaults.explained(last.reason, of: task)
+                        found.append(WhyView.Item(about: "task \(task.id) at \(last.at)", reason: reason))
+                    }
+                }
+            }
+            return found
+        }
+        var replaced: Set<WhyView.Item> = []
+        for finding in view.findings ?? [] where [TaskFaults.code, TaskFaults.earlierCode].contains(finding.code) {
+            // A crash loop also has an item for its service.
+            guard !tasks.isEmpty, finding.object.overlaps(.app(key)), finding.reason.code != .crashLoop
+            else { continue }
+            replaced.insert(WhyView.Item(about: finding.subject, reason: finding.reason))
+        }
+        var items: [WhyView.Item] = view.items.filter { !replaced.contains($0) }
+        let place: Int = view.items.firstIndex(where: { replaced.contains($0) }) ?? items.count
+        items.insert(contentsOf: tasks, at: place)
+        // The item of a lost device is also about `task ID`.
+        for index in items.indices where items[index].about.hasPrefix("device of task ") {
+            items[index].about.removeFirst("device of ".count)
+        }
+        return items
     }
 
     /// Released behaviour: `items` and `causes` name each node that rejects a service, or each replica that waits.
