@@ -2,12 +2,15 @@
 internal import GRDB
 internal import Model
 
-/// The causes of the reasons of tasks and incidents. They are stored from feature level 7 on.
+/// The causes of the reasons of tasks, incidents and rollouts. They are stored from feature level 7 on.
 enum TaskCauseColumns {
     static let statements = """
         ALTER TABLE tasks ADD COLUMN reason_cause TEXT;
         ALTER TABLE tasks ADD COLUMN reason_subject TEXT;
         ALTER TABLE task_incidents ADD COLUMN reason_cause TEXT;
+        ALTER TABLE task_incidents ADD COLUMN reason_subject TEXT;
+        ALTER TABLE rollouts ADD COLUMN reason_cause TEXT;
+        ALTER TABLE rollouts ADD COLUMN reason_subject TEXT;
 
         """
 }
@@ -24,8 +27,8 @@ extension Applier {
     func recordCause(of incident: TaskIncident, inTask task: TaskID) throws {
         guard let cause = incident.reason.cause, try StateMachine.level(db) >= .level7 else { return }
         try db.run(
-            "UPDATE task_incidents SET reason_cause = ? WHERE task = ? AND at = ?",
-            [cause.rawValue, task.raw, incident.at.milliseconds])
+            "UPDATE task_incidents SET reason_cause = ?, reason_subject = ? WHERE task = ? AND at = ?",
+            [cause.rawValue, incident.reason.subject, task.raw, incident.at.milliseconds])
     }
 }
 

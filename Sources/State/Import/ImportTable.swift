@@ -53,7 +53,7 @@ struct ImportTable: Sendable {
         Self(
             "rollouts",
             "id namespace app release previous_release state rolling_back \(reason) failed_task progress_deadline_ms "
-                + "progress_at started_at ended_at @sequence", copy: .app("app")),
+                + "progress_at started_at ended_at @sequence reason_cause reason_subject", copy: .app("app")),
         Self("release_notes", "namespace app release rollback_to given_up", copy: .app("app")),
         Self("release_authors", "namespace app release author", copy: .app("app")),
         Self("release_commands", "namespace app service since", copy: .app("app")),

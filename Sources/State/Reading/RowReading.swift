@@ -17,7 +17,8 @@ extension Row {
         guard let code = optionalText("reason_code") else { return nil }
         return Reason(
             Reason.Code(rawValue: code) ?? .internal, optionalText("reason_message") ?? "",
-            hint: optionalText("reason_hint"), cause: optionalText("reason_cause").map(Problem.Cause.init(rawValue:)))
+            hint: optionalText("reason_hint"), cause: optionalText("reason_cause").map(Problem.Cause.init(rawValue:)),
+            subject: optionalText("reason_subject"))
     }
 }
 

@@ -36,7 +36,11 @@ extension Applier {
         let good = try lastGoodRelease(key, before: release)
         let id = id ?? "deploy-\(index)"
         try db.run(
-            "INSERT INTO rollouts VALUES (?, ?, ?, ?, ?, ?, 0, NULL, NULL, NULL, NULL, ?, ?, ?, NULL, ?)",
+            """
+            INSERT INTO rollouts (id, namespace, app, release, previous_release, state, rolling_back,
+                progress_deadline_ms, progress_at, started_at, sequence)
+            VALUES (?, ?, ?, ?, ?, ?, 0, ?, ?, ?, ?)
+            """,
             [
                 id, key.namespace, key.name, release, good, RolloutView.State.running.rawValue, deadline,
                 now.milliseconds, now.milliseconds, version,
@@ -68,6 +72,8 @@ extension Applier {
             UPDATE rollouts SET state = ?, reason_code = NULL, reason_message = NULL, reason_hint = NULL,
                 failed_task = NULL WHERE id = ?
             """, [RolloutView.State.succeeded.rawValue, rollout.id])
+        guard try StateMachine.level(db) >= .level7 else { return }
+        try db.run("UPDATE rollouts SET reason_cause = NULL, reason_subject = NULL WHERE id = ?", [rollout.id])
     }
 
     /// As many of its tasks as it wants answer, and what begins again and again has not run for so long.
@@ -125,6 +131,11 @@ extension Applier {
                     reason.code.rawValue, reason.message, reason.hint, task?.raw, rollout.previousRelease != nil,
                     now.milliseconds, rollout.id,
                 ])
+            if try StateMachine.level(db) >= .level7 {
+                try db.run(
+                    "UPDATE rollouts SET reason_cause = ?, reason_subject = ? WHERE id = ?",
+                    [reason.cause?.rawValue, reason.subject, rollout.id])
+            }
             if rollout.previousRelease == nil { try end(.failed) }
             try happened(
                 .app, rollout.app, rollout.previousRelease == nil ? "failed" : "going_back", detail: reason.message)

@@ -16,7 +16,8 @@ import Testing
         "tasks.reason_cause", "tasks.reason_subject", "task_incidents.reason_cause", "feature_records.namespace",
         "feature_records.owner", "declared_routes.namespace", "declared_routes.app", "declared_routes.domain",
         "declared_routes.path", "imports.id", "import_holds.namespace", "import_holds.import",
-        "import_parts.data", "object_edits.object",
+        "import_parts.data", "object_edits.object", "task_incidents.reason_subject", "rollouts.reason_cause",
+        "rollouts.reason_subject",
     ]
 
     private func fixture(at level: FeatureLevel) throws -> F {
@@ -111,6 +112,15 @@ import Testing
         let incidents = try await fixture.state.read { try $0.incidents(of: "a1") }["a1"]
         #expect(incidents?.map(\.reason.cause) == [isStored ? .initContainer : nil])
         #expect(try await fixture.dump().contains { $0.contains("scaled_down") } == isStored)
+    }
+
+    @Test(arguments: [FeatureLevel.level6, .level7])
+    func `a failed rollout keeps its cause and subject from level 7 on`(level: FeatureLevel) throws {
+        let fixture = try fixture(at: level)
+        try fixture.apply(F.put("x", [F.service("a")]))
+        let reason = Reason(.deadlineExceeded, "no progress", cause: .volumeLost, subject: "v")
+        try fixture.endRollout("x", .failed(reason, task: nil))
+        #expect(try fixture.rollout("x")?.reason == (level == .level7 ? reason : reason.withoutCause))
     }
 
     @Test func `a cause makes no report a change at level 6`() throws {
