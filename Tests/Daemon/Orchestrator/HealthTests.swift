@@ -92,6 +92,19 @@ import Testing
         #expect(node.report()?.status.reason == nil)
     }
 
+    @Test func `a task whose check fails has a cause until it is replaced`() throws {
+        var node = try Node(.healthy(Self.check))
+        func reason(after outcome: ProbeResult.Outcome) -> Reason? {
+            #expect(node.question(within: 60_000) != nil)
+            node.answer(outcome)
+            return node.report()?.status.reason
+        }
+        #expect(reason(after: .failed)?.cause == .notYetHealthy)
+        #expect(reason(after: .passed) == nil)
+        for _ in 0..<3 { #expect(reason(after: .failed)?.cause == .checkFailed) }
+        #expect(node.stops == 1)
+    }
+
     @Test func `what stops listening loses traffic after two looks, and has it back after two`() throws {
         var node = try Node(Self.web)
         #expect(node.question() != nil)

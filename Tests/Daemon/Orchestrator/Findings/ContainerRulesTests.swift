@@ -242,6 +242,20 @@ struct ContainerRulesTests {
         try expect(nil) { $0.failCheck(curl, "exit code 7: curl: (7) Failed to connect") }
     }
 
+    @Test func `a failed check is recognised by its cause, in any wording`() throws {
+        let output = "exit code 1: /bin/sh: curl: not found"
+        for cause in [Problem.Cause.notYetHealthy, .checkFailed, .livenessFailed] {
+            try expect("health_check_program", "--health-http :80/") {
+                $0.failCheck(.command(["curl", "http://localhost"]), "")
+                $0.status.reason = Reason(.waiting, "unwell: \(output)", cause: cause)
+            }
+        }
+        try expect(nil) {
+            $0.failCheck(.command(["curl", "http://localhost"]), output)
+            $0.status.reason?.cause = .initContainer
+        }
+    }
+
     @Test func `old, harmless and unconfirmed errors are no findings`() throws {
         try expect(nil) { _ in }
         try expect(nil) {

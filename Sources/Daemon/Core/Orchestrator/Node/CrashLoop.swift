@@ -48,6 +48,7 @@ public struct CrashLoop: Hashable, Sendable {
             "service `\(task.service)` is in a crash loop (\(plural(task.status.restarts, "restart")))"
                 + (cause.map { ": \($0.message)" } ?? ""),
             hint: (cause?.code == .outOfMemory ? cause?.hint : nil)
-                ?? "check its logs: hivemind logs \(task.app.name)/\(task.service) --previous\(namespace)")
+                ?? "check its logs: hivemind logs \(task.app.name)/\(task.service) --previous\(namespace)"
+        ).quoting(cause)
     }
 }

@@ -93,9 +93,8 @@ struct Health: Hashable, Sendable {
         } else if !isInStartPeriod(check, now: now) {
             failures += 1
             if failures == check.retries {
-                let output: String = result.detail.isEmpty ? "" : ": \(result.detail)"
                 (isReady, hasAnswered) = (false, true)
-                reason = Reason(.waiting, "its health check is failing\(output)")
+                reason = result.reason("its health check is failing", .checkFailed)
             }
         }
         due = now + advisoryPause(check, now: now)
@@ -250,22 +249,21 @@ struct Health: Hashable, Sendable {
         }
         if isReady { breaker.leave(now: now) }
         isReady = false
-        let said = result.detail.isEmpty ? "" : ": \(result.detail)"
         failures += 1
         guard hasAnswered else {
             // Never replaced for it: a database that is being made would begin anew each time. A release that does not get
             // well fails as a whole.
             let pause = Self.startPauseMilliseconds << Int64(min(failures - 1, 3))
             due = now + min(check.intervalMilliseconds, pause)
-            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(said)", cause: .notYetHealthy)
+            reason = result.reason(HealthCheck.unansweredText, .notYetHealthy)
             return nil
         }
         due = now + check.intervalMilliseconds
         if failures >= check.retries {
-            return Reason(.waiting, "its health check failed \(plural(failures, "time")) in a row\(said)")
+            return result.reason("its health check failed \(plural(failures, "time")) in a row", .checkFailed)
         }
         // The same words for each failure of a row: every change of them goes through the log.
-        if failures == 1 { reason = Reason(.waiting, "its health check is failing\(said)") }
+        if failures == 1 { reason = result.reason("its health check is failing", .checkFailed) }
         return nil
     }
 }

@@ -203,7 +203,8 @@ extension NodeReconciler {
         guard case .lost(let reason) = verdict, local.row.goal == .run else { return [] }
         if local.row.spec.restart != .no {
             local.replacing = reason
-            local.status.reason = Reason(reason.code, "\(reason.message); it is being replaced", hint: reason.hint)
+            local.status.reason = reason
+            local.status.reason?.message += "; it is being replaced"
         } else {
             // A task that is not restarted would be lost. Only a liveness or startup probe asks for that.
             guard health.hasSeparateProbes else { return [] }

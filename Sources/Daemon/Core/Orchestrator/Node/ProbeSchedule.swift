@@ -76,9 +76,8 @@ struct ProbeSchedule: Hashable, Sendable {
     mutating func observe(_ result: ProbeResult, now: Timestamp) -> Reason? {
         guard let kind = running else { return nil }
         running = nil
-        let detail = result.detail.isEmpty ? "" : ": \(result.detail)"
         guard let probe = restartProbe(kind) else {
-            observeReadiness(result.outcome == .passed, detail, now: now)
+            observeReadiness(result, now: now)
             return nil
         }
         due[kind] = now + probe.intervalMilliseconds
@@ -88,7 +87,7 @@ struct ProbeSchedule: Hashable, Sendable {
             return nil
         }
         if kind == .startup {
-            reason = Reason(.waiting, "its startup probe has not passed yet\(detail)")
+            reason = result.reason("its startup probe has not passed yet", .checkFailed)
             if now - startedAt < probe.initialDelayMilliseconds + probe.intervalMilliseconds {
                 due[kind] = now + earlyPause(probe.intervalMilliseconds)
                 return nil
@@ -98,12 +97,13 @@ struct ProbeSchedule: Hashable, Sendable {
         failures[kind] = count
         guard count >= probe.retries else { return nil }
         due[kind] = now + max(probe.intervalMilliseconds, Self.restartPauseMilliseconds)
-        return Reason(.waiting, "its \(kind.rawValue) probe failed \(plural(count, "time")) in a row\(detail)")
+        let cause: Problem.Cause = kind == .liveness ? .livenessFailed : .checkFailed
+        return result.reason("its \(kind.rawValue) probe failed \(plural(count, "time")) in a row", cause)
     }
 
-    private mutating func observeReadiness(_ passed: Bool, _ detail: String, now: Timestamp) {
+    private mutating func observeReadiness(_ result: ProbeResult, now: Timestamp) {
         due[.readiness] = now + check.intervalMilliseconds
-        if passed {
+        if result.outcome == .passed {
             (failures[.readiness], successes) = (0, successes + 1)
             if successes >= probes.successes { (isReady, hasBeenReady, reason) = (true, true, nil) }
             return
@@ -112,10 +112,10 @@ struct ProbeSchedule: Hashable, Sendable {
         failures[.readiness, default: 0] += 1
         if !hasBeenReady {
             due[.readiness] = now + earlyPause(check.intervalMilliseconds)
-            reason = Reason(.waiting, "\(HealthCheck.unansweredText)\(detail)", cause: .notYetHealthy)
+            reason = result.reason(HealthCheck.unansweredText, .notYetHealthy)
         } else if isReady, failures[.readiness, default: 0] >= check.retries {
             // Set once, because every new text goes through the log.
-            (isReady, reason) = (false, Reason(.waiting, "its readiness probe is failing\(detail)"))
+            (isReady, reason) = (false, result.reason("its readiness probe is failing", .checkFailed))
         }
     }
 

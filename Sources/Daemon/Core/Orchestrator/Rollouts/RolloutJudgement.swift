@@ -53,8 +53,8 @@ extension Rollout {
             var detail = cause.map { ": \($0.message)" } ?? ""
             if let stuck, picture.services.count > 1 { detail = ": service `\(stuck.service)` is not ready\(detail)" }
             let seconds = deadline(of: rollout) / 1000
-            judgement.change = end(
-                rollout, Reason(.deadlineExceeded, "no progress for \(seconds) s\(detail)", hint: cause?.hint), stuck)
+            let reason = Reason(.deadlineExceeded, "no progress for \(seconds) s\(detail)", hint: cause?.hint)
+            judgement.change = end(rollout, reason.quoting(cause), stuck)
         }
         return judgement
     }
@@ -116,7 +116,8 @@ extension Rollout {
                     .deadlineExceeded,
                     "task \(task.id) of \(task.owner) did not become healthy within \(patience / 1000) s: \(cause)",
                     hint: "allow more time with --health-start-period (`start_period` in a Compose file), or check "
-                        + "its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
+                        + "its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"
+                ).quoting(task.status.reason), task: task)
         }
         if task.status.state == .failed {
             var reason = task.status.reason ?? Reason(.startFailed, "task \(task.id) of app `\(task.app.name)` failed")
@@ -131,14 +132,15 @@ extension Rollout {
             !hasProved(task),
             !lacksCompany(task)
         else { return nil }
-        let cause =
-            (task.status.reason ?? picture.incidents[task.id]?.first?.reason)?.message ?? "it exited repeatedly"
+        let last: Reason? = task.status.reason ?? picture.incidents[task.id]?.first?.reason
+        let cause: String = last?.message ?? "it exited repeatedly"
         return Failure(
             reason: Reason(
                 .crashLoop, "task \(task.id) of \(task.owner) keeps crashing: \(cause)",
                 hint: task.status.reason?.code == .outOfMemory
                     ? task.status.reason?.hint
-                    : "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"), task: task)
+                    : "check its logs: hivemind app logs \(picture.app.key.name) --task \(task.id)"
+            ).quoting(last), task: task)
     }
 
     // MARK: - Time

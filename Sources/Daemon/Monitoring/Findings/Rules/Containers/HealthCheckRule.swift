@@ -2,6 +2,7 @@
 internal import APIModel
 internal import BaseText
 internal import Model
+internal import Orchestrator
 internal import Store
 internal import TaskInspection
 
@@ -12,19 +13,18 @@ enum HealthCheckRule {
 
     static func find(_ task: ExaminedTask) -> Finding? {
         let reasons: [Reason?] = [task.row.status.reason, task.failedRollout?.reason, task.incident?.reason]
-        let texts: [String] = reasons.compactMap { $0?.message }
-        if task.isLooping, let text = task.incident?.reason.message, text.containsBytes("liveness probe failed"),
-            text.containsBytes("cannot connect")
-        {
+        if task.isLooping, let last = task.incident?.reason, cause(of: last) == .livenessFailed, cannotConnect(last) {
             return task.finding(
-                "health_check_early", "its liveness probe ends it before it opens the probe's port", evidence: [text],
+                "health_check_early", "its liveness probe ends it before it opens the probe's port",
+                evidence: [last.message],
                 fix:
                     "if it starts slowly, add a `startupProbe` or raise `initialDelaySeconds`; otherwise correct the port",
                 guess: true)
         }
         guard task.isFailing, task.exitCode == nil, task.row.spec.otherContainers.isEmpty,
-            let text = texts.first(where: { $0.containsBytes("health check") || $0.containsBytes(" probe ") })
+            let reason = reasons.compactMap({ $0 }).first(where: { cause(of: $0) != nil })
         else { return nil }
+        let text: String = reason.message
         // Foreign text: the end is the output of the check, or of runc or libcurl.
         let lower: String = text.lowercased()
         func says(_ phrases: String...) -> Bool { phrases.contains { lower.containsBytes($0) } }
@@ -79,6 +79,21 @@ enum HealthCheckRule {
             "its health check does not finish within its timeout of \(DurationText.text(milliseconds: timeout))",
             evidence: evidence, fix: "if the app is only slow, raise the timeout",
             flags: task.spec.health == nil ? nil : "--health-timeout \(longer)")
+    }
+
+    /// Nil unless the reason is that of a failed check.
+    private static func cause(of reason: Reason) -> Problem.Cause? {
+        let causes: [Problem.Cause] = [.notYetHealthy, .checkFailed, .livenessFailed]
+        if let own = reason.cause { return causes.contains(own) ? own : nil }
+        // Released wording: the state stores no cause below level 7.
+        if reason.message.containsBytes("liveness probe failed") { return .livenessFailed }
+        let isCheck: Bool = reason.message.containsBytes("health check") || reason.message.containsBytes(" probe ")
+        return isCheck ? Problem.Cause.checkFailed : nil
+    }
+
+    private static func cannotConnect(_ reason: Reason) -> Bool {
+        // Foreign text: the output of a command.
+        reason.message.containsBytes("cannot connect")
     }
 
     /// A command such as `curl` cannot connect, although the app has opened a port.
