@@ -6,18 +6,25 @@ extension Problem.Cause {
     public static let checkFailed: Problem.Cause = Problem.Cause(rawValue: "check_failed")
     /// A container is restarted because its liveness probe failed.
     public static let livenessFailed: Problem.Cause = Problem.Cause(rawValue: "liveness_failed")
+    /// A task waits for the volume in `subject`, or for its node. See also `volumeLost`.
+    public static let volumeUnavailable: Problem.Cause = Problem.Cause(rawValue: "volume_unavailable")
+    /// A task cannot get or use the secret in `subject`.
+    public static let secretUnusable: Problem.Cause = Problem.Cause(rawValue: "secret_unusable")
+    /// A task cannot get the config in `subject`.
+    public static let configUnusable: Problem.Cause = Problem.Cause(rawValue: "config_unusable")
 }
 
 extension Reason {
     /// Takes the cause and subject of the reason that its message quotes, if `why` needs them.
     ///
-    /// Causes that tell the phase of a task, such as `notYetHealthy`, are not true of the reason that quotes it.
+    /// Other code acts on `notYetHealthy` and `volumeLost`, so they become more general causes.
     func quoting(_ other: Reason?) -> Reason {
         guard let other, let quoted = other.cause else { return self }
         var reason: Reason = self
         switch quoted {
-        case .checkFailed, .livenessFailed: reason.cause = quoted
+        case .checkFailed, .livenessFailed, .volumeUnavailable, .secretUnusable, .configUnusable: reason.cause = quoted
         case .notYetHealthy: reason.cause = .checkFailed
+        case .volumeLost: reason.cause = .volumeUnavailable
         default: return self
         }
         reason.subject = other.subject

@@ -98,7 +98,7 @@ package final class GivenFiles: Sendable {
                 reason: Reason(
                     .secretUnavailable, "no node with the cluster key can decrypt secret `\(name)`\(fault.text)",
                     hint: "this is retried automatically; run `hivemind node ls` to check that the voters are "
-                        + "reachable"))
+                        + "reachable", cause: .secretUnusable, subject: name.name))
         }
         held.withLock { $0[task, default: [:]][key] = bytes }
         return bytes
@@ -108,7 +108,8 @@ package final class GivenFiles: Sendable {
         AgentError(
             reason: Reason(
                 .secretUnavailable, "version ID \(version) of \(kind) `\(name)` no longer exists",
-                hint: "set it again: hivemind \(kind) set \(name.name)"))
+                hint: "set it again: hivemind \(kind) set \(name.name)",
+                cause: kind == "secret" ? Problem.Cause.secretUnusable : .configUnusable, subject: name.name))
     }
 
     private static func check(_ content: SecretBytes, as variable: String, _ name: String) throws(AgentError) {
@@ -124,6 +125,6 @@ package final class GivenFiles: Sendable {
         throw AgentError(
             reason: Reason(
                 .secretUnfit, "cannot use secret `\(name)` as environment variable `\(variable)`: \(fault)",
-                hint: "mount it as a file instead: --secret \(name)"))
+                hint: "mount it as a file instead: --secret \(name)", cause: .secretUnusable, subject: name))
     }
 }

@@ -2,6 +2,7 @@
 package import APIModel
 internal import BaseText
 package import Model
+internal import Orchestrator
 package import Store
 
 /// An object that `hivemind why` can find by its name.
@@ -24,6 +25,11 @@ package struct WhySubject: Sendable {
         "policy", "network", "secret", "config", "task",
     ]
 
+    /// The kind of the object that the `subject` of a reason names, by its cause.
+    private static let blamedKinds: [Problem.Cause: String] = [
+        .secretUnusable: "secret", .configUnusable: "config", .volumeUnavailable: "volume", .volumeLost: "volume",
+    ]
+
     /// - Parameter state: completes a sentence that starts with the kind and the name.
     package init(_ kind: String, _ key: ObjectKey, _ state: String, apps: [String] = []) {
         object = Finding.Object(kind, key)
@@ -36,9 +42,10 @@ package struct WhySubject: Sendable {
         if finding.concerns(object) { return true }
         guard finding.severity > .note || finding.code == StoppedServices.code else { return false }
         if parts.contains(where: finding.concerns) { return true }
-        // Display only: a task's reason names a secret, config, network or policy only in its text.
-        return apps.contains { finding.concerns(.app($0)) }
-            && finding.message.contains("\(object.kind) `\(object.name)`")
+        guard let reason = finding.source, apps.contains(where: { finding.concerns(.app($0)) }) else { return false }
+        if let cause = reason.cause { return Self.blamedKinds[cause] == object.kind && reason.subject == object.name }
+        // Released wording: below level 7, only the text of a task's reason names its secret, config or volume.
+        return reason.message.contains("\(object.kind) `\(object.name)`")
     }
 
     package func isNamed(_ name: String) -> Bool {

@@ -211,6 +211,20 @@ import Testing
         #expect(found.map(\.command) == cases.map(\.command) && found.map(\.advice) == cases.map(\.hint))
     }
 
+    @Test func `a reason explains the secret, config or volume in its subject, in any wording`() {
+        func kinds(_ reason: Reason) -> [String] {
+            let finding = Finding(reason, .app(ObjectKey(name: "shop")))
+            return ["secret", "config", "volume"].filter {
+                WhySubject($0, ObjectKey(name: "key"), "", apps: ["shop"]).isExplained(by: finding)
+            }
+        }
+        #expect(kinds(Reason(.secretUnfit, "no", cause: .secretUnusable, subject: "key")) == ["secret"])
+        #expect(kinds(Reason(.secretUnavailable, "no", cause: .configUnusable, subject: "key")) == ["config"])
+        #expect(kinds(Reason(.noNode, "no", cause: .volumeUnavailable, subject: "key")) == ["volume"])
+        #expect(kinds(Reason(.secretUnfit, "secret `key`", cause: .secretUnusable, subject: "other")).isEmpty)
+        #expect(kinds(Reason(.secretUnfit, "cannot use secret `key`")) == ["secret"])
+    }
+
     @Test func `an unknown name suggests the nearest object, or another kind`() throws {
         let shop = try Shop()
         let all: [WhySubject] = try shop.ground.state.read { try WhySubject.all(in: "team", $0) }

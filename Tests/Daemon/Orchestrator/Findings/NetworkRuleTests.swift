@@ -176,6 +176,9 @@ private struct Scene {
         let words = "policy `books` blocks the calls from `web` to port 80 of `ledger`"
         let create = "hivemind network policy create"
         try scene.expect("call_blocked", words, command: "\(create) web-to-ledger --to ledger:80 --from web")
+        var reworded: Finding = try #require(try scene.findings().first)
+        reworded.message = "blocked"
+        #expect(WhySubject("policy", ObjectKey(name: "books"), "").isExplained(by: reworded))
         scene.visibleNamespace = "default"
         try scene.expect("call_blocked", "ask the owner")
         scene.visibleNamespace = nil

@@ -316,6 +316,7 @@ func `each refusal says what, with numbers, and which command helps`(index: Int)
         running: [Scheduler.Generation(app: wanted.app, service: wanted.name, number: 1): [refusing.id: 1]],
         volumes: [ObjectKey(namespace: "default", name: "data"): home.id], now: start)
     let verdict = scheduler.verdicts(on: wanted).first { $0.node.id == refusing.id }
-    #expect(verdict?.reason == Reason(code, message, hint: hint))
+    #expect(verdict?.reason?.withoutCause == Reason(code, message, hint: hint))
+    if code == .volumeElsewhere { #expect(scheduler.refusal(of: wanted)?.subject == "data") }
     #expect(scheduler.refusal(of: wanted) != nil)
 }

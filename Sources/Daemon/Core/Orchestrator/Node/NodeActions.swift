@@ -77,7 +77,8 @@ extension NodeReconciler {
                 if let volume = heldVolume(of: local.row) {
                     local.status.reason = Reason(
                         .waiting,
-                        "waiting for the leader to confirm that volume `\(volume)` was not restored on another node")
+                        "waiting for the leader to confirm that volume `\(volume)` was not restored on another node",
+                        cause: .volumeUnavailable, subject: volume)
                     return
                 }
                 if let name = local.row.spec.options?.hostService {

@@ -42,7 +42,8 @@ enum PlacementRefusal {
         return Reason(
             codes.count == 1 ? first.reason.code : .noNode,
             "none of the \(refusals.count) nodes can run it: \(shown)\(rest)",
-            hint: (chosen + refusals).lazy.compactMap(\.reason.hint).first)
+            hint: (chosen + refusals).lazy.compactMap(\.reason.hint).first
+        ).quoting(refusals.first { $0.reason.code == .volumeElsewhere }?.reason)
     }
 
     /// Nodes that say the same.

@@ -64,7 +64,8 @@ extension Scheduler {
                 Reason(
                     reason.code,
                     "replica \(number) is waiting for node `\(nodes[position].name)`, which has its volume "
-                        + "`\(volume.name)` (\(reason.message))", hint: reason.hint)
+                        + "`\(volume.name)` (\(reason.message))", hint: reason.hint, cause: .volumeUnavailable,
+                    subject: volume.name)
             }
         }
         return refusal(of: own).map { $0.prefixed("replica \(number): ") }

@@ -530,11 +530,12 @@ public struct Scheduler: Sendable {
                 .volumeElsewhere, "volume `\(volume.name)` is on node `\(owner.name)`",
                 hint: owner.liveness == .down
                     ? "start node `\(owner.name)`, or restore the volume: \(restore)"
-                    : "hivemind why node \(owner.name)")
+                    : "hivemind why node \(owner.name)", cause: .volumeUnavailable, subject: volume.name)
         case .movingVolume(let volume):
             return Reason(
                 .volumeElsewhere, "volume `\(volume.name)` is being moved to another node",
-                hint: "run `hivemind volume move \(volume.name)` to see the progress")
+                hint: "run `hivemind volume move \(volume.name)` to see the progress", cause: .volumeUnavailable,
+                subject: volume.name)
         case .has(let most):
             if want.isGlobal { return Reason(.replicasPerNode, "already runs a task of this service") }
             return Reason(

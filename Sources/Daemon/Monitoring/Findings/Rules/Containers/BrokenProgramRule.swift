@@ -34,7 +34,7 @@ enum BrokenProgramRule {
                 return task.finding(
                     "program_not_executable",
                     "`\(file.path)` in \(task.place(file.mount)) is not executable: it has mode "
-                        + String(entry.mode & 0o777, radix: 8), error: error,
+                        + String(entry.mode & 0o777, radix: 8), at: file.mount, error: error,
                     fix: "run `chmod +x` on it\(file.mount == nil ? " and rebuild the image" : "")")
             }
             guard error?.kind != .denied else { continue }
@@ -54,7 +54,7 @@ enum BrokenProgramRule {
     {
         task.finding(
             "program_cannot_start", "`\(file.path)` in \(task.place(file.mount)) has Windows line endings (CRLF)",
-            error: error,
+            at: file.mount, error: error,
             fix: "convert it to Unix line endings, for example with `sed -i 's/\\r$//'`"
                 + (file.mount == nil ? ", and rebuild the image" : ""))
     }

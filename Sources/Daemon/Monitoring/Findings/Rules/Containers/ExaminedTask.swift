@@ -114,17 +114,21 @@ struct ExaminedTask {
     }
 
     /// - Parameters:
+    ///   - target: of the mount that has the problem. `why` shows the finding for its volume too.
     ///   - error: the log line that shows it.
     ///   - flags: of the `app update` that fixes it, quoted for a shell.
     ///   - explains: it is why the task fails, if it does.
     func finding(
-        _ code: String, _ message: String, error: LoggedError? = nil, evidence: [String] = [], fix: String,
-        flags: String? = nil, guess: Bool = false, explains: Bool = true
+        _ code: String, _ message: String, at target: String? = nil, error: LoggedError? = nil, evidence: [String] = [],
+        fix: String, flags: String? = nil, guess: Bool = false, explains: Bool = true
     ) -> Finding {
         var finding = Finding(
             code, app.object(service: row.service), message, severity: explains ? .error : .warning,
             evidence: evidence, fix: fix, guess: guess || error?.isFollowed == true,
             replaces: explains && isFailing ? ["task_failing"] : [])
+        if case .volume(let name)? = mount(at: target)?.source {
+            finding.affects = [Finding.Object("volume", namespace: row.app.namespace, name: name)]
+        }
         if !isFailing, finding.guess || error?.isOngoing == false { finding.severity = .warning }
         if explains, isFailing { (finding.task, finding.taskName) = (row.id, row.shownName) }
         // After a rollback an update would change the earlier release, and an operator would undo it.

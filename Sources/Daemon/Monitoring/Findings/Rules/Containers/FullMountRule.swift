@@ -47,7 +47,7 @@ enum FullMountRule {
         var finding: Finding = task.finding(
             "mount_full",
             "the file system of \(name) \(space.isFull ? "is full" : "has no free inodes")"
-                + (isShown ? " (\(amount))" : ""), error: error,
+                + (isShown ? " (\(amount))" : ""), at: space.target, error: error,
             fix: canGrow ? "enlarge it; the new container starts with an empty one" : fix,
             flags: canGrow ? larger(space.target, space.bytes, task) : nil, explains: error != nil)
         finding.severity = .error

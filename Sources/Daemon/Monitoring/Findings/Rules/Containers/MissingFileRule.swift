@@ -18,6 +18,6 @@ enum MissingFileRule {
         }
         return task.finding(
             "missing_file", "the program needs `\(file.path)`, which \(task.place(file.mount)) does not have",
-            error: error, fix: fix, guess: true)
+            at: file.mount, error: error, fix: fix, guess: true)
     }
 }

@@ -33,7 +33,7 @@ enum MissingProgramRule {
                 isPath
                     ? "\(task.place(file.mount)) has no program `\(file.path)`"
                     : "the image has no `\(name)` in its PATH",
-                error: error, fix: "install it in the image, or correct the command",
+                at: file.mount, error: error, fix: "install it in the image, or correct the command",
                 guess: task.exitCode ?? 127 != 127)
         }
         // With an init process the container starts, and exits with this code.

@@ -23,7 +23,8 @@ enum ReadOnlyRule {
                     default: nil
                     }
                 return task.finding(
-                    "read_only", "cannot write \(path), because \(task.place(target)) is read-only", error: error,
+                    "read_only", "cannot write \(path), because \(task.place(target)) is read-only", at: target,
+                    error: error,
                     fix: mount == nil
                         ? "secrets and configs are always read-only: copy the file to a writable place at the start"
                         : "mount it writable",

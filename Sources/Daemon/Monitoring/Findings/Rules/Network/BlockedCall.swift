@@ -9,6 +9,8 @@ struct BlockedCall {
     /// The rules that block a call at one end.
     private struct Block {
         var rules: [String]
+        /// The policies and networks among the rules.
+        var objects: [Finding.Object] = []
         var command: String?
     }
 
@@ -71,6 +73,7 @@ struct BlockedCall {
                     blocks.append(
                         Block(
                             rules: ["network `\(network)`, which the caller has not joined,"],
+                            objects: [Finding.Object("network", namespace: callee.app.namespace, name: network)],
                             command: canJoin ? task.app.updateCommand(service: row.name, "--network \(network)") : nil))
                 }
             }
@@ -104,6 +107,7 @@ struct BlockedCall {
             finding.command == nil
             ? "if these calls are wanted, ask the owner of that rule to allow them" + owner
             : "if these calls are wanted, allow them"
+        finding.affects += blocks.flatMap(\.objects)
         // A policy cannot name a single app of another namespace.
         if finding.command != nil, call.callee?.app.namespace ?? task.app.namespace != task.app.namespace {
             finding.fix? += "; this opens the port for all apps of the other namespace"
@@ -126,7 +130,7 @@ struct BlockedCall {
         let scope: String =
             namespace == ObjectKey.defaultNamespace && source.contains(":") ? " --namespace \(namespace)" : ""
         return Block(
-            rules: inbound.refusals(of: callee),
+            rules: inbound.refusals(of: callee), objects: policies.map { Finding.Object("policy", $0.key) },
             command: command(
                 "\(caller.app.name)-to-\(callee.app.name)", in: namespace,
                 "--to \(target):\(port.shown) --from \(source)\(scope)",
@@ -141,7 +145,8 @@ struct BlockedCall {
             rules.jobs[caller.app]
             ?? caller.app.name + (policies.contains { $0.spec.from.service != nil } ? "/\(caller.service)" : "")
         return Block(
-            rules: outbound.egressRefusals(of: caller).map { $0.hasPrefix("policy") ? "egress \($0)" : $0 },
+            rules: outbound.egressRefusals(of: caller).map { policies.isEmpty ? $0 : "egress \($0)" },
+            objects: policies.map { Finding.Object("policy", $0.key) },
             command: target.flatMap {
                 command(
                     "\(caller.app.name)-out-\(name)", in: namespace, "--egress --from \(source) --to \($0)",
