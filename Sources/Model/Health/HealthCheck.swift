@@ -191,14 +191,29 @@ public struct ProbeResult: Hashable, Sendable {
         case unknown
     }
 
+    /// How a check failed. The raw value is the `subject` of the task's reason.
+    public enum Fault: String, Hashable, Sendable {
+        case cannotRun = "cannot_run"
+        case noConnection = "no_connection"
+        case timeout
+        case unauthorized = "status_401"
+        case forbidden = "status_403"
+        case notFound = "status_404"
+        case other
+
+        public init(httpStatus: Int) { self = Fault(rawValue: "status_\(httpStatus)") ?? .other }
+    }
+
     public var outcome: Outcome
+    public var fault: Fault
     /// What a person should know of it: the end of a command's output, the ports that are missing. At most 500 characters.
     public var detail: String
     /// What helps, where that is known.
     public var hint: String?
 
-    public init(_ outcome: Outcome, _ detail: String = "", hint: String? = nil) {
+    public init(_ outcome: Outcome, _ detail: String = "", hint: String? = nil, fault: Fault = .other) {
         self.outcome = outcome
+        self.fault = fault
         self.hint = hint
         self.detail = detail.count > 500 ? "…" + detail.suffix(500) : detail
     }

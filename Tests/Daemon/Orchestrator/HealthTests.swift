@@ -100,6 +100,7 @@ import Testing
             return node.report()?.status.reason
         }
         #expect(reason(after: .failed)?.cause == .notYetHealthy)
+        #expect(reason(after: .failed)?.subject == ProbeResult.Fault.other.rawValue)
         #expect(reason(after: .passed) == nil)
         for _ in 0..<3 { #expect(reason(after: .failed)?.cause == .checkFailed) }
         #expect(node.stops == 1)

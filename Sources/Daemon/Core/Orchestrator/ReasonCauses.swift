@@ -35,6 +35,6 @@ extension Reason {
 extension ProbeResult {
     /// The reason of a task whose check has this result.
     func reason(_ text: String, _ cause: Problem.Cause) -> Reason {
-        Reason(.waiting, detail.isEmpty ? text : "\(text): \(detail)", cause: cause)
+        Reason(.waiting, detail.isEmpty ? text : "\(text): \(detail)", cause: cause, subject: fault.rawValue)
     }
 }

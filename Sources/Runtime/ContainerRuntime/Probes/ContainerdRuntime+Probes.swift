@@ -89,12 +89,15 @@ extension ContainerdRuntime {
                     url: "\(https ? "https" : "http")://\(request.address):\(port)\(path)", headers: fields,
                     limits: HTTPLimits(connect: limit, total: limit, stall: nil, bodyBytesMax: 0),
                     followsRedirects: false, trust: https ? .unverified : .system))
-            return (200..<400).contains(answer.status)
-                ? ProbeResult(.passed) : ProbeResult(.failed, "GET \(path) returned status \(answer.status)")
+            if (200..<400).contains(answer.status) { return ProbeResult(.passed) }
+            let fault = ProbeResult.Fault(httpStatus: answer.status)
+            return ProbeResult(.failed, "GET \(path) returned status \(answer.status)", fault: fault)
         } catch {
             // libcurl's text has the elapsed time, so each attempt would be reported as a new reason.
-            let cause: String = error.code == .couldNotConnect ? "cannot connect to port \(port)" : error.message
-            return ProbeResult(.failed, "GET \(path): \(cause)")
+            if error.code == .couldNotConnect {
+                return ProbeResult(.failed, "GET \(path): cannot connect to port \(port)", fault: .noConnection)
+            }
+            return ProbeResult(.failed, "GET \(path): \(error.message)")
         }
     }
 
@@ -144,13 +147,16 @@ extension ContainerdRuntime {
         case .failure(let error as RPCError) where error.code == .unknown:
             // runc's own words end with what went wrong.
             let why = error.message.split(separator: "process: ").last.map(String.init) ?? error.message
-            return ProbeResult(.failed, "cannot run the \(noun): \(why)")
+            return ProbeResult(.failed, "cannot run the \(noun): \(why)", fault: .cannotRun)
         case .failure(let error): throw error
         case .success(0): return ProbeResult(.passed, said)
         case .success(nil):
             return ProbeResult(
-                .failed, "no response within \(DurationText.text(milliseconds: timeoutMilliseconds))")
-        case .success(let code?): return ProbeResult(.failed, "exit code \(code)\(said.isEmpty ? "" : ": \(said)")")
+                .failed, "no response within \(DurationText.text(milliseconds: timeoutMilliseconds))", fault: .timeout)
+        case .success(let code?):
+            return ProbeResult(
+                .failed, "exit code \(code)\(said.isEmpty ? "" : ": \(said)")", fault: code == 126 ? .cannotRun : .other
+            )
         }
     }
 

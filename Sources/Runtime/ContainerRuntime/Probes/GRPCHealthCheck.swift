@@ -35,7 +35,9 @@ enum GRPCHealthCheck {
                 case .unavailable: "cannot connect to a gRPC server"
                 default: error.message
                 }
-            return ProbeResult(.failed, "gRPC health check on port \(port): \(cause)")
+            let fault: ProbeResult.Fault =
+                error.code == .deadlineExceeded ? .timeout : error.code == .unavailable ? .noConnection : .other
+            return ProbeResult(.failed, "gRPC health check on port \(port): \(cause)", fault: fault)
         } catch {
             return ProbeResult(.failed, "gRPC health check on port \(port): \(error)")
         }

@@ -34,6 +34,7 @@ enum PortCheck {
     }
 
     private static func failure(_ port: UInt16) -> ProbeResult {
-        ProbeResult(.failed, "cannot connect to port \(port): \(String(cString: strerror(errno)))")
+        ProbeResult(
+            .failed, "cannot connect to port \(port): \(String(cString: strerror(errno)))", fault: .noConnection)
     }
 }

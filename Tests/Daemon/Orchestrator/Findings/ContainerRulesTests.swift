@@ -256,6 +256,20 @@ struct ContainerRulesTests {
         }
     }
 
+    @Test func `how a check failed is read from the subject, in any wording`() throws {
+        let cases: [(ProbeResult.Fault, String?, String?)] = [
+            (.cannotRun, "health_check_program", "--health-tcp 80"),
+            (.notFound, "health_check_path", "--health-tcp 80"),
+            (.timeout, "health_check_timeout", "--health-timeout 15s"), (.other, nil, nil),
+        ]
+        for (fault, code, fix) in cases {
+            try expect(code, fix) {
+                $0.failCheck(.http(path: "/x", port: 80), "")
+                $0.status.reason = Reason(.waiting, "unwell", cause: .checkFailed, subject: fault.rawValue)
+            }
+        }
+    }
+
     @Test func `old, harmless and unconfirmed errors are no findings`() throws {
         try expect(nil) { _ in }
         try expect(nil) {

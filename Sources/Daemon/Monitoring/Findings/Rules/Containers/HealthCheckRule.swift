@@ -25,6 +25,7 @@ enum HealthCheckRule {
             let reason = reasons.compactMap({ $0 }).first(where: { cause(of: $0) != nil })
         else { return nil }
         let text: String = reason.message
+        let fault: ProbeResult.Fault = Self.fault(of: reason)
         // Foreign text: the end is the output of the check, or of runc or libcurl.
         let lower: String = text.lowercased()
         func says(_ phrases: String...) -> Bool { phrases.contains { lower.containsBytes($0) } }
@@ -41,7 +42,7 @@ enum HealthCheckRule {
                 evidence: evidence, fix: "install it in the image, or let the node do the check",
                 flags: url.map { "--health-http " + ExaminedTask.quoted([":\($0.port)\($0.path)"]) } ?? tcp)
         }
-        if says("exit code 126", "cannot run the check") {
+        if fault == .cannotRun {
             return task.finding(
                 "health_check_program", "the program of its health check cannot be executed", evidence: evidence,
                 fix: "make it executable for the container's user, or let the node do the check", flags: tcp)
@@ -49,8 +50,9 @@ enum HealthCheckRule {
         guard task.ageMilliseconds >= patienceMilliseconds || task.failedRollout != nil || task.incident != nil
         else { return nil }
         for (status, meaning) in [(404, "does not have"), (401, "serves only after a login"), (403, "forbids")]
-        where says(
-            "status \(status)", "error: \(status)", "http/1.1 \(status)", "http/1.0 \(status)", "error \(status)")
+        where fault == ProbeResult.Fault(httpStatus: status)
+            || says(
+                "status \(status)", "error: \(status)", "http/1.1 \(status)", "http/1.0 \(status)", "error \(status)")
         {
             return task.finding(
                 "health_check_path", "its health check requests a path that the app \(meaning) (status \(status))",
@@ -63,14 +65,14 @@ enum HealthCheckRule {
             return finding
         }
         // While the container runs, its sockets tell more.
-        if task.failedRollout != nil, task.row.goal != .run, says("cannot connect to port"), let port {
+        if task.failedRollout != nil, task.row.goal != .run, fault == .noConnection, let port {
             return task.finding(
                 "health_check_port", "its health check could not connect to port \(port)", evidence: evidence,
                 fix:
                     "check that the app listens on 0.0.0.0:\(port); if it starts slowly, allow more time with --health-start-period"
             )
         }
-        guard says("no response within", "operation timed out"), let timeout = check?.timeoutMilliseconds else {
+        guard fault == .timeout || says("operation timed out"), let timeout = check?.timeoutMilliseconds else {
             return nil
         }
         let longer: String = DurationText.text(milliseconds: min(max(10_000, timeout * 3), 3_600_000))
@@ -91,9 +93,18 @@ enum HealthCheckRule {
         return isCheck ? Problem.Cause.checkFailed : nil
     }
 
+    private static func fault(of reason: Reason) -> ProbeResult.Fault {
+        if reason.cause != nil { return reason.subject.flatMap { ProbeResult.Fault(rawValue: $0) } ?? .other }
+        // Released wording: the state stores no subject below level 7.
+        let text: String = reason.message
+        if text.containsBytes("exit code 126") || text.containsBytes("cannot run the check") { return .cannotRun }
+        if text.containsBytes("cannot connect to port") { return .noConnection }
+        return text.containsBytes("no response within") ? .timeout : .other
+    }
+
     private static func cannotConnect(_ reason: Reason) -> Bool {
         // Foreign text: the output of a command.
-        reason.message.containsBytes("cannot connect")
+        fault(of: reason) == .noConnection || reason.message.containsBytes("cannot connect")
     }
 
     /// A command such as `curl` cannot connect, although the app has opened a port.
