@@ -54,7 +54,7 @@ extension PolicyCaller {
         case (.clients(let wide), .clients(let narrow)): wide.prefix <= narrow.prefix && wide.contains(narrow.network)
         case (.app(let app, nil), .app(let name, _)): app == name
         case (.namespace, .namespace): self == other || self == .allNamespaces
-        default: self == other
+        case (.clients, _), (.app, _), (.namespace, _): self == other
         }
     }
 }
