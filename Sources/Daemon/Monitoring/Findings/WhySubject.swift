@@ -43,8 +43,13 @@ package struct WhySubject: Sendable {
         guard finding.severity > .note || finding.code == StoppedServices.code else { return false }
         if parts.contains(where: finding.concerns) { return true }
         guard let reason = finding.source, apps.contains(where: { finding.concerns(.app($0)) }) else { return false }
-        if let cause = reason.cause { return Self.blamedKinds[cause] == object.kind && reason.subject == object.name }
+        if let cause = reason.cause, Self.blamedKinds[cause] == object.kind {
+            if reason.subject == object.name { return true }
+            // The refusals of several nodes can name several volumes, and the subject is only the first.
+            if object.kind != "volume" { return false }
+        }
         // Released wording: below level 7, only the text of a task's reason names its secret, config or volume.
+        // The same is true of a reason with another cause, such as that of an init container.
         return reason.message.contains("\(object.kind) `\(object.name)`")
     }
 

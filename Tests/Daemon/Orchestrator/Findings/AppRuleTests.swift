@@ -225,6 +225,20 @@ import Testing
         #expect(kinds(Reason(.secretUnfit, "cannot use secret `key`")) == ["secret"])
     }
 
+    @Test func `a reason explains each volume that it names, besides its subject`() {
+        func volumes(_ reason: Reason) -> [String] {
+            let finding = Finding(reason, .app(ObjectKey(name: "shop")))
+            return ["data", "logs", "cache"].filter {
+                WhySubject("volume", ObjectKey(name: $0), "", apps: ["shop"]).isExplained(by: finding)
+            }
+        }
+        let apart = "`a`: volume `data` is on node `b`; `b`: volume `logs` is on node `a`"
+        let refusal = Reason(.volumeElsewhere, apart, cause: .volumeUnavailable, subject: "data")
+        #expect(volumes(refusal) == ["data", "logs"])
+        let waiting = "init container `setup`: volume `data` is being created from its standby copy"
+        #expect(volumes(Reason(.waiting, waiting, cause: .initContainer)) == ["data"])
+    }
+
     @Test func `an unknown name suggests the nearest object, or another kind`() throws {
         let shop = try Shop()
         let all: [WhySubject] = try shop.ground.state.read { try WhySubject.all(in: "team", $0) }
