@@ -133,6 +133,38 @@ import Testing
         #expect(failure.task == "p2" && failure.reason.message.contains("service `proxy`"))
     }
 
+    /// A task that does not restart fails the release at its deadline.
+    @Test(arguments: [0, 4])
+    func `a failed rollout takes the cause and subject of its task`(restarts: Int) throws {
+        let cases: [(own: Problem.Cause, taken: Problem.Cause?)] = [
+            (.livenessFailed, .livenessFailed), (.notYetHealthy, .checkFailed), (.secretUnusable, .secretUnusable),
+            (.volumeLost, .volumeUnavailable), (.initContainer, nil),
+        ]
+        let key = ObjectKey(name: "web")
+        for (own, taken) in cases {
+            var ground = try Ground(nodes: 1)
+            try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+            try ground.deploy(key, [ServiceSpec(name: "web", image: "web")])
+            let task = NewTask(
+                id: "t1", app: key, service: "web", generation: 1, node: "n1", address: IPv4Address(value: 9))
+            try ground.apply(.assignTasks(AssignTasks(tasks: [task])))
+            let reason = Reason(.waiting, "unwell", cause: own, subject: "key")
+            let status = TaskStatus(state: .running, restarts: restarts, reason: reason, startedAt: ground.now)
+            try ground.apply(.recordTasks(RecordTasks(reports: [TaskReport(task: "t1", status: status)])))
+            if restarts == 0 { ground.now = ground.now + 86_400_000 }
+            let before = try #require(try ground.state.read { try AppPicture($0, key) })
+            for change in Rollout.next(before, now: ground.now).changes { try ground.apply(change) }
+
+            let after = try #require(try ground.state.read { try AppPicture($0, key) })
+            let failure: Reason = try #require(after.rollout?.reason)
+            let code: Reason.Code = restarts == 0 ? .deadlineExceeded : .crashLoop
+            let subject: String? = taken == nil ? nil : "key"
+            #expect(failure.code == code)
+            #expect(failure.cause == taken)
+            #expect(failure.subject == subject)
+        }
+    }
+
     @Test func `a task of a superseded release fails the next release too`() throws {
         var shop = try Shop()
         try shop.deploy(api: 1, proxy: 2)

@@ -270,6 +270,23 @@ struct ContainerRulesTests {
         }
     }
 
+    @Test func `a liveness probe that starts too early is recognised by its cause, in any wording`() throws {
+        let refused: String = ProbeResult.Fault.noConnection.rawValue
+        let released = "its liveness probe failed 3 times in a row: cannot connect to port 80"
+        let cases: [(Reason, String?)] = [
+            (Reason(.waiting, "unwell", cause: .livenessFailed, subject: refused), "health_check_early"),
+            (Reason(.waiting, "unwell", cause: .livenessFailed, subject: ProbeResult.Fault.other.rawValue), nil),
+            (Reason(.waiting, released, cause: .checkFailed, subject: refused), nil),
+            (Reason(.waiting, released), "health_check_early"),
+        ]
+        for (reason, code) in cases {
+            try expect(code) {
+                $0.incident = reason
+                $0.status = TaskStatus(state: .running, restarts: 20, exitCode: 137, reason: reason)
+            }
+        }
+    }
+
     @Test func `old, harmless and unconfirmed errors are no findings`() throws {
         try expect(nil) { _ in }
         try expect(nil) {
