@@ -174,7 +174,7 @@ class Replica(unittest.TestCase):
                 self.tables(), {"before-restore-1": "rows of 9", f"before-restore-{epoch}": f"rows of {old}"}
             )
 
-    def test_a_standby_keeps_unknown_files_but_not_those_of_an_interrupted_removal(self):
+    def test_a_standby_keeps_unknown_files_but_not_those_of_an_interrupted_copy(self):
         for _ in range(2):
             self.fill(None)
             self.start(0, 2)
@@ -183,9 +183,13 @@ class Replica(unittest.TestCase):
         self.start(0, 2)
         self.assertEqual(sorted(self.tables()), ["other-data-0", "other-data-0-2"])
 
-    def test_a_removal_within_a_copy_leaves_the_copy_marked(self):
-        remove = data.rewriting(DATA.rmdir, success=None)
-        self.assertTrue(data.rewriting(lambda: remove() or data.REWRITING.exists(), success=True)())
+    def test_a_finished_copy_survives_a_restart_after_a_failed_removal(self):
+        # The WAL streamer of a killed pg_basebackup may still create files.
+        with mock.patch("shutil.rmtree", side_effect=OSError("Directory not empty")):
+            self.assertRaises(OSError, data.rewriting(lambda: 1, success=0))
+        data.rewriting(lambda: self.fill(7) or 0, success=0)()
+        self.start(0, 1)
+        self.assertEqual(self.tables(), {DATA.name: "rows of 7"})
 
     def test_only_numbered_directories_are_the_leftovers_of_an_upgrade(self):
         for name in ("upgrade-1", "upgrade-notes"):

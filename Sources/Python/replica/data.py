@@ -65,12 +65,9 @@ def keep_other_data(epoch: int) -> None:
 
 
 def rewriting(action: Callable[..., Any], success: object) -> Callable[..., Any]:
-    """Wraps pg_basebackup, pg_rewind or a removal. After a failure or an interruption, the files only look valid."""
+    """Wraps pg_basebackup or pg_rewind. If one fails or is interrupted, its files may look valid, but they are not."""
 
     def marked(*arguments: Any) -> Any:
-        if REWRITING.exists():
-            # Patroni removes the directory within a copy.
-            return action(*arguments)
         REWRITING.touch()
         flush(VOLUME)
         result = None

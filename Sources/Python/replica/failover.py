@@ -109,8 +109,8 @@ class Loop(patroni.ha.Ha):
         server.pg_isready = lambda: (
             patroni.postgresql.PgIsReadyStatus.REJECT if server.is_running() and is_starting() else is_ready()
         )
+        # Patroni removes the data directory only within a copy, or after a failure that has already removed it.
         server.bootstrap.create_replica = data.rewriting(server.bootstrap.create_replica, success=0)
-        server.remove_data_directory = data.rewriting(server.remove_data_directory, success=None)
         rewind = data.rewriting(self._rewind.pg_rewind, success=True)
         # An unreachable bucket must not delay a recovery. The next primary archives this WAL.
         self._rewind.get_archive_command = self._rewind.cleanup_archive_status = lambda: None
