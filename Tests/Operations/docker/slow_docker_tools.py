@@ -4,22 +4,33 @@
 import http.client
 import io
 import json
+import os
 import re
+import signal
 import subprocess
 import tarfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from assembled_images import busybox_image
 from docker_clients import CACHE, Engine, docker, docker_node, filters
 from nodes import NodeTest, eventually, image_archive, run
 
+# A node gives Traefik five seconds to drop a replica (see ReleaseTests), and a busy machine may need longer. These
+# replicas therefore ignore their stop signal, and the test ends each one as soon as Traefik has dropped it.
 SITE = """
 name: site
 services:
   web:
     image: IMAGE
     deploy: {replicas: 3}
-    labels: {traefik.enable: "true", traefik.http.routers.web.rule: "Host(`site.test`)"}
+    stop_signal: SIGWINCH
+    stop_grace_period: 10m
+    labels:
+      traefik.enable: "true"
+      traefik.http.routers.web.rule: "Host(`site.test`)"
+      traefik.http.routers.api.rule: "Host(`api.test`)"
+      traefik.http.routers.api.service: "api@internal"
 """
 
 
@@ -34,7 +45,7 @@ class Traefik(NodeTest):
             first.cli("up", timeout=300)
 
         up(old)
-        flags = ["--providers.docker.exposedByDefault=false", "--entrypoints.web.address=:8000"]
+        flags = ["--providers.docker.exposedByDefault=false", "--entrypoints.web.address=:8000", "--api=true"]
         loader = re.search(r"/\S*ld-linux\S*", run("ldd", "/bin/sh").stdout)[0]
         files = {"/traefik": str(CACHE / "docker-tools/bin/traefik"), loader: loader}
         proxy = {
@@ -47,10 +58,10 @@ class Traefik(NodeTest):
         }
         first.api("PUT", "/v1/apps/traefik", {"services": [proxy]})
 
-        def fetch():
+        def fetch(host="site.test", path="/"):
             connection = http.client.HTTPConnection(first.address, 8000, timeout=30)
             try:
-                connection.request("GET", "/", headers={"Host": "site.test"})
+                connection.request("GET", path, headers={"Host": host})
                 reply = connection.getresponse()
                 return f"{reply.status} {reply.read().decode()}"
             except (OSError, http.client.HTTPException) as error:
@@ -71,27 +82,42 @@ class Traefik(NodeTest):
             self.assertGreater(engine.get(f"{path}/stats?stream=0")["memory_stats"]["usage"], 0)
             self.assertIn("httpd", str(engine.get(f"{path}/top")))
 
-        replies, done = [], threading.Event()
+        replies, ended, done = [], set(), threading.Event()
 
         def tasks():
-            return len(first.api("GET", "/v1/tasks?app=site")["items"])
+            return first.api("GET", "/v1/tasks?app=site")["items"]
+
+        def servers():
+            # The API shares the entry point of the site, so it shows the configuration that the next request gets.
+            text = fetch("api.test", "/api/http/services")
+            self.assertTrue(text.startswith("200 "), text)
+            return set(re.findall(r"http://([\d.]+):8080", text))
+
+        def end_dropped_replicas():
+            for task in tasks():
+                if task["state"] == "stopping" and task["id"] not in ended and task["address"] not in servers():
+                    os.kill(task["pid"], signal.SIGTERM)
+                    ended.add(task["id"])
 
         def load():
             while not done.wait(0.02):
                 replies.append(fetch())
+                if len(replies) % 5 == 0:
+                    end_dropped_replicas()
 
-        client = threading.Thread(target=load)
-        client.start()
+        self.assertEqual(servers(), {task["address"] for task in tasks()})
+        client = self.enterContext(ThreadPoolExecutor(1)).submit(load)
         try:
             with engine.open("GET", f"{path}/logs?stdout=1&follow=1") as (followed, _):
                 up(new)
                 self.assertIn(b"listens on 8080", followed.read())
-            eventually(lambda: replicas("1.1") == 3 and tasks() == 3, "the old tasks to end")
+            eventually(lambda: replicas("1.1") == 3 and len(tasks()) == 3, "Traefik to drop the old tasks")
             first.cli("app", "scale", "site", "--replicas", "1")
-            eventually(lambda: tasks() == 1, "two replicas to end")
+            eventually(lambda: len(tasks()) == 1, "Traefik to drop two replicas")
         finally:
             done.set()
-            client.join()
+            client.result()
+        self.assertEqual(len(ended), 5)
         self.assertGreater(len(replies), 30)
         self.assertEqual([text for text in replies if not text.startswith("200 hello")], [])
 

@@ -110,6 +110,27 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        Reason(.replaced, "replaced by release 2"), Reason(.stopped, "the service was scaled down", cause: .scaledDown),
+    ])
+    func `a task with Traefik labels serves for five seconds after every node knows of its drain`(
+        reason: Reason
+    ) throws {
+        var (reconciler, row) = try running()
+        row.spec.labels["traefik.enable"] = "true"
+        row.status.reason = reason
+        _ = reconciler.update(["t": row], now: now)
+        reconciler.programmed(5)
+        #expect(!stops(reconciler.next(now: now)))
+        let released: Timestamp = now + 10_000
+        reconciler.released(5)
+        let output = reconciler.next(now: released)
+        #expect(!stops(output))
+        #expect(output.wakeAt == released + 5_000)
+        #expect(!stops(reconciler.next(now: released + 4_999)))
+        #expect(stops(reconciler.next(now: released + 5_000)))
+    }
+
     @Test func `whatever the others say, it ends`() throws {
         var (reconciler, row) = try running()
         _ = reconciler.update(["t": row], now: now)
