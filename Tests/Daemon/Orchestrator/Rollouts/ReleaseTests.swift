@@ -131,6 +131,21 @@ import Testing
         #expect(stops(reconciler.next(now: released + 5_000)))
     }
 
+    @Test func `a late report and a clock that is set back do not change the delay for Traefik`() throws {
+        var (reconciler, row) = try running()
+        row.spec.labels["traefik.enable"] = "true"
+        _ = reconciler.update(["t": row], now: now)
+        row.status.reason = nil
+        _ = reconciler.update(["t": row], now: now)
+        reconciler.programmed(5)
+        reconciler.released(5)
+        #expect(!stops(reconciler.next(now: now)))
+        reconciler.clockWasSetBack(by: 3_600_000)
+        let earlier = now + -3_600_000
+        #expect(!stops(reconciler.next(now: earlier + 4_999)))
+        #expect(stops(reconciler.next(now: earlier + 5_000)))
+    }
+
     @Test func `whatever the others say, it ends`() throws {
         var (reconciler, row) = try running()
         _ = reconciler.update(["t": row], now: now)

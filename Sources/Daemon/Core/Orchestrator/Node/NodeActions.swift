@@ -228,9 +228,9 @@ extension NodeReconciler.Local {
     /// for five seconds, unless its whole service stops or its successor has to wait for it. The time counts from the moment
     /// when every node knows of the drain, because Traefik may run on a node that is behind.
     fileprivate var proxyDelayEnd: Timestamp? {
-        guard row.spec.isRoutedByLabels, !row.spec.mustStopFirst, let reason = row.status.reason,
-            reason.code != .stopped || reason.has(.scaledDown)
-        else { return nil }
+        guard row.spec.isRoutedByLabels, !row.spec.mustStopFirst else { return nil }
+        // A report that the node sent before it heard of the stop erases the reason in the row.
+        if let reason = status.reason, reason.code == .stopped, !reason.has(.scaledDown) { return nil }
         return releasedAt.map { $0 + 5_000 }
     }
 

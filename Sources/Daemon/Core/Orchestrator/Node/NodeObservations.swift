@@ -11,6 +11,7 @@ extension NodeReconciler {
             var local = local
             if case .waiting(let until) = local.phase { local.phase = .waiting(until: until + -milliseconds) }
             local.retryAt = local.retryAt.map { $0 + -milliseconds }
+            local.releasedAt = local.releasedAt.map { $0 + -milliseconds }
             local.health?.clockWasSetBack(by: milliseconds)
             local.freeze.clockWasSetBack(by: milliseconds)
             local.fileSwap.clockWasSetBack(by: milliseconds)
