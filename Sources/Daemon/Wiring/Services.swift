@@ -163,7 +163,7 @@ struct Services {
         let peers = try await connectPeers(calls, sessions, files, network, overlayFault: overlayFault)
         let lone = try await loneAuthority()
         let (agent, publisher, release) = startCore(
-            peers, GivenFiles(seal: seal, identities: identities), docker.sockets)
+            peers, GivenFiles(seal: seal, identities: identities), docker.sockets, webObstacles)
         let acts = ActRecorder(core: core, state: state, log: log)
         let notifier = Notifier(state: state, seal: seal, log: log)
         let metrics = APIMetrics()
@@ -427,7 +427,7 @@ struct Services {
 
     /// Carries out what the core decides about this node, and tells it what came of that.
     private func startCore(
-        _ peers: Peers?, _ files: GivenFiles, _ sockets: any SocketProvider
+        _ peers: Peers?, _ files: GivenFiles, _ sockets: any SocketProvider, _ web: WebObstacles
     ) -> (agent: Agent, publisher: Publisher, release: EndpointRelease) {
         let (core, coreFailure) = (core, coreFailure)
         let (duties, follower) = (peers?.duties, peers?.follower)
@@ -435,6 +435,7 @@ struct Services {
         gated.volumes = standbyHost.volumes(forContainers: true)
         let publisher = Publisher(
             networking: effects.networking, names: effects.names, log: log,
+            proxied: { web.addresses(inUseBefore: $0) },
             hasSharedIPv6: { follower?.hasSharedIPv6 ?? true },
             done: { index in
                 core.programmed(index)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Logging
 package import Model
+internal import Orchestrator
 internal import ServiceLifecycle
 internal import Synchronization
 
@@ -15,6 +16,7 @@ package final class Publisher: Service {
     private let names: any NameService
     private let log: Logger
     private let hasSharedIPv6: @Sendable () -> Bool
+    private let proxied: @Sendable (UInt64) -> Set<IPv4Address>
     private let retryInterval: Duration
     private let done: @Sendable (UInt64) -> Void
     private let latest = Mutex<(names: NameTable, balancing: BalancingTable)?>(nil)
@@ -25,10 +27,13 @@ package final class Publisher: Service {
     private let refused = Mutex<[PublishedPort]>([])
     private let inForce = Atomic<UInt64>(0)
 
-    /// - Parameter hasSharedIPv6: whether the containers of all nodes are reached by IPv6; `refresh` when that changes.
+    /// - Parameters:
+    ///   - proxied: the addresses that the web proxy may still use because it is behind the state at this index.
+    ///   - hasSharedIPv6: whether the containers of all nodes are reached by IPv6; `refresh` when that changes.
     package init(
         networking: any Networking, names: any NameService, log: Logger,
         retryInterval: Duration = Publisher.retryInterval,
+        proxied: @escaping @Sendable (UInt64) -> Set<IPv4Address> = { _ in [] },
         hasSharedIPv6: @escaping @Sendable () -> Bool, done: @escaping @Sendable (UInt64) -> Void
     ) {
         self.retryInterval = retryInterval
@@ -36,6 +41,7 @@ package final class Publisher: Service {
         self.names = names
         self.log = log
         self.hasSharedIPv6 = hasSharedIPv6
+        self.proxied = proxied
         self.done = done
         (changes, changed) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
@@ -86,16 +92,40 @@ package final class Publisher: Service {
         }
     }
 
+    /// The services that `table` drops although the web proxy still sends requests to them, without their ports.
+    private func stillProxied(among previous: [BalancedService], droppedBy table: BalancingTable) -> [BalancedService] {
+        var addresses: Set<IPv4Address> = proxied(table.index)
+        guard !addresses.isEmpty else { return [] }
+        for service in table.services { addresses.remove(service.vip) }
+        var kept: [BalancedService] = previous.filter { addresses.contains($0.vip) && !$0.publicEndpoints.isEmpty }
+        for position in kept.indices { kept[position].ports = [] }
+        return kept
+    }
+
     private func publishChanges() async {
+        var previous: [BalancedService] = []
+        var keptUntil: ContinuousClock.Instant?
         for await _ in changes.cancelOnGracefulShutdown() {
             guard var tables = latest.withLock({ $0 }) else { continue }
             // Clients try such an address first, and wait long where nobody answers.
             if hasSharedIPv6() { tables.names.twins = await networking.twins() }
             await names.publish(tables.names)
             let index: UInt64 = tables.balancing.index
+            var kept: [BalancedService] = stillProxied(among: previous, droppedBy: tables.balancing)
+            // Their tasks stop after this time in any case.
+            if let end = keptUntil, ContinuousClock.now >= end { kept = [] }
+            if kept.isEmpty {
+                keptUntil = nil
+            } else {
+                let limit: Duration = .milliseconds(NodeReconciler.drainMillisecondsMax)
+                if keptUntil == nil { keptUntil = ContinuousClock.now + limit }
+                tables.balancing.services += kept
+                tables.balancing.services.sort { $0.vip < $1.vip }
+            }
             do {
                 defer { attempted.withLock { $0 = index } }
                 let refused = try await networking.program(tables.balancing)
+                previous = tables.balancing.services
                 let before = self.refused.withLock { old in
                     defer { old = refused }
                     return old
@@ -103,8 +133,14 @@ package final class Publisher: Service {
                 for port in refused where !before.contains(port) {
                     log.error("cannot publish port: another program uses it", metadata: ["port": "\(port)"])
                 }
-                confirm(index)
-                done(index)
+                if kept.isEmpty {
+                    confirm(index)
+                    done(index)
+                } else {
+                    // Draining tasks wait for `done` on every node, so they keep serving.
+                    try? await Task.sleep(for: .milliseconds(50))
+                    changed.yield()
+                }
             } catch {
                 log.warning("cannot apply network rules; will retry", metadata: ["error": "\(error)"])
                 try? await Task.sleep(for: .milliseconds(500))

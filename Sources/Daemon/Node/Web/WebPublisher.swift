@@ -11,15 +11,51 @@ internal import Synchronization
 
 /// What is in the way of web routes on this node, as its last look found it.
 package final class WebObstacles: Sendable {
+    private struct Servers: Sendable {
+        var index: UInt64 = 0
+        var current: Set<IPv4Address> = []
+        /// Until when each counts as in use, in monotonic milliseconds.
+        var former: [IPv4Address: Int64] = [:]
+    }
+
+    /// A replaced proxy process still forwards the requests of the connections that it has just accepted.
+    private static let handoverMilliseconds: Int64 = 1_000
+
     /// Where the proxy of this node listens.
     package let ports: WebPorts
     private let found = Mutex<(obstacles: [WebObstacle], index: UInt64)>(([], 0))
+    private let servers: Mutex<Servers> = Mutex(Servers())
 
     package init(ports: WebPorts) { self.ports = ports }
 
     package var all: [WebObstacle] { found.withLock { $0.obstacles } }
     /// The state up to here is in force.
     package var index: UInt64 { found.withLock { $0.index } }
+
+    /// The addresses that the proxy may still use because it is behind the state at this index.
+    package func addresses(inUseBefore index: UInt64) -> Set<IPv4Address> {
+        let now: Int64 = Clock.monotonic()
+        return servers.withLock { (known: inout Servers) -> Set<IPv4Address> in
+            var addresses: Set<IPv4Address> = known.index < index ? known.current : []
+            for (address, end) in known.former where now < end { addresses.insert(address) }
+            return addresses
+        }
+    }
+
+    /// Records that the proxy has loaded the table of the state at this index.
+    func loaded(_ table: WebTable, index: UInt64) {
+        var current: Set<IPv4Address> = []
+        for target in table.targets {
+            current.formUnion(target.servers)
+            for share in target.shares { current.formUnion(share.servers) }
+        }
+        let now: Int64 = Clock.monotonic()
+        servers.withLock { (known: inout Servers) -> Void in
+            var former: [IPv4Address: Int64] = known.former.filter { now < $0.value }
+            for address in known.current.subtracting(current) { former[address] = now + Self.handoverMilliseconds }
+            known = Servers(index: index, current: current, former: former)
+        }
+    }
 
     /// - Returns: what was there before.
     package func replace(by obstacles: [WebObstacle], index: UInt64) -> [WebObstacle] {
@@ -74,7 +110,7 @@ package final class WebPublisher: Service {
                     planned = mark
                 }
                 let isServing: Bool = !plan.routes.isEmpty || wasServing
-                take(isServing ? await serve(plan) : [], index: planned.index)
+                take(isServing ? await serve(plan, index: planned.index) : [], index: planned.index)
                 wasServing = !plan.routes.isEmpty
                 await planned.waitForChange(deadline: isServing ? Clock.monotonic() + Self.lookMilliseconds : .max)
                 try? await Task.sleep(for: Self.pause)
@@ -82,10 +118,12 @@ package final class WebPublisher: Service {
         }
     }
 
-    private func serve(_ plan: WebPlan) async -> [WebObstacle] {
+    private func serve(_ plan: WebPlan, index: UInt64) async -> [WebObstacle] {
         let (table, faults) = await certificates.table(plan)
         do {
-            return try await networking.serve(table) + faults
+            let found: [WebObstacle] = try await networking.serve(table)
+            obstacles.loaded(table, index: index)
+            return found + faults
         } catch { return [WebObstacle(reason: reason(for: error))] + faults }
     }
 
