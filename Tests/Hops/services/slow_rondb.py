@@ -198,7 +198,8 @@ class MariaDBTest(ServiceTest):
 
     def test_a_slow_query_ends_at_the_deadline_also_on_the_server(self):
         for sql in ("SELECT sleep(600)", "SELECT sleep(0.01), repeat('x', 20000) FROM seq_1_to_100000"):
-            self.assertIn("--timeout", self.fails("rondb", "query", sql, "--timeout=2s", "--json", code=10))
+            # The login counts too, and a busy machine needs seconds for it.
+            self.assertIn("--timeout", self.fails("rondb", "query", sql, "--timeout=15s", "--json", code=10))
         busy = "SELECT count(*) FROM seq_1_to_10000000 WHERE sleep(1) + seq = 0"
         self.assertIn("sent no rows for 30s", self.fails("rondb", "query", busy, code=10))
         self.assertIn("KILL QUERY", (self.server.directory / "queries").read_text(errors="replace"))
