@@ -81,9 +81,17 @@ struct Checker {
 
     mutating func stepped(_ member: Member, _ raft: RaftNode) throws {
         if raft.isLeader { try leads(member, raft) }
+        try checkDurableIndex(member, raft)
         guard raft.commitIndex > member.commitSeen else { return }
         for index in member.commitSeen + 1...raft.commitIndex { try commits(index, member, raft) }
         member.commitSeen = raft.commitIndex
+    }
+
+    /// A wrong durable index is soon correct again, so a check of the acknowledgements alone would rarely see it.
+    private func checkDurableIndex(_ member: Member, _ raft: RaftNode) throws {
+        let index = raft.durableIndex
+        guard member.durable.term(at: index) != member.written.term(at: index) else { return }
+        throw Violation(.entriesKept, "\(member.id) takes entry \(index) for durable, but its disk does not hold it")
     }
 
     private mutating func leads(_ member: Member, _ raft: RaftNode) throws {
