@@ -150,6 +150,10 @@ class DriverRequest(socketserver.StreamRequestHandler):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
             process.wait()
+            # As the container's first process, this one inherits the JVM, which would stay a zombie.
+            with contextlib.suppress(ChildProcessError):
+                while True:
+                    os.waitpid(-process.pid, 0)
             print("hops: the join has ended", file=sys.stderr)
             # Not earlier: the event log contains the secret path of the files.
             events.send()
