@@ -38,15 +38,20 @@ struct Crew {
         var pipe: Int32
         var next: UInt64
         var pending: [UInt8] = []
-        var heard: ContinuousClock.Instant
     }
 
     let workers: Int
-    /// A seed takes a fraction of a second: a worker silent for this long hangs.
-    static let silenceMax = Duration.seconds(120)
 
     init(workers: Int) {
         self.workers = max(1, workers)
+    }
+
+    /// A worker calls this before each seed; the kernel then ends it if the seed hangs.
+    ///
+    /// The limit counts CPU time. On a busy machine, a limit in elapsed time would report faults that do not exist.
+    static func limitNextSeed() {
+        var limit = itimerval(it_interval: timeval(), it_value: timeval(tv_sec: 120, tv_usec: 0))
+        setitimer(.init(ITIMER_PROF.rawValue), &limit, nil)
     }
 
     /// - Parameter take: gets each result; false ends the run.
@@ -57,15 +62,10 @@ struct Crew {
         var goesOn = true
         while goesOn, !crew.isEmpty {
             var polled = crew.map { pollfd(fd: $0.pipe, events: Int16(POLLIN), revents: 0) }
-            _ = poll(&polled, nfds_t(polled.count), 1_000)
-            for lane in crew.indices.reversed() where goesOn {
-                if polled[lane].revents == 0 {
-                    guard ContinuousClock.now - crew[lane].heard > Self.silenceMax else { continue }
-                    kill(crew[lane].process, SIGKILL)
-                }
+            _ = poll(&polled, nfds_t(polled.count), -1)
+            for lane in crew.indices.reversed() where goesOn && polled[lane].revents != 0 {
                 var bytes = [UInt8](repeating: 0, count: 1 << 16)
                 let count = read(crew[lane].pipe, &bytes, bytes.count)
-                crew[lane].heard = .now
                 if count > 0 {
                     crew[lane].pending += bytes.prefix(count)
                     while goesOn, let line = crew[lane].nextLine() {
@@ -119,7 +119,7 @@ struct Crew {
             close(ends[0])
             return nil
         }
-        return Worker(process: process, pipe: ends[0], next: from, heard: .now)
+        return Worker(process: process, pipe: ends[0], next: from)
     }
 
     private func stop(_ worker: Worker) -> Int32 {

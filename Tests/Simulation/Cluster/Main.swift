@@ -83,6 +83,7 @@ struct Simulate {
         var seed = number("--from", arguments, or: 1)
         let end = number("--end", arguments, or: seed + 1)
         while seed < end {
+            Crew.limitNextSeed()
             let cluster = Cluster(seed: seed)
             if let violation = cluster.outcome() {
                 let detail = violation.detail.split(separator: "\n").joined(separator: "; ")
