@@ -74,7 +74,7 @@ SWIFT_PARTS = [
 ]
 PYTHON_FOLDERS = {"Tests/Operations": Load.WAITS, "Tests/Fleet": Load.WAITS, "Tests/Hops": Load.COMPUTES}
 # These modules are parts of their own, because their folder would take more than an hour with them.
-LONG_MODULES = ("postgres.slow_administration", "postgres.slow_backups")
+LONG_MODULES = ("postgres.slow_administration", "postgres.slow_backups", "postgres.slow_rounds")
 ALIASES = {
     "unit": ("logic", "commands", "fuzz", "threads"),
     "effects": ("network", "runtime"),
