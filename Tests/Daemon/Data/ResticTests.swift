@@ -156,6 +156,26 @@ import Testing
         }
     }
 
+    @Test func `a backup starts although another backup has just deleted its lock`() async throws {
+        try await withTemporaryDirectory { directory in
+            let script = """
+                #!/bin/sh
+                if mkdir "$0.first"; then
+                    echo 'Load(<lock/f24d4567c8>, 0, 0) returned error, retrying after 15.3s: no such key' >&2
+                    exec sleep 600
+                fi
+                case "$*" in *backup*) cat > "$0.input" ;; esac
+                """
+            let program = try directory.write(script, to: "restic")
+            #expect(chmod(program, 0o700) == 0)
+            let repository = ResticRepository(
+                place: try ResticPlace("restic:\(directory.path)/r"), secret: Self.key, keys: try Self.secret("word"),
+                program: program)
+            try await Self.write(Array("rows".utf8), "a.tar", to: repository)
+            #expect(try await Shell.run(["cat", "\(program).input"]).checked().stdout == "rows")
+        }
+    }
+
     @Test func `a prune advances only when more than its clock changes`() {
         var progress = ResticProgress()
         let lines = [

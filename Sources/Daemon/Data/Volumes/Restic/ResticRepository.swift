@@ -210,7 +210,9 @@ package struct ResticRepository: Sendable {
                 where problem.code == .busy && ContinuousClock.now < end
             {
                 // Those alone whose owners are dead, or have not renewed them for half an hour.
-                _ = try await runOnce(["unlock"], within: limit)
+                do { _ = try await runOnce(["unlock"], within: limit) } catch let problem as Problem
+                    where problem.code == .busy
+                {}
             }
             try await Task.sleep(for: Self.lockPause)
         }
