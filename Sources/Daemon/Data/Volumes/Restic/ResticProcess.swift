@@ -142,9 +142,8 @@ final class ResticProcess: Sendable {
 
     func silent() -> Problem {
         let last = text.split(separator: "\n").last.map { ": \($0.prefix(300))" } ?? ""
-        // Before 0.17, restic spends a minute on a lock that its owner has just deleted. A new run does not list it.
         return Problem(
-            last.contains("Load(<lock/") ? .busy : .timeout, "`restic` timed out without making progress\(last)",
+            .timeout, "`restic` timed out without making progress\(last)",
             hint: "check the connection to the repository")
     }
 

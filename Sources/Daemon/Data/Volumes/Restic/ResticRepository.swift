@@ -212,7 +212,9 @@ package struct ResticRepository: Sendable {
                 // Those alone whose owners are dead, or have not renewed them for half an hour.
                 do { _ = try await runOnce(["unlock"], within: limit) } catch let problem as Problem
                     where problem.code == .busy
-                {}
+                {
+                    // `unlock` has met a deleted lock too. The next round repeats it.
+                }
             }
             try await Task.sleep(for: Self.lockPause)
         }
@@ -230,6 +232,11 @@ package struct ResticRepository: Sendable {
             }
             try await finish(process)
             return output
+        } catch var problem as Problem where problem.code == .timeout && limit == Self.answerLimit {
+            // Before 0.17, restic spends a minute on a lock that its owner has just deleted. A new run does not list it.
+            if process.text.contains("Load(<lock/") { problem.code = .busy }
+            await process.stop()
+            throw problem
         } catch {
             await process.stop()
             throw error
