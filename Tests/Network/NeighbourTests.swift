@@ -228,7 +228,10 @@ extension RealNetwork {
             }
         }
 
-        @Test(.enabled(if: HostProgram("firewall-cmd") != nil && HostProgram("dbus-daemon") != nil, "needs firewalld"))
+        @Test(
+            .enabled(
+                if: HostProgram("firewall-cmd") != nil && HostProgram("dbus-daemon") != nil,
+                "needs firewalld; run scripts/setup firewalld"))
         func `firewalld gets policies that open what containers need, and loses them again`() async throws {
             let folder = try TemporaryDirectory("firewalld")
             defer { folder.remove() }
