@@ -45,7 +45,7 @@ public enum NameStandIn {
     /// - Throws: `DaemonError` where it was not started by a daemon; what is wrong with the state.
     public static func run(state: String, sockets: Int, file: UInt64) async throws {
         guard (2...socketsMax).contains(sockets), state.hasSuffix("/\(stateName)"),
-            fcntl(firstFile + Int32(sockets), F_GETFD) >= 0
+            (firstFile...firstFile + Int32(sockets)).allSatisfy(isSocket)
         else {
             throw DaemonError(
                 "this command is internal: the daemon starts it and passes it the DNS sockets",
@@ -157,6 +157,12 @@ public enum NameStandIn {
             while poll(&waiting, 1, -1) < 0, errno == EINTR {}
             if recv(link, &byte, 1, 0) == 1 { return }
         }
+    }
+
+    /// An open descriptor proves nothing: the Swift runtime opens its own files under the same numbers.
+    private static func isSocket(_ descriptor: Int32) -> Bool {
+        var file = stat()
+        return fstat(descriptor, &file) == 0 && file.st_mode & S_IFMT == S_IFSOCK
     }
 
     private static func number(of path: String) -> UInt64? {
