@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import CLinux
 import Glibc
 import Model
 import Testing
@@ -53,6 +54,18 @@ import Testing
         #expect(end("/file") == "10\n70 half\n" && end("/up") == "10\n70 half\n")
         #expect(end("/file", 5) == "half\n")
         for path in ["/out", "/magic", "/pipe", "/none", "/"] { #expect(end(path) == nil, "\(path)") }
+    }
+
+    @Test func `the daemon opens no device or pipe that a container puts in the place of a file`() throws {
+        let directory = try OwnedDirectory()
+        // Any user can create a pipe, and only root a device. This one is /dev/zero.
+        let script = "cd '\(directory.path)' && mkdir etc && mkfifo etc/group && { mknod etc/passwd c 1 5 || true; }"
+        #expect(try OwnedProcess.run("/bin/sh", ["-c", script]) == 0)
+        let root = open(directory.path, O_RDONLY | O_DIRECTORY)
+        defer { close(root) }
+        for path in geteuid() == 0 ? ["/etc/group", "/etc/passwd"] : ["/etc/group"] {
+            #expect(hm_open_in_root(root, path, O_RDONLY | O_NONBLOCK, 0) == -ENODEV, "\(path)")
+        }
     }
 
     @Test func `a progress file may have any modification time`() throws {

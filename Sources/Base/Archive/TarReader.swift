@@ -451,11 +451,11 @@ public struct TarReader {
         guard mounted.st_mode & S_IFMT == S_IFREG, header.kind == .file || header.kind == .hardLink else {
             throw ArchiveError("cannot replace `\(full(path).text)`: it is a mount point", errno: EBUSY)
         }
-        let file = openat(parent, name.c, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-        if file < 0, errno == EROFS {
+        let file = name.open(in: parent, O_WRONLY | O_NOFOLLOW | O_NONBLOCK)
+        if file == -EROFS {
             throw ArchiveError("cannot write `\(full(path).text)`: it is mounted read-only", errno: EROFS)
         }
-        guard file >= 0 else { throw fault("write", path) }
+        guard file >= 0 else { throw fault("write", path, -file) }
         defer { close(file) }
         guard header.kind == .file else { return try refill(file, fromTargetOf: header, path) }
         try overwrite(file, beside: parent, header, path)
@@ -472,8 +472,8 @@ public struct TarReader {
         }
         // Both names may be mounts of one file.
         if fstat(file, &own) == 0, own.st_dev == info.st_dev, own.st_ino == info.st_ino { return }
-        let source = openat(from, name.c, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
-        guard source >= 0 else { throw fault("link", path) }
+        let source = name.open(in: from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
+        guard source >= 0 else { throw fault("link", path, -source) }
         defer { close(source) }
         try refill(file, from: source, header, path)
     }
@@ -482,12 +482,9 @@ public struct TarReader {
     /// - Returns: that file; nil where there is none, and the link is replaced.
     private func behindLink(_ path: FilePath) throws(ArchiveError) -> Int32? {
         let file = full(path).open(in: root, O_WRONLY | O_NONBLOCK)
-        if file == -ENOENT || file == -ELOOP { return nil }
+        if file == -ENOENT || file == -ELOOP || file == -ENODEV { return nil }
         guard file >= 0 else { throw fault("write", path, -file) }
-        var info = stat()
-        if fstat(file, &info) == 0, info.st_mode & S_IFMT == S_IFREG { return file }
-        close(file)
-        return nil
+        return file
     }
 
     /// Gives a file the content that comes, once all of that is here.

@@ -189,14 +189,14 @@ public struct TarWriter {
 
     /// The size that stands in the header is kept, whatever becomes of the file meanwhile.
     private mutating func addFile(_ name: FilePath, from directory: Int32, _ header: TarHeader) throws(ArchiveError) {
-        let file = openat(directory, name.c, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+        let file = name.open(in: directory, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
         guard file >= 0 else {
-            if errno == ENOENT, isFirstPass {
+            if file == -ENOENT, isFirstPass {
                 // Its other names must not become links to what never came.
                 linked = linked.filter { $0.value != header.path }
                 return
             }
-            throw .system("read", header.path.text)
+            throw .system("read", header.path.text, -file)
         }
         defer { close(file) }
         var info = stat()

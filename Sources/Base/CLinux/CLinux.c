@@ -18,6 +18,7 @@
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -71,8 +72,31 @@ static int open_resolving(int root, const char *path, int flags, unsigned int mo
     return -EAGAIN;
 }
 
+// A container can create the node of any device, and only its cgroup keeps it from opening one. So the daemon opens an
+// existing file only after it has seen that the file is regular. Any other gives -ELOOP (a link), -EISDIR or -ENODEV.
 int hm_open_in_root(int root, const char *path, int flags, unsigned int mode) {
-    return open_resolving(root, path, flags, mode, 0x10);
+    if (flags & (O_PATH | O_DIRECTORY | O_EXCL)) return open_resolving(root, path, flags, mode, 0x10);
+    // A single name needs no openat2, which a client's kernel may lack.
+    int is_name = flags & O_NOFOLLOW && !strchr(path, '/');
+    int handle = is_name ? openat(root, path, O_PATH | O_NOFOLLOW | O_CLOEXEC)
+                         : open_resolving(root, path, O_PATH | (flags & O_NOFOLLOW), 0, 0x10);
+    if (handle < 0) return is_name ? -errno : handle;
+    struct stat info;
+    int file;
+    if (fstat(handle, &info) != 0) {
+        file = -errno;
+    } else if (!S_ISREG(info.st_mode)) {
+        file = S_ISLNK(info.st_mode) ? -ELOOP : S_ISDIR(info.st_mode) ? -EISDIR : -ENODEV;
+    } else {
+        char name[32];
+        snprintf(name, sizeof name, "/proc/self/fd/%d", handle);
+        file = open(name, (flags & ~(O_NOFOLLOW | O_CREAT)) | O_CLOEXEC);
+        // A client may run without /proc.
+        if (file < 0 && errno == ENOENT && is_name) file = openat(root, path, flags | O_CLOEXEC, mode);
+        if (file < 0) file = -errno;
+    }
+    close(handle);
+    return file;
 }
 
 int hm_open_beneath(int root, const char *path, int flags) { return open_resolving(root, path, flags, 0, 0x08); }
