@@ -364,6 +364,7 @@ struct AppArmorTests {
         let text: String = AppArmor.text(hasABI: hasABI, daemonLabel: "my daemon (enforce)\n")
         #expect(text.hasPrefix("abi <abi/3.0>,\n") == hasABI)
         let lines: [Substring] = text.split(separator: "\n").map { $0.drop { $0 == " " } }
+        #expect(lines.contains("deny network vsock,"))
         #expect(lines.contains("deny network alg,") && lines.contains("signal (receive) peer=\"my daemon\","))
         let script: String = #"printf %s "$1" | /sbin/apparmor_parser --skip-kernel-load --skip-cache --quiet"#
         let parser: Int32 = try ProgramStart("/bin/sh", ["-c", script, "sh", text]).begin()

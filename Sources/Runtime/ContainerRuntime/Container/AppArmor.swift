@@ -62,6 +62,7 @@ enum AppArmor {
 
           network,
           deny network alg,
+          deny network vsock,
           capability,
           file,
           umount,
