@@ -19,14 +19,22 @@ public struct Engine: Sendable {
     /// Runs statements and passes on each row as the engine prints it: a JSON object.
     public func lines(_ sql: String, each receive: ([UInt8]) throws -> Void) throws {
         let memoryBytes = try EngineSettings.memoryBytes()
+        // Safe mode turns off the shell's own commands that run programs or open files.
         let settings = """
             SET autoinstall_known_extensions = false; SET autoload_known_extensions = false; SET TimeZone = 'UTC';
             SET memory_limit = '\(memoryBytes)B'; SET temp_directory = \(spillDirectory.sqlText);
             SET threads = least(current_setting('threads'), \(max(1, memoryBytes >> 27)));
             SET allowed_directories = \(directories.map { $0 + "/" }.sqlList); SET allowed_paths = \(files.sqlList);
             SET enable_external_access = false; SET lock_configuration = true;
+            .safe_mode
             \(setup)
             """
+        // DuckDB's shell drops the statement at a line that starts with Ctrl-C, even inside a quoted name. It would
+        // then take the rest of the name for its own commands, such as `.shell`.
+        guard !sql.utf8.contains(3), !settings.utf8.contains(3) else {
+            throw HopsError(
+                .invalid, "the name of a column or table contains the control character U+0003", hint: "rename it")
+        }
         let (program, seconds) = try (EngineSettings.program(), min(EngineSettings.timeoutSeconds(), secondsMax))
         let deadline = ContinuousClock.now + .seconds(seconds)
         let outcome: ChildProcess.Outcome?
@@ -100,7 +108,8 @@ public struct Engine: Sendable {
     }
 
     private static func error(status: Int32, output: String) -> HopsError {
-        let lines = output.splitBytes(at: "\n").prefix {
+        // Safe mode complains that it cannot repeat two of the settings.
+        let lines = output.splitBytes(at: "\n").drop { $0.hasBytePrefix("Failed to execute query \"SET ") }.prefix {
             !$0.hasBytePrefix("LINE ") && !$0.hasBytePrefix("hint: -agent")
         }
         let text = String(lines.prefix(4).joined(separator: " ").prefix(1000))

@@ -151,6 +151,15 @@ class SandboxTest(HopsTest):
         self.start_server(PYTHONPATH=str(self.directory))
         self.assertIn("may import from", self.fails("tf", "create", "--code", "@udf(float)\ndef f(x): return x"))
 
+    def test_the_name_of_a_table_is_no_command_for_duckdb(self):
+        (self.offered_folder() / "t.csv").write_text("a\n1\n")
+        self.start_server(HOPS_FILE_ROOT=str(self.directory / "offered"))
+        self.hops("connector", "create", "file", "files", "--path", ".")
+        # As a pattern, the name matches t.csv.
+        error = self.fails("connector", "preview", "files", "--query", 'FROM "[t\n\x03\n.shell touch ran\n]*"')
+        self.assertFalse((self.directory / "ran").exists())
+        self.assertIn("U+0003", error)
+
     def test_sql_reads_no_file_and_no_variable_of_the_server(self):
         (self.offered_folder() / "t.csv").write_text("a\n1\n")
         server = self.start_server(HOPS_FILE_ROOT=str(self.directory / "offered"))

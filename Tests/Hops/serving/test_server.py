@@ -88,6 +88,14 @@ class APITests(ServerTest):
         self.assertEqual(run("--host", self.serve().url), local)
         self.assertEqual(self.transfers(), [])
 
+    def test_the_name_of_a_column_is_no_command_for_duckdb(self):
+        self.use_keys()
+        query = {"sql": 'SELECT 1 AS "a\n\x03\n.shell touch ran\n"', "format": "csv"}
+        status, reply = self.request("POST", "/v1/online/query", query, READ)
+        self.assertFalse((self.directory / "ran").exists())
+        self.assertEqual(status, 400)
+        self.assertIn("U+0003", str(reply))
+
     def test_no_command_hangs_on_a_stopped_server(self):
         self.use().send_signal(signal.SIGSTOP)
         unlimited = [["fg", "list"], ["deployment", "status", "m"], ["hdfs", "ls"], ["rondb", "query", "SELECT 1"]]

@@ -71,6 +71,17 @@ class PythonFunctionTest(HopsTest):
         self.hops("tf", "create", "--code", code)
         self.hops("fv", "create", name, "--feature-group", "g", "--transform", f"{name}:id")
 
+    def test_the_transformations_of_a_view_have_a_size_limit(self):
+        names = [f"f{number}" for number in range(140)]
+        features = ",".join(f"{name}:double" for name in names)
+        self.hops("fg", "create", "g", "--primary-key", "id", "--features", f"id:int,{features}")
+        code = "#" * 250_000 + '\n@udf(float, mode="python")\ndef large(x):\n    return x\n'
+        self.hops("tf", "create", "--file", self.write("large.py", code))
+        create = ["fv", "create", "v", "--feature-group=g"]
+        halves = [f"--transform=large:{','.join(half)}" for half in (names[:70], names[70:])]
+        self.assertIn("larger than 32 MiB", self.fails(*create, *halves))
+        self.hops(*create, "--transform=large:f0,f1")
+
     def test_all_modes_give_the_same_values_offline_and_online(self):
         self.create_group()
         created = self.json("transformation", "create", "--file", self.write("functions.py", "\ufeff" + SOURCE))

@@ -46,19 +46,27 @@ extension [Transformation] {
     public func online(fields: [Field], statistics: TransformationStatistics, in store: FeatureStore) throws
         -> OnlineTransformer
     {
-        var (names, steps) = (fields.map(\.name), [OnlineTransformer.Step]())
+        var steps: [OnlineTransformer.Step] = []
+        var positions: [String: Int] = [:]
+        var width: Int = 0
+        func add(_ columns: [Field]) {
+            for column in columns {
+                if positions[column.name] == nil { positions[column.name] = width }
+                width += 1
+            }
+        }
+        add(fields)
         for item in applicable(to: fields) {
-            let (inputs, outputs) = (item.inputs.compactMap(names.firstIndex), item.outputs(statistics))
+            let (inputs, outputs) = (item.inputs.compactMap { positions[$0] }, item.outputs(statistics))
             if let formula = try item.formula(statistics) {
                 steps.append(
                     .builtIn(input: inputs[0], formula.evaluator(from: item.features[0].type, to: outputs[0].type)))
             } else {
                 steps.append(.python(inputs: inputs, try PythonCall(item, statistics), PythonSandbox(store)))
             }
-            names += outputs.map(\.name)
+            add(outputs)
         }
         let result = outputFields(of: fields, statistics: statistics)
-        return OnlineTransformer(
-            fields: result, steps: steps, kept: result.compactMap { names.firstIndex(of: $0.name) })
+        return OnlineTransformer(fields: result, steps: steps, kept: result.compactMap { positions[$0.name] })
     }
 }

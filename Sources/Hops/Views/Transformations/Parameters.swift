@@ -9,12 +9,15 @@ struct Parameters {
     /// Parses `name=value,...`. A value is JSON, or else text.
     static func parse(_ text: String) throws(HopsError) -> Parameters {
         var result = Parameters()
+        var names: Set<String> = []
         for item in text.trimmed.isEmpty ? [] : text.splitOutsideBrackets(at: ",") {
             let parts = item.splitBytes(at: "=", maxSplits: 1, omittingEmpty: false).map(\.trimmed)
             guard parts.count == 2, !parts[0].isEmpty else {
                 throw HopsError(.invalid, "invalid parameter `\(item)`", hint: "write NAME=VALUE")
             }
-            guard result[parts[0]] == nil else { throw HopsError(.invalid, "parameter `\(parts[0])` is given twice") }
+            guard names.insert(parts[0]).inserted else {
+                throw HopsError(.invalid, "parameter `\(parts[0])` is given twice")
+            }
             result.members.append(.init(parts[0], (try? Value(json: parts[1])) ?? .text(parts[1])))
         }
         return result

@@ -6,6 +6,8 @@ public import HopsStorage
 /// A function applied to features of a view. It holds the whole definition, so it needs no catalog to run.
 public struct Transformation: Codable, Hashable, Sendable, CustomStringConvertible {
     static let oneHotColumnsMax = 1000
+    /// For all transformations of a new view, as JSON. Each has a copy of its function and its parameters.
+    static let viewBytesMax: Int = 32 << 20
 
     public var definition: TransformationFunction
     public var features: [Field]
@@ -77,17 +79,31 @@ extension Transformation {
     /// A feature may be an output of an earlier transformation. A function of one feature is applied to each feature.
     public static func resolve(_ texts: [String], fields: [Field], in store: FeatureStore) throws -> [Transformation] {
         var (result, available, taken) = ([Transformation](), fields, Set(fields.map(\.name)))
+        var byName: [String: Field] = Dictionary(fields.map { ($0.name, $0) }) { first, _ in first }
+        var bytes: Int = 0
         for text in texts {
             do {
-                for item in try parse(text, fields: available, in: store) {
+                let items: [Transformation] = try parse(text, fields: available, byName: byName, in: store)
+                // The items of one text differ only in their feature.
+                if let first = items.first { bytes += try Value(encoding: first).jsonBytes.count * items.count }
+                for item in items {
                     for output in item.outputs() where !taken.insert(output.name).inserted {
                         throw HopsError(.invalid, "the view already has a column `\(output.name)`")
                     }
-                    if item.builtIn != .oneHotEncoder { available += item.outputs() }
+                    for output in item.outputs() where item.builtIn != .oneHotEncoder {
+                        available.append(output)
+                        byName[output.name] = output
+                    }
                     result.append(item)
                 }
             } catch let error as HopsError {
                 throw HopsError(error.code, "transformation `\(text)`: \(error.message)", hint: error.hint)
+            }
+            guard bytes <= viewBytesMax else {
+                throw HopsError(
+                    .invalid, "the transformations of the view are larger than \(viewBytesMax >> 20) MiB",
+                    hint: "each use of a function stores its source file and parameters; "
+                        + "register it from a smaller file, or transform fewer features")
             }
         }
         for item in result where item.builtIn == .oneHotEncoder {
@@ -98,7 +114,9 @@ extension Transformation {
         return result
     }
 
-    private static func parse(_ text: String, fields: [Field], in store: FeatureStore) throws -> [Transformation] {
+    private static func parse(_ text: String, fields: [Field], byName: [String: Field], in store: FeatureStore) throws
+        -> [Transformation]
+    {
         var parts = text.splitOutsideBrackets(at: ":")
         let columns = parts.removeLast()
         let call = parts.joined(separator: ":").splitBytes(at: "(", maxSplits: 1, omittingEmpty: false)
@@ -117,7 +135,7 @@ extension Transformation {
             throw HopsError(.invalid, "`\(definition.name)` takes no parameters")
         }
         let features = try columns.splitOutsideBrackets(at: ",").map(Name.folded).map { name in
-            guard let field = fields.first(where: { $0.name == name }) else {
+            guard let field = byName[name] else {
                 throw HopsError(
                     .invalid, "the view has no feature `\(name)`",
                     hint: HopsError.hint(for: name, among: fields.map(\.name)))
