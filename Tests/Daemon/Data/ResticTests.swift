@@ -69,6 +69,20 @@ import Testing
         #expect(problem.detail.hasSuffix(reason) && problem.hint != nil, "\(problem)")
     }
 
+    @Test(
+        arguments: [
+            ("sftp:a/b@-V:/r", true), ("sftp:a/b@c@-V:/r", true), ("sftp://[-V]/r", true),
+            ("sftp://me@[-V]:22/r", true), ("sftp:me@my-nas:/a@-b", false), ("sftp://me@[fd00::1]:22/a@-b", false),
+        ] as [(String, Bool)])
+    func `the host of a repository is no option for ssh`(location: String, isRejected: Bool) async throws {
+        let place = try ResticPlace("restic:\(location)")
+        let repository = ResticRepository(
+            place: place, secret: Self.key, keys: try Self.secret("word"), program: "/bin/false")
+        let problem = await #expect(throws: Problem.self) { try await repository.check() }
+        let expected: Problem.Code = isRejected ? .badRequest : .conflict
+        #expect(problem?.code == expected, "\(String(describing: problem))")
+    }
+
     @Test func `a list of snapshots is read from any version`() throws {
         let list = """
             [{"id":"b","time":"2026-01-03T03:00:00Z","paths":["/f.tar"],"summary":{"total_bytes_processed":7}},

@@ -190,7 +190,25 @@ package struct ResticRepository: Sendable {
     /// Until nobody has it for himself.
     fileprivate func waitForLock() async throws { _ = try await run(["cat", "config"], patience: Self.lockLimit) }
 
+    /// Restic passes the host to ssh as its first argument. It finds the host inside brackets, and after a user name
+    /// that contains a slash. `ResticPlace` accepts both.
+    private var hostIsOption: Bool {
+        guard place.location.utf8.starts(with: "sftp:".utf8) else { return false }
+        let isURL: Bool = place.location.utf8.starts(with: "sftp://".utf8)
+        let end: UInt8 = isURL ? UInt8(ascii: "/") : UInt8(ascii: ":")
+        let rest: [UInt8] = Array(place.location.utf8.dropFirst(isURL ? 7 : 5))
+        let server: ArraySlice<UInt8> = rest.prefix(while: { $0 != end })
+        return zip(server, server.dropFirst()).contains { pair in
+            "@[".utf8.contains(pair.0) && pair.1 == UInt8(ascii: "-")
+        }
+    }
+
     func start(_ arguments: [String], takesInput: Bool = false) throws(Problem) -> ResticProcess {
+        guard !hostIsOption else {
+            throw Problem(
+                .badRequest, "the host of repository \(Validation.shown(place.description)) starts with `-`",
+                hint: "use restic:sftp:user@host:/path")
+        }
         // A copy of what is on the same machine speeds up nothing. Copies of repositories that nobody uses any more go.
         let cache = place.isLocal || !usesCache ? "--no-cache" : "--cleanup-cache"
         var variables = keys.variables(for: place)
