@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Crypto
 internal import GRDB
 public import Model
 
@@ -9,8 +10,10 @@ public enum WorkKind: String, Sendable, CaseIterable {
     /// The key of a grant includes what the work does. A rollback therefore finds the grant of the author of the old
     /// content, and a grant can be written before its work without affecting the work that it replaces.
     public func grantKey(of object: ObjectKey, content: [String]) -> ObjectPart {
-        let hash = StableHash.of(content.flatMap { Array($0.utf8) + [0] })
-        return ObjectPart(object, "\(rawValue)/\(String(hash, radix: 16))")
+        // A caller chooses the content, and must not find another with the same key.
+        let text: String = content.map { "\($0.utf8.count):\($0)" }.joined()
+        let hash: String = Hexadecimal.text(Array(SHA256.hash(data: Array(text.utf8))))
+        return ObjectPart(object, "\(rawValue)/\(hash)")
     }
 }
 

@@ -9,7 +9,7 @@ import Testing
 @testable import DaemonSupport
 @testable import HTTPAPI
 
-/// These tests stop before a node would connect to a bucket.
+/// No node reaches a bucket in these tests.
 @Suite struct BackupGrantTests {
     private static let volume = WorkScene.key("data")
     private static let place = "s3://backups/shop"
@@ -162,6 +162,78 @@ import Testing
             let manual = try await scene.admin.send(
                 "POST", "/v1/volumes/data/backups?namespace=team", #"{"directory":"\#(Self.place)"}"#)
             #expect(manual.status == 403, "\(manual.text)")
+        }
+    }
+
+    /// - Parameter isDeclaring: it declares backups of its per-replica volumes.
+    private static func replicated(isDeclaring: Bool) throws -> ServiceSpec {
+        var service = ServiceSpec(name: "store", image: "web:1")
+        service.mounts = [MountSpec(source: .volume("part-{replica}"), target: "/data")]
+        guard isDeclaring else { return service }
+        // The leader checks the bucket of a declaration.
+        let bucket = BucketAccess(credentials: "keys", endpoint: try StoredWorkCase.closedURL())
+        let rule = VolumeBackupRule(schedule: "@yearly", directory: place, bucket: bucket)
+        var automation = ServiceAutomation()
+        automation.backups = [DeclaredBackup(mount: "/data", rule: rule)]
+        service.automation = automation
+        return service
+    }
+
+    @Test func `a declaration for all replicas does not replace an admin's schedule of one`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            try await scene.deploy(Self.replicated(isDeclaring: false), by: scene.team)
+            _ = try await Self.schedule(scene, by: .root, before: "sync", of: WorkScene.key("part-1"))
+            let answer = try await scene.team.deploy(Self.replicated(isDeclaring: true), query: "?namespace=team")
+            #expect(answer.status == 403 && answer.text.contains("fewer permissions"), "\(answer.text)")
+        }
+    }
+
+    @Test func `the warning about a declaration for all replicas names no unlisted work`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            try await scene.deploy(Self.replicated(isDeclaring: true), by: scene.team)
+            let answer = try await scene.admin.deploy(Self.replicated(isDeclaring: true), query: "?namespace=team")
+            let text: String = (answer.headers["hivemind-warning"] ?? "") + answer.text
+            #expect(text.contains("keeps") && !text.contains("backup/part-"), "\(text)")
+        }
+    }
+
+    private static func declaring(endpoint: String) -> ServiceSpec {
+        let bucket = BucketAccess(credentials: "keys", endpoint: endpoint)
+        let rule = VolumeBackupRule(schedule: "@yearly", directory: place, bucket: bucket)
+        var automation = ServiceAutomation()
+        automation.backups = [DeclaredBackup(mount: "/data", rule: rule)]
+        var service = WorkScene.web()
+        service.automation = automation
+        return service
+    }
+
+    @Test func `a rollback to a team's earlier endpoint does not get the grant of a take-over`() async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            var endpoints: Set<String> = []
+            while endpoints.count < 2 { endpoints.insert(try StoredWorkCase.closedURL()) }
+            for endpoint in endpoints { try await scene.deploy(Self.declaring(endpoint: endpoint), by: scene.team) }
+            #expect(try await scene.takeOver("backup", "data", by: scene.admin) == 200)
+            #expect(try await scene.grant("backup", "data").storedBy == "boss")
+            try await scene.send(scene.admin, "POST", "/v1/apps/web/rollback", #"{"to":2}"#)
+            try await scene.settle("web")
+            #expect(try await scene.grant("backup", "data").storedBy == "ci")
+        }
+    }
+
+    @Test func `a rule whose endpoint the cluster has filled in has the grant of its declaration`() async throws {
+        try await WorkScene.run { scene in
+            var rule = VolumeBackupRule(
+                schedule: "@yearly", directory: Self.place, bucket: BucketAccess(credentials: "keys"))
+            let declared: ObjectPart = CoreWork(WorkScene.key("part-{replica}"), .backup(rule)).ownKey
+            let grant = StoredGrant(kind: "socket", name: "ci", role: .operator, namespace: "team")
+            try await scene.server.node.write(
+                .changeRecords(ChangeRecords([try StoredGrant.records.put(declared, grant)])))
+            (rule.bucket, rule.declared) = (Self.teams, true)
+            let stored = CoreWork(WorkScene.key("part-1"), .backup(rule))
+            #expect(try await scene.backend.state.read { try stored.grantKey(in: $0) } == declared)
         }
     }
 

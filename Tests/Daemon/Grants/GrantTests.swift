@@ -8,8 +8,10 @@ import Testing
 @testable import Backend
 @testable import DaemonSupport
 @testable import FeatureAPI
+@testable import GitSources
 @testable import HTTPAPI
 @testable import OIDCLogin
+@testable import SourcePlan
 
 /// A grant stays with its work through edits, renames and rollbacks, and ends with its holder's access.
 @Suite struct GrantTests {
@@ -127,6 +129,24 @@ import Testing
         }
     }
 
+    @Test func `doctor lists work without a grant until a user takes it over`() async throws {
+        try await WorkScene.run { scene in
+            func listed(in namespace: String) async throws -> [Finding] {
+                try await scene.admin.send("GET", "/v1/findings?namespace=\(namespace)").json(FindingReport.self)
+                    .findings.filter { $0.code == "full_permissions" }
+            }
+            // A duty stores no grant, like any caller below feature level 7.
+            try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
+            let found: [Finding] = try await listed(in: "team")
+            #expect(found.map(\.object) == [Finding.Object("backup", WorkScene.key("old"))])
+            #expect(found.first?.severity == .note)
+            #expect(found.first?.advice?.contains("auth grant take backup/old") == true)
+            #expect(try await listed(in: "other").isEmpty)
+            #expect(try await scene.takeOver("backup", "old", by: scene.admin) == 200)
+            #expect(try await listed(in: "team").isEmpty)
+        }
+    }
+
     @Test func `a token cannot steer, rename, resize or unprotect an admin's privileged workload`() async throws {
         try await WorkScene.run { scene in
             try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
@@ -162,6 +182,12 @@ import Testing
         }
     }
 
+    @Test func `the key of a grant is the SHA-256 of its words and their lengths`() {
+        func part(_ words: [String]) -> String { WorkKind.hook.grantKey(of: WorkScene.key("web"), content: words).part }
+        #expect(part(["a", "b"]) == "hook/facdde7abf1eac5b301273ab2e282f79bab0100f058833a7b8bdf9f80741e149")
+        #expect(part(["a", "b"]) != part(["a\0b"]))
+    }
+
     @Test func `the grant of a container follows its app's identity`() async throws {
         try await WorkScene.run { scene in
             let caller = Caller(kind: .task, name: "web", token: "gone", role: .operator, namespace: "team")
@@ -195,6 +221,23 @@ import Testing
         #expect(limits { $0.subject = "repo:shop:main" } == nil)
         #expect(limits { $0.claims = ["ref": "main"] } == nil)
         #expect(limits { $0.audience = "test" } == nil)
+    }
+
+    @Test func `a narrowed trust rule also limits the removal of a preview`() async throws {
+        try await WorkScene.run { scene in
+            var rule = TrustRule(issuer: "https://ci.example", audience: "prod")
+            (rule.subject, rule.role, rule.without) = ("repo:shop:*", .operator, [.secret])
+            try await scene.server.node.write(
+                .changeRecords(ChangeRecords([try StoredSettings.ruleRecords.put("ci", rule)])))
+            var grant = StoredGrant(kind: "token", name: "ci:shop", role: .operator)
+            grant.login = "trust:ci"
+            let source = Source(WorkScene.key("web"), id: "id", settings: SourceSettings(), grant: grant)
+            let preview = ObjectKey(namespace: "preview", name: "web")
+            let caller: Caller = try await scene.backend.state.read { [grants = scene.backend.grants] in
+                try PreviewRemoval.remover(of: preview, source, grants, in: $0)
+            }
+            #expect(caller.without == [.secret] && caller.namespace == "preview")
+        }
     }
 
     @Test func `a person's grant ends when the mapping of the group is removed or lowered`() {

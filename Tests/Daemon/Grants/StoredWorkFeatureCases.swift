@@ -133,7 +133,7 @@ extension StoredWorkCase {
     }
 
     /// A port on loopback that refuses connections.
-    fileprivate static func closedURL() throws -> String {
+    static func closedURL() throws -> String {
         let server = try TestHub { _ in TestHub.Reply() }
         server.stop()
         return server.url.replacing("http:", with: "https:")
@@ -160,6 +160,27 @@ extension WorkScene {
             (state.backup, state.backupGrant) = (rule, grant)
             return (ChangeRecords([try stored.replaced(by: state)]), ())
         }
+    }
+
+    fileprivate func database() async throws -> StoredState {
+        try #require(try await backend.state.read { try StoredState.all($0, namespace: "team").first })
+    }
+
+    fileprivate func changeDatabase(_ change: (inout DatabaseState) -> Void) async throws {
+        try await backend.updateRecords(of: "the database", as: .duty("tests")) { () -> (ChangeRecords?, Void) in
+            let stored: StoredState = try await database()
+            var state: DatabaseState = stored.state
+            change(&state)
+            return (ChangeRecords([try stored.replaced(by: state)]), ())
+        }
+    }
+
+    /// Its state stays, because it keeps a volume.
+    fileprivate func deleteDatabase() async throws {
+        let pattern: String = try await database().volume.name
+        let volume: ObjectKey = Self.key(ReplicaVolumes.name(pattern, of: 1))
+        try await server.node.write(.putVolume(PutVolume(volume: volume, node: nil)))
+        try await send(admin, "DELETE", "/v1/apps/db")
     }
 
     fileprivate func teamGrant() async throws -> (caller: Caller, grant: StoredGrant) {
@@ -213,10 +234,156 @@ extension WorkScene {
         }
     }
 
+    @Test func `declared backups follow a deploy with a new token, and keep a take-over`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.send(scene.team, "PUT", "/v1/secrets/keys", #"{"data":"x"}"#)
+            var service = try DatabaseSpec().service(named: "db")
+            let volume: String = try #require(DatabaseService.volume(of: service))
+            let mount: MountSpec = try #require(service.mounts.first { $0.source == .volume(volume) })
+            let bucket = BucketAccess(credentials: "keys", endpoint: try StoredWorkCase.closedURL())
+            let rule = VolumeBackupRule(schedule: "@daily", directory: "s3://backups/db", bucket: bucket)
+            var automation = ServiceAutomation()
+            automation.backups = [DeclaredBackup(mount: mount.target, rule: rule)]
+            service.automation = automation
+            let first = try await scene.team.deploy(service, query: "?namespace=team")
+            try #require(first.status < 300, "\(first.text)")
+
+            // A simulated database has no successful release, so the rule is written to its state.
+            let (backend, grant): (NodeBackend, StoredGrant) = (scene.backend, try await scene.teamGrant().grant)
+            try await backend.updateRecords(of: "the database", as: .duty("tests")) { () -> (ChangeRecords?, Void) in
+                let stored = try await backend.state.read { try StoredState.all($0, namespace: "team")[0] }
+                let spec = try await backend.state.read { try Database.all($0, namespace: "team")[0].service.spec }
+                var state = stored.state
+                (state.backup, state.backupGrant) = (DatabaseBackupRule(declaredBy: spec), grant)
+                return (ChangeRecords([try stored.replaced(by: state)]), ())
+            }
+            func holder() async throws -> String? {
+                try await backend.state.read { view -> String? in
+                    var state = try StoredState.all(view, namespace: "team")[0].state
+                    try BackupSchedules.applyDeclaration(
+                        of: try Database.all(view, namespace: "team")[0], to: &state, backend.grants, view)
+                    return state.backupGrant?.name
+                }
+            }
+            try await scene.revokeTeam()
+            let next = try await scene.server.client("next", namespace: "team")
+            #expect(try await next.deploy(service, query: "?namespace=team").status < 300)
+            #expect(try await holder() == "next")
+            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+            #expect(try await holder() == "boss")
+        }
+    }
+
+    @Test(arguments: [true, false])
+    func `a take-over includes a requested backup only if that keeps the bucket`(keepsBucket: Bool) async throws {
+        try await WorkScene.run { scene in
+            let grant: StoredGrant = try await scene.teamGrant().grant
+            try await scene.createDatabase(backedUpBy: grant)
+            try await scene.changeDatabase { state in
+                var rule: DatabaseBackupRule? = state.backup
+                if !keepsBucket { rule?.repository.url = "s3://b/other" }
+                (state.order, state.orderGrant) = (DatabaseState.Order(rule: rule), grant)
+            }
+            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+            let state: DatabaseState = try await scene.database().state
+            #expect(state.backupGrant?.name == "boss")
+            #expect(state.orderGrant?.name == (keepsBucket ? "boss" : "ci"))
+        }
+    }
+
+    @Test func `a deleted database raises no alert about its backups`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
+            try await scene.revokeTeam()
+            #expect(try await scene.backend.grantAlerts().map(\.name) == ["database/db"])
+            try await scene.deleteDatabase()
+            #expect(try await scene.backend.grantAlerts().isEmpty)
+            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+        }
+    }
+
+    @Test func `a take-over changes the named part of a database, or all parts`() async throws {
+        try await WorkScene.run { scene in
+            let grant: StoredGrant = try await scene.teamGrant().grant
+            try await scene.createDatabase(backedUpBy: grant)
+            try await scene.deleteDatabase()
+            try await scene.changeDatabase { state in
+                state.discarded = []
+                state.removalGrant = grant
+            }
+            func holders() async throws -> [String?] {
+                let state: DatabaseState = try await scene.database().state
+                return [state.backupGrant?.name, state.removalGrant?.name]
+            }
+            let next = try await scene.server.client("next", namespace: "team")
+            try await scene.send(next, "POST", "/v1/grants/take", #"{"kind":"database","name":"db","part":"backups"}"#)
+            #expect(try await holders() == ["next", "ci"])
+            #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
+            #expect(try await holders() == ["boss", "boss"])
+        }
+    }
+
     @Test func `a team can end its own backups of a database`() async throws {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
             #expect(try await scene.team.send("DELETE", Self.path).status == 204)
+        }
+    }
+}
+
+@Suite struct SourceTakeOverTests {
+    @Test func `a container or a hub cannot take over a source`() async throws {
+        try await WorkScene.run { scene in
+            let settings = #"{"git":"\#(try StoredWorkCase.closedURL())/web.git"}"#
+            try await scene.send(scene.team, "PUT", "/v1/apps/web/source", settings)
+            for kind in [Caller.Kind.task, .fleet] {
+                let caller = Caller(kind: kind, name: "other", role: .operator, namespace: "team")
+                let wanted = GrantTakeRequest(kind: "source", name: "web")
+                let problem = await #expect(throws: Problem.self) {
+                    try await Authority.duty("tests").perform {
+                        try await scene.backend.takeOver(wanted, in: "team", by: caller)
+                    }
+                }
+                #expect(problem?.detail.contains("may not take over") == true)
+            }
+            #expect(try await scene.grant("source", "web").storedBy == "ci")
+        }
+    }
+
+    @Test func `an admin who takes over a source gives its pushers no higher role`() async throws {
+        try await WorkScene.run(namespace: nil) { scene in
+            let settings = #"{"git":"\#(try StoredWorkCase.closedURL())/web.git"}"#
+            try await scene.send(scene.team, "PUT", "/v1/apps/web/source", settings)
+            #expect(try await scene.takeOver("source", "web", by: scene.admin) == 200)
+            let store = SourceStore(backend: scene.backend)
+            let source = try #require(try await store.source(WorkScene.key("web")))
+            let owner: Caller = try await store.owner(of: source)
+            #expect(owner.name == "boss" && owner.role == .operator)
+        }
+    }
+}
+
+@Suite struct HelmTakeOverTests {
+    @Test func `taking over a release leaves its earlier revisions the limits of their author`() async throws {
+        try await WorkScene.run(without: [.exec]) { scene in
+            let path = "/v1/helm-releases/shop"
+            for after in [0, 1] {
+                var begin = HelmBegin(id: "lock\(after)", action: after == 0 ? .install : .upgrade, after: after)
+                begin.chart = HelmChart(name: "c", version: "1")
+                begin.content = HelmContent(
+                    manifest: Secret("# helm.sh/hook"), values: Secret(""), allValues: Secret(""), notes: Secret(""))
+                let body = String(decoding: try JSON.encode(begin), as: UTF8.self)
+                try await scene.send(scene.team, "POST", path + "/begin", body)
+                try await scene.send(scene.team, "POST", path + "/end", #"{"id":"lock\#(after)"}"#)
+            }
+            try await scene.revokeTeam()
+            #expect(try await scene.takeOver("helm", "shop", by: scene.admin) == 200)
+            let earlier = try await scene.admin.send("POST", path + "/content?namespace=team&revision=1")
+                .json(HelmContent.self)
+            let installed = try await scene.admin.send("POST", path + "/content?namespace=team&revision=2")
+                .json(HelmContent.self)
+            #expect(earlier.limits == CallerLimits(role: .operator, namespace: "team", without: [.exec]))
+            #expect(earlier.hooksPaused == nil && installed.limits == nil)
         }
     }
 }

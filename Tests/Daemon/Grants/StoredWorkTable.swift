@@ -5,6 +5,8 @@ enum StoredWorkTable {
     enum Verdict {
         /// It stores these kinds of work. Each needs a `StoredWorkCase`.
         case work([String])
+        /// Only a later request runs it, within the limits of its author. Names the file with the test for that.
+        case limited(test: String)
         /// Why it gives no caller a permission later.
         case inert(String)
     }
@@ -43,11 +45,8 @@ enum StoredWorkTable {
         ),
         ("volume_backup_test", report),
         ("docker-network docker-volume", data),
-        ("app_project", .inert("a user who deploys it again does so with that user's own permissions")),
-        (
-            "template_source template_part",
-            .inert("each download and deploy runs in a request, with its caller's guards")
-        ),
+        ("app_project", .limited(test: "Tests/Operations/apps/test_upload.py")),
+        ("template_source template_part", .limited(test: "Tests/Operations/apps/slow_templates.py")),
     ]
 
     /// By the name of the case of `Change`.

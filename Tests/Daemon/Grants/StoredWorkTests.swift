@@ -35,6 +35,13 @@ import Testing
         #expect(declared.count > 90 && differing.isEmpty, "update StoredWorkTable.commands: \(differing.sorted())")
     }
 
+    @Test func `every kind of record that keeps the limits of its author has a test`() throws {
+        for row in StoredWorkTable.records {
+            guard case .limited(let path) = row.verdict else { continue }
+            #expect(try Repository.text(path).contains("a limited token stored"), "\(row.names)")
+        }
+    }
+
     @Test func `every kind of work is registered and has a case`() async throws {
         let kinds = (StoredWorkTable.records + StoredWorkTable.commands).flatMap { row -> [String] in
             if case .work(let kinds) = row.verdict { kinds } else { [] }

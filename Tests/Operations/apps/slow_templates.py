@@ -100,6 +100,34 @@ class Sources(TemplateTest):
         self.assertEqual(self.one.json("template", "source", "ls", env=tenant)["items"][0]["location"], "")
         self.one.cli("template", *deploy, "wiki", env=tenant)
 
+    def test_a_source_keeps_the_limits_of_the_token_that_stored_it(self):
+        repo = self.keep(Repository())
+        repo.push({"compose.yml": "services: {web: {image: web}}"})
+        stack = {"type": 3, "title": "stack", "repository": {"url": repo.url, "stackfile": "compose.yml"}}
+        files = {
+            "host.yaml": f"services: {{web: {{image: web, volumes: ['{self.one.directory}:/host']}}}}",
+            "plain.yaml": "services: {web: {image: web}}",
+            "stacks.json": json.dumps({"version": "3", "templates": [stack]}),
+        }
+        folder = self.folder("limited", files)
+        self.addCleanup(self.one.http, "DELETE", "/v1/template-sources/limited")
+        no_secrets = self.as_token("--role", "operator", "--without", "secret")
+        self.one.cli("template", "source", "add", "limited", folder, env=no_secrets)
+
+        def deploy(name, **options):
+            return self.one.cli("template", "deploy", f"limited/{name}", "--name", f"limited-{name}", **options)
+
+        deploy("plain")
+        self.one.cli("template", "source", "update", "limited")
+        for name, cause in (("host", "host path"), ("stack", "git protocol")):
+            denial = deploy(name, code=5).stderr
+            self.assertIn("a limited token stored", denial)
+            self.assertIn(cause, denial)
+
+        self.one.cli("template", "source", "rm", "limited")
+        self.add("limited", folder)
+        deploy("host")
+
     def test_another_app_is_replaced_only_on_request_and_secrets_outlast_an_app(self):
         self.add("team", self.folder("again", {"wiki.yaml": WIKI}))
         self.add("copy", self.one.directory / "again")

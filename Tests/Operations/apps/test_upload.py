@@ -142,3 +142,40 @@ class Uploads(NodeTest):
         self.assertEqual(status(FILES, f"{team}; without=secret"), 403)
         self.assertEqual(status(FILES, team), 202)
         settled(self.one, "team", "team")
+
+    def test_an_edit_stays_within_the_limits_of_the_caller_who_kept_the_files(self):
+        one, path, scope = self.one, "/v1/apps/kept", "namespace=authors"
+        plain = "services: {web: {image: 'web:1'}}"
+        mounting = f"services: {{web: {{image: 'web:1', volumes: ['{one.directory}:/host']}}}}"
+
+        def edit(text=None, query=""):
+            kept = one.api("GET", f"{path}/project?{scope}")
+            files = [kept["project"]["files"][0] | {"text": text}] if text else []
+            return one.http("POST", f"{path}/project/edit?{scope}{query}", {"version": kept["version"], "files": files})
+
+        def assert_denied(text=None):
+            status, problem = edit(text)
+            self.assertEqual(status, 403, problem)
+            self.assertIn("a limited token stored", problem["detail"])
+            self.assertIn("hivemind up", problem["hint"])
+
+        # The kept file differs from the services that the team deploys.
+        project = {"origin": "up", "directory": "/kept", "compose_files": ["compose.yaml"], "variables": []}
+        project |= {"files": [{"path": "compose.yaml", "text": mounting}], "profiles": [], "domains": []}
+        request = {"services": [{"name": "web", "image": "web:0"}], "project": project}
+        one.api("PUT", f"{path}?{scope}", request, {"Hivemind-Limits": f"role=operator; {scope}"})
+        settled(one, "kept", "authors")
+        assert_denied()
+        self.assertIn("a limited token stored", edit(query="&dry_run=true&inputs=true")[1]["problem"]["detail"])
+
+        # A permitted edit leaves the files their limits.
+        self.assertEqual(edit(plain)[0], 202)
+        settled(one, "kept", "authors")
+        assert_denied(mounting)
+
+        self.assertEqual(upload(one, "kept", plain.replace("web:1", "web:2"), scope)[0], 202)
+        settled(one, "kept", "authors")
+        self.assertEqual(edit(mounting, "&dry_run=true")[0], 200)
+        one.api("POST", f"{path}/rollback?{scope}", {"to": 1})
+        settled(one, "kept", "authors")
+        assert_denied()

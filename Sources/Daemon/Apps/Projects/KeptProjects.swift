@@ -23,7 +23,8 @@ enum ProjectCall: NodeCall {
 struct KeptProjects: Sendable {
     let backend: NodeBackend
 
-    func view(of app: ObjectKey) async throws -> ProjectView {
+    /// - Returns: also the limits of the caller who deployed the files; nil if it had none.
+    func read(_ app: ObjectKey) async throws -> (view: ProjectView, limits: CallerLimits?) {
         let (record, drift): (StoredRecord<ObjectPart, ReleaseProject>, [String]) = try await backend.state.read {
             guard try $0.app(app)?.deleting == false else { throw Problem(.notFound, "no app `\(app)`") }
             guard let record = try $0.project(of: app) else {
@@ -50,10 +51,18 @@ struct KeptProjects: Sendable {
                 .busy, "cannot decrypt the files of app `\(app)`: no node with the cluster key responds\(fault.text)",
                 hint: "start the voters that are down, then try again")
         }
-        let project: KeptProject = try JSON.decodeExact(KeptProject.self, from: Data(text.text.utf8))
-        return ProjectView(
+        var json: Data = Data(text.text.utf8)
+        var limits: CallerLimits?
+        // See `NodeBackend.sealed`. The JSON itself has no line break.
+        if let end: Int = json.firstIndex(of: UInt8(ascii: "\n")) {
+            limits = try CallerLimits(parsing: String(decoding: json[..<end], as: UTF8.self))
+            json = Data(json[(end + 1)...])
+        }
+        let project: KeptProject = try JSON.decodeExact(KeptProject.self, from: json)
+        let shown: ProjectView = ProjectView(
             project, release: release, deployedAt: record.updatedAt, version: record.version,
             drift: (project.partial == true ? ["the deploy chose only some services, or their replicas"] : []) + drift)
+        return (shown, limits)
     }
 
     /// For a node without the cluster key.

@@ -62,7 +62,7 @@ package enum ProjectRoutes {
             route,
             Route(ProjectAPI.get, reads: .linearizable) { request in
                 let app: ObjectKey = try request.key("app")
-                var view: ProjectView = try await KeptProjects(backend: backend).view(of: app)
+                var view: ProjectView = try await KeptProjects(backend: backend).read(app).view
                 backend.record(
                     Act(by: request.caller, what: "read-project", kind: .app, namespace: app.namespace, name: app.name))
                 for index in view.project.variables.indices where view.project.hidesVariables == true {
@@ -71,16 +71,18 @@ package enum ProjectRoutes {
                 return try .json(view)
             },
             Route(ProjectAPI.edit, isImageWork: true, dryRun: .handled) { request in
-                let job: ProjectJob = try await job(ofEdit: request, backend)
+                let (job, limits): (ProjectJob, AuthorLimits) = try await Self.job(ofEdit: request, backend)
                 guard let builder, let root else {
                     throw Problem(.runtimeUnavailable, "this node cannot deploy projects")
                 }
                 return try await ScratchDirectories(root: root).withDirectory { directory in
                     var job: ProjectJob = job
                     job.directory = directory
-                    do { return try await deploy(job, request, backend, builder) } catch let failure
-                        as ProjectDeploy.Failure
-                    {
+                    do {
+                        return try await limits.deploy(job.app) { [job] in
+                            try await deploy(job, request, backend, builder, within: limits)
+                        }
+                    } catch let failure as ProjectDeploy.Failure {
                         throw failure.problem
                     }
                 }
@@ -95,12 +97,14 @@ package enum ProjectRoutes {
         ]
     }
 
-    private static func job(ofEdit request: APIRequest, _ backend: NodeBackend) async throws -> ProjectJob {
+    private static func job(ofEdit request: APIRequest, _ backend: NodeBackend) async throws -> (
+        ProjectJob, AuthorLimits
+    ) {
         try ProjectUpload.checkQuery(of: request, for: ProjectAPI.edit.description)
         let (app, edit): (ObjectKey, ProjectEdit) = (try request.key("app"), try request.json(for: ProjectAPI.edit))
         request.audit(action: "put")
         try await backend.readBarrier(.linearizable)
-        let kept: ProjectView = try await KeptProjects(backend: backend).view(of: app)
+        let (kept, stored): (ProjectView, CallerLimits?) = try await KeptProjects(backend: backend).read(app)
         guard kept.version == edit.version else {
             throw Problem(
                 .preconditionFailed, "app `\(app)` was deployed or rolled back after you opened its files",
@@ -111,7 +115,10 @@ package enum ProjectRoutes {
         (job.kept, job.edit, job.label) = (kept.project, try edit.applied(to: kept.project), "editor")
         job.domains = job.edit?.domains ?? []
         try Problem.at("domains", ProjectDomain.all(job.domains))
-        return job
+        let limits: AuthorLimits = try AuthorLimits(
+            stored, on: request.caller, subject: "the Compose files of app `\(app)`",
+            hint: "to use your own permissions, review the files, copy them into a folder and run `hivemind up`")
+        return (job, limits)
     }
 
     /// An edit can copy a git source's variables into a spec or an error, so it needs the permissions of the owner.
@@ -140,9 +147,11 @@ package enum ProjectRoutes {
         return "upload\(String(StableHash.of(rights.utf8), radix: 36))"
     }
 
-    private static func deploy(_ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder)
-        async throws -> JSONReply<AppView>
-    {
+    private static func deploy(
+        _ job: ProjectJob, _ request: APIRequest, _ backend: NodeBackend, _ builder: Builder,
+        within limits: AuthorLimits? = nil
+    ) async throws -> JSONReply<AppView> {
+        let caller: Caller = limits?.caller ?? request.caller
         var job: ProjectJob = job
         let began: Int64 = Clock.monotonic()
         let index: UInt64 = try await backend.readBarrier(.linearizable)
@@ -152,14 +161,18 @@ package enum ProjectRoutes {
         }
         job.revision = "after release \(newest ?? 0)"
         var deploy: ProjectDeploy = ProjectDeploy(
-            job, as: request.caller, backend: backend, builder: builder, cacheKey: cacheKey(for: request.caller),
+            job, as: caller, backend: backend, builder: builder, cacheKey: cacheKey(for: caller),
             deadline: Clock.monotonic() + buildMilliseconds)
         deploy.options = Deployer.Options(condition: try request.condition(), plan: request.query["plan"])
         deploy.permitBuilds = { try request.permit(.write, .image) }
         deploy.afterBuilds = { [app = job.app] in
             try await rejectIfOvertaken(app, after: newest ?? 0, began: began, backend)
         }
-        if try request.flag("inputs") { return JSONReply(untyped: try .json(try await deploy.review(), index: index)) }
+        if try request.flag("inputs") {
+            var review: ProjectReview = try await deploy.review()
+            if let limits, let denial: Problem = review.problem { review.problem = limits.explained(denial) }
+            return JSONReply(untyped: try .json(review, index: index))
+        }
         guard request.dryRun == nil else { return JSONReply(untyped: try .json(try await deploy.plan(), index: index)) }
         let outcome: ProjectDeploy.Outcome = try await deploy.apply()
         for note in outcome.notes.prefix(10) { RequestContext.current?.warn(note) }

@@ -12,7 +12,8 @@ internal import Model
 internal import ProjectDeploys
 internal import Store
 
-/// Converts a template to a Compose file, and deploys that like an uploaded one, with the caller's permissions.
+/// Converts a template to a Compose file, and deploys that like an uploaded one, within the limits of the caller
+/// and of the template's source.
 struct TemplateDeploy: Sendable {
     private static let variablesMax: Int = 500
 
@@ -25,21 +26,31 @@ struct TemplateDeploy: Sendable {
     func run() async throws -> JSONReply<AppView> {
         let app: ObjectKey = try request.key("app")
         let index: UInt64 = try await backend.readBarrier(.linearizable)
-        var (instance, version): (TemplateInstance, UInt64?) = try await instance(of: app)
+        let (found, version, limits): (TemplateInstance, UInt64?, AuthorLimits) = try await instance(of: app)
+        return try await limits.deploy(app) {
+            try await run(found, app, as: limits.caller, version: version, index: index)
+        }
+    }
+
+    private func run(_ found: TemplateInstance, _ app: ObjectKey, as caller: Caller, version: UInt64?, index: UInt64)
+        async throws -> JSONReply<AppView>
+    {
+        var instance: TemplateInstance = found
         do {
-            return try await deploy(
-                try await convert(instance, for: app), instance, app, version: version, index: index)
+            let project: TemplateProject = try await convert(instance, for: app, as: caller)
+            return try await deploy(project, instance, app, as: caller, version: version, index: index)
         } catch let problem as Problem where instance.template.port == nil && problem.fields?.first?.path == "port" {
             instance.template.port = 80
-            var project: TemplateProject = try await convert(instance, for: app)
+            var project: TemplateProject = try await convert(instance, for: app, as: caller)
             project.notes.append("neither the template nor its image names a port for the route, so it uses port 80")
-            return try await deploy(project, instance, app, version: version, index: index)
+            return try await deploy(project, instance, app, as: caller, version: version, index: index)
         }
     }
 
     /// - Parameter version: of the app; nil if it does not exist.
     private func deploy(
-        _ project: TemplateProject, _ instance: TemplateInstance, _ app: ObjectKey, version: UInt64?, index: UInt64
+        _ project: TemplateProject, _ instance: TemplateInstance, _ app: ObjectKey, as caller: Caller,
+        version: UInt64?, index: UInt64
     ) async throws -> JSONReply<AppView> {
         try await scratch.withDirectory { directory in
             var job: ProjectJob = ProjectJob(app: app, origin: .composeFile, directory: directory)
@@ -49,8 +60,7 @@ struct TemplateDeploy: Sendable {
                 Result { try Data(project.compose.utf8).write(to: URL(fileURLWithPath: job.upload)) }
             }.get()
             var deploy: ProjectDeploy = ProjectDeploy(
-                job, as: request.caller, backend: backend, builder: builder, cacheKey: "template",
-                deadline: Clock.monotonic())
+                job, as: caller, backend: backend, builder: builder, cacheKey: "template", deadline: Clock.monotonic())
             // An app that appears meanwhile has not been checked for being from this template.
             let asked: Precondition = try request.condition()
             deploy.options = Deployer.Options(
@@ -75,7 +85,7 @@ struct TemplateDeploy: Sendable {
         }
     }
 
-    private func instance(of app: ObjectKey) async throws -> (TemplateInstance, UInt64?) {
+    private func instance(of app: ObjectKey) async throws -> (TemplateInstance, UInt64?, AuthorLimits) {
         if let name: String = request.query.keys.filter({ !["dry_run", "namespace", "plan"].contains($0) }).min() {
             throw Problem(.badRequest, "unknown parameter \(Validation.shown(name)): nothing was changed")
         }
@@ -95,11 +105,14 @@ struct TemplateDeploy: Sendable {
                 ).at("name")
             }
             if isOwn { instance.deployed = services }
-            return (instance, try view.app(app)?.version)
+            let source: TemplateSource = try view.templateSources(instance.template.source)[0].value
+            return (instance, try view.app(app)?.version, try source.authorLimits(on: request.caller))
         }
     }
 
-    private func convert(_ instance: TemplateInstance, for app: ObjectKey) async throws -> TemplateProject {
+    private func convert(_ instance: TemplateInstance, for app: ObjectKey, as caller: Caller) async throws
+        -> TemplateProject
+    {
         guard let repository: TemplateView.Repository = instance.template.repository else {
             return try await TemplateWorker.run(.convert(instance), for: request.caller.share)
         }
@@ -107,8 +120,7 @@ struct TemplateDeploy: Sendable {
             var instance: TemplateInstance = instance
             let folder: String = "\(directory)/checkout"
             let commit: String = try await RepositoryDownload.checkOut(
-                SourceSettings(git: repository.url), for: app, as: request.caller, backend: backend, in: directory,
-                to: folder)
+                SourceSettings(git: repository.url), for: app, as: caller, backend: backend, in: directory, to: folder)
             instance.folder = folder
             var project: TemplateProject = try await TemplateWorker.run(
                 .convert(instance), in: directory, for: app.namespace)

@@ -20,9 +20,10 @@ package enum TemplateRoutes {
             return (builder, ScratchDirectories(root: "\(builder.configuration.dataDirectory)/projects"))
         }
         @Sendable func download(_ source: inout TemplateSource, _ request: APIRequest) async throws -> TemplateCatalog {
-            let reader = CatalogDownload(backend: backend, scratch: try workplace().scratch, caller: request.caller)
-            do { return try await reader.read(&source) } catch let problem as Problem where problem.fields == nil {
-                throw problem.at("location")
+            let limits: AuthorLimits = try source.authorLimits(on: request.caller)
+            let reader = CatalogDownload(backend: backend, scratch: try workplace().scratch, caller: limits.caller)
+            do { return try await reader.read(&source) } catch let problem as Problem {
+                throw limits.explained(problem.fields == nil ? problem.at("location") : problem)
             }
         }
         return [
@@ -39,6 +40,7 @@ package enum TemplateRoutes {
                 var source: TemplateSource = try CatalogDownload.source(
                     named: request.name, body, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
                 try await backend.core.require(.level7)
+                source.limits = try await authorLimits(of: source, storedBy: request.caller, backend)
                 let catalog: TemplateCatalog =
                     if let files: [String: String] = body.files {
                         try await TemplateWorker.run(.read(files: files), for: request.caller.share)
@@ -92,6 +94,18 @@ package enum TemplateRoutes {
                 ).run()
             },
         ]
+    }
+
+    /// The same location keeps its limits, because the update of a folder stores it again.
+    private static func authorLimits(of source: TemplateSource, storedBy caller: Caller, _ backend: NodeBackend)
+        async throws -> CallerLimits?
+    {
+        _ = try await backend.readBarrier(.linearizable)
+        let old: TemplateSource? = try await backend.state.read {
+            try $0.get(TemplateSource.records, source.view.name)?.value
+        }
+        let author: Caller = try caller.narrowed(to: old?.location == source.location ? old?.limits : nil)
+        return author.isRestricted ? author.limits : nil
     }
 
     /// - Returns: whether the source is new.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import BaseText
 internal import FeatureAPI
 internal import HTTPAPI
 internal import Model
+internal import ProjectDeploys
 internal import Store
 
 /// A source with the list of its templates. The templates themselves are in parts, so that a request decodes few of them.
@@ -20,6 +22,8 @@ struct TemplateSource: Codable, Sendable {
     var location: String
     /// The namespace of the secret with the credentials.
     var namespace: String
+    /// Those of the callers who stored this location; nil if they had none.
+    var limits: CallerLimits?
     var summaries: [TemplateSummary] = []
     /// The number of each template's part, by its name.
     var places: [String: Int] = [:]
@@ -28,6 +32,12 @@ struct TemplateSource: Codable, Sendable {
         Problem(
             .notFound, "template source \(Validation.shown(name)) does not exist",
             hint: "list the sources with `hivemind template source ls`")
+    }
+
+    func authorLimits(on caller: Caller) throws -> AuthorLimits {
+        try AuthorLimits(
+            limits, on: caller, subject: "template source `\(view.name)`",
+            hint: "an admin can review the source, delete it and add it again with `hivemind template source create`")
     }
 
     /// One change that replaces the source and all its templates.

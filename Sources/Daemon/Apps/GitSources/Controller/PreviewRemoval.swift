@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import DaemonSupport
 internal import FeatureAPI
 internal import HTTPAPI
 internal import Model
@@ -13,11 +14,19 @@ struct PreviewRemoval: Sendable {
     let source: Source
     let app: ObjectKey
 
+    /// Has the limits that the owner has now. An owner who has lost access leaves no previews behind.
+    static func remover(of app: ObjectKey, _ source: Source, _ grants: Grants, in view: StateView) throws -> Caller {
+        let owner: Caller = try grants.resolve(source.grant, in: view, now: Clock.now()).caller
+        return Caller(
+            kind: .token, name: "git (\(source.grant.name))", token: source.id, role: .operator,
+            namespace: app.namespace, without: owner.without)
+    }
+
     /// Performs one step. The schedule repeats it until the preview is marked as removed.
     func perform() async throws {
-        let caller = Caller(
-            kind: .token, name: "git (\(source.grant.name))", token: source.id, role: .operator,
-            namespace: app.namespace, without: source.grant.without ?? [])
+        let caller: Caller = try await store.backend.state.read { [grants = store.backend.grants] in
+            try Self.remover(of: app, source, grants, in: $0)
+        }
         let paths: [String]? = try await store.backend.state.read { try nextPaths($0) }
         var failure: SourceFailure?
         for path in paths ?? [] {

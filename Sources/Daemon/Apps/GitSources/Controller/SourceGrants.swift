@@ -17,11 +17,17 @@ struct SourceGrants: StoredWorkSource {
             WorkItem(
                 Self.work(of: record.value), judge: { try Self.permit($0, toRun: record.value) },
                 assign: { grant in
+                    guard grant.kind != Caller.Kind.task.rawValue, grant.kind != Caller.Kind.fleet.rawValue else {
+                        throw Problem(
+                            .forbidden, "`\(grant.name)` is a container or a fleet hub, and may not take over a source",
+                            hint: "use an API token")
+                    }
                     var source: Source = record.value
                     try Self.permit(grant, toChange: source)
                     // A review cannot cover future commits, so the pushers keep the limits that they had.
                     var limited: StoredGrant = grant
                     (limited.namespace, limited.without) = (source.grant.namespace, source.grant.without)
+                    limited.role = min(grant.role, source.grant.role)
                     source.change(to: source.settings, for: SourceSettings(), by: limited)
                     return [try record.replaced(by: source)]
                 })

@@ -69,6 +69,7 @@ extension NodeBackend {
         }
     }
 
+    /// A line with the limits of a limited caller comes before the JSON. An edit of the files stays within them.
     /// - Returns: nil below feature level 7, where a deploy works without keeping its project.
     func sealed(_ project: KeptProject?) async throws -> SealedProject? {
         guard let project, try await hasLevel7() else { return nil }
@@ -77,7 +78,11 @@ extension NodeBackend {
         guard !project.files.isEmpty, !project.isTooLarge, json.count <= 2 * KeptProject.bytesMax else {
             return SealedProject(sealed: nil)
         }
-        return SealedProject(sealed: try await seal.seal(Secret(String(decoding: json, as: UTF8.self))))
+        var text: String = String(decoding: json, as: UTF8.self)
+        if let caller: Caller = try RequestContext.required()?.caller, caller.isRestricted {
+            text = "\(caller.limits.text)\n\(text)"
+        }
+        return SealedProject(sealed: try await seal.seal(Secret(text)))
     }
 
     /// The secrets that the services of a request use, and that neither the request nor the cluster provides.

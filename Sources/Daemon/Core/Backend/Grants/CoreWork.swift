@@ -34,8 +34,8 @@ package struct CoreWork: Sendable {
         for item in automation.schedules ?? [] {
             found.append(CoreWork(key(item.name), .schedule(item.job(of: service, in: app.name).service)))
         }
-        for var item in automation.backups ?? [] {
-            item.rule.declared = true
+        // These rules are not marked as `declared`: a declaration has only its own key.
+        for item in automation.backups ?? [] {
             if let volume = service.volume(at: item.mount) { found.append(CoreWork(key(volume), .backup(item.rule))) }
         }
         if let command = automation.autoscale?.command {
@@ -86,28 +86,48 @@ package struct CoreWork: Sendable {
         switch content {
         case .schedule(let job): kind.grantKey(of: key, content: (job.entrypoint ?? []) + (job.command ?? []))
         case .autoscale(_, let command), .hook(let command, _): kind.grantKey(of: key, content: command)
-        case .backup(let rule): kind.grantKey(of: key, content: [rule.directory, rule.before ?? "", rule.after ?? ""])
+        case .backup(let rule):
+            kind.grantKey(
+                of: key, content: [rule.directory, rule.before ?? "", rule.after ?? "", rule.bucket?.endpoint ?? ""])
         }
     }
 
-    /// Whether both back up the same volume to the same target, perhaps with other commands.
+    /// Whether both back up the same volume to the same target, perhaps with other commands or another endpoint.
+    /// - Parameter other: may be a declaration for the volumes of all replicas.
     func isSameBackup(as other: CoreWork) -> Bool {
-        kind == .backup && other.kind == .backup && key == other.key && part == other.part
+        kind == .backup && other.kind == .backup && part == other.part && key.namespace == other.key.namespace
+            && ReplicaVolumes.stands(other.key.name, for: key.name)
     }
 
     /// One declaration, and so one grant, covers the backups of the volumes of all replicas.
     func grantKey(in view: StateView) throws -> ObjectPart {
         let own = ownKey
-        guard case .backup(let rule) = content, rule.declared == true else { return own }
-        // Any number in the name may be that of a replica. The newest grant counts.
-        var newest = (key: own, version: try view.version(StoredGrant.records, own) ?? 0)
+        guard case .backup(var rule) = content, rule.declared == true else { return own }
+        // The cluster may have filled in an endpoint that the declaration leaves out.
+        rule.bucket?.endpoint = nil
+        let plain: String = CoreWork(key, .backup(rule)).ownKey.part
+        let parts: [String] = plain == own.part ? [plain] : [own.part, plain]
+        // Any number in the name may be that of a replica.
+        var names: [String] = [key.name]
         for number in key.name.split(whereSeparator: { !$0.isNumber }) {
             let name = key.name[..<number.startIndex] + ReplicaVolumes.placeholder + key.name[number.endIndex...]
-            let other = ObjectPart(ObjectKey(namespace: key.namespace, name: String(name)), own.part)
-            guard let version = try view.version(StoredGrant.records, other), version > newest.version,
-                ReplicaVolumes.stands(other.object.name, for: key.name)
-            else { continue }
-            newest = (other, version)
+            if ReplicaVolumes.stands(String(name), for: key.name) { names.append(String(name)) }
+        }
+        // The newest grant counts. A rename gives all copies one version, and then the narrowest counts.
+        var newest: (key: ObjectPart, version: UInt64) = (own, 0)
+        for name in names {
+            for part in parts {
+                let other = ObjectPart(ObjectKey(namespace: key.namespace, name: name), part)
+                guard let version = try view.version(StoredGrant.records, other), version >= newest.version else {
+                    continue
+                }
+                if version == newest.version, let kept = try view.get(StoredGrant.records, newest.key)?.value,
+                    let found = try view.get(StoredGrant.records, other)?.value, !kept.exceeds(found)
+                {
+                    continue
+                }
+                newest = (other, version)
+            }
         }
         return newest.key
     }

@@ -129,7 +129,10 @@ extension Grants {
                 .forbidden, "\(caller) has fewer permissions than `\(old.name)`, who stored \(item.work.text)",
                 hint: "ask an operator whose token has no limits")
         }
-        return ChangeRecords(try items.flatMap { try $0.assign(grant) }.filter { seen.insert($0.id).inserted })
+        let writes: [ChangeRecords.Item] = try items.flatMap { try $0.assign(grant) }
+        // Parts may share a record. Its last write has the changes of all of them.
+        let last: [ChangeRecords.Item] = writes.reversed().filter { seen.insert($0.id).inserted }
+        return ChangeRecords(Array(last.reversed()))
     }
 }
 

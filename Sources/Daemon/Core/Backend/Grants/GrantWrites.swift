@@ -95,10 +95,15 @@ extension Grants {
     private func keep(_ grant: StoredGrant, for item: WorkItem, _ context: RequestContext, in view: StateView) throws {
         let fact = "\(item.work.text) keeps the permissions of `\(grant.name)`, who stored it"
         let holder = try resolve(grant, in: view, now: Clock.now()).caller
+        // The backups of per-replica volumes are listed, and taken over, under each volume or under their database.
+        let hint: String =
+            ReplicaVolumes.isOwn(item.work.key.name)
+            ? "review it, then take it over under its name in `hivemind auth grant ls --namespace \(item.work.key.namespace)`"
+            : item.work.takeOverHint
         do { try item.judge(holder) } catch let problem as Problem where problem.code == .forbidden {
-            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: item.work.takeOverHint)
+            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: hint)
         }
-        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(item.work.takeOverHint)") }
+        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint)") }
     }
 }
 
@@ -119,13 +124,18 @@ extension StateView {
 
     /// A declared schedule belongs to its app, so everyone who may deploy the app may change it.
     fileprivate func permit(_ own: StoredGrant, changingBackupsOf volume: ObjectKey, to place: String?) throws {
-        for rule in try volumeBackups(of: volume).map(\.rule)
-        where rule.declared != true && (place == nil || rule.directory == place) {
-            let record = CoreWork(volume, .backup(rule)).ownKey
+        // A declaration for per-replica volumes replaces the schedules of all of them.
+        let rows: [VolumeBackupRow] =
+            try ReplicaVolumes.isOwn(volume.name) ? volumeBackups() : volumeBackups(of: volume)
+        for row in rows
+        where row.volume.namespace == volume.namespace && ReplicaVolumes.stands(volume.name, for: row.volume.name) {
+            let rule: VolumeBackupRule = row.rule
+            guard rule.declared != true, place == nil || rule.directory == place else { continue }
+            let record = CoreWork(row.volume, .backup(rule)).ownKey
             guard let grant = try get(StoredGrant.records, record)?.value, grant.exceeds(own) else { continue }
             throw Problem(
                 .forbidden,
-                "`\(own.name)` has fewer permissions than `\(grant.name)`, who set the backups of volume `\(volume)` to "
+                "`\(own.name)` has fewer permissions than `\(grant.name)`, who set the backups of volume `\(row.volume)` to "
                     + Validation.shown(rule.directory),
                 hint: "use another target with --to, or ask an operator whose token has no limits")
         }

@@ -22,8 +22,8 @@ struct TargetChoice: Sendable {
 
     static func key(_ volume: ObjectKey, _ place: String, _ access: BucketAccess) -> ObjectPart {
         let texts: [String] = [place, access.endpoint ?? "", access.credentials]
-        let content: [UInt8] = texts.flatMap { Array($0.utf8) + [0] }
-        return ObjectPart(volume, partPrefix + String(StableHash.of(content), radix: 16))
+        let part: String = WorkKind.backup.grantKey(of: volume, content: texts).part
+        return ObjectPart(volume, partPrefix + String(part.dropFirst(WorkKind.backup.rawValue.count + 1)))
     }
 
     /// - Parameters:

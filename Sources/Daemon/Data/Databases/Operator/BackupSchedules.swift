@@ -49,10 +49,17 @@ struct BackupSchedules: Sendable {
     }
 
     /// As for volumes, the declaration of the last successful release counts.
-    private static func applyDeclaration(
+    static func applyDeclaration(
         of database: Database, to state: inout DatabaseState, _ grants: Grants, _ view: StateView
     ) throws {
         let current: DatabaseBackupRule? = DatabaseBackupRule(declaredBy: database.service.spec)
+        // A deploy with another token renews the grant of an unchanged declaration.
+        if state.backup?.declared == true, let current, state.meets(current), let declaration = current.declaration,
+            let renewed = try grants.grant(ofDeclared: declaration, of: database.volume, in: view),
+            state.backupGrant.map({ renewed.exceeds($0) }) != true
+        {
+            state.backupGrant = renewed
+        }
         // The query reads all declarations of the namespace.
         if current.map(state.meets) ?? (state.backup?.declared != true) { return }
         let spec: ServiceSpec? = try view.declaringServices(namespace: database.volume.namespace).first {

@@ -14,18 +14,40 @@ struct DatabaseGrants: StoredWorkSource {
     func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
         var items: [WorkItem] = []
         for stored in try StoredState.readable(view, namespace: namespace) {
+            // All parts are in one record, so each write includes the earlier ones.
+            var state: DatabaseState = stored.state
             func add(_ work: StoredWork, _ action: String, _ field: WritableKeyPath<DatabaseState, StoredGrant?>) {
                 items.append(
                     WorkItem(
                         work, judge: { try view.permit($0, dataOf: stored.volume, to: action) },
                         assign: { grant in
-                            var state: DatabaseState = stored.state
                             state[keyPath: field] = grant
-                            return [try stored.replaced(by: state)]
+                            // The grant of a requested backup replaces this one once the bucket is checked.
+                            if field == \DatabaseState.backupGrant, let requested = state.order?.rule,
+                                requested.repository == state.backup?.repository
+                            {
+                                state.orderGrant = grant
+                            }
+                            let write: ChangeRecords.Item = try stored.replaced(by: state)
+                            guard field == \DatabaseState.backupGrant, let rule = state.backup, rule.declared == true
+                            else { return [write] }
+                            // The operator copies the grant of a declared rule from the declaration's record.
+                            var endpoint: String? = rule.repository.bucket.endpoint
+                            if let spec = try stored.database(view)?.service.spec,
+                                let declared = DatabaseBackupRule(declaredBy: spec), state.meets(declared)
+                            {
+                                // The rule may have an endpoint that the declaration leaves out.
+                                endpoint = declared.repository.bucket.endpoint
+                            }
+                            let key: ObjectPart = WorkKind.backup.grantKey(
+                                of: stored.volume, content: [rule.repository.url, "", "", endpoint ?? ""])
+                            return [write, try StoredGrant.records.put(key, grant)]
                         }))
             }
             if stored.state.backup != nil {
-                let work: StoredWork = Self.backups(of: stored, stored.state.backupGrant)
+                var work: StoredWork = Self.backups(of: stored, stored.state.backupGrant)
+                // A deleted database makes no backups. It stays listed, because a deploy brings its rule back.
+                if try stored.database(view)?.isDeleted != false { work.ending = .continuesSilently }
                 add(work, "back up database `\(stored.databaseName)`", \.backupGrant)
             }
             if stored.state.isUpgrading {
@@ -45,7 +67,7 @@ struct DatabaseGrants: StoredWorkSource {
     }
 
     private static func backups(of stored: StoredState, _ grant: StoredGrant?) -> StoredWork {
-        StoredWork(kind: "database", key: stored.databaseKey, grant: grant, ending: .continues)
+        StoredWork(kind: "database", key: stored.databaseKey, part: "backups", grant: grant, ending: .continues)
     }
 
     /// Backups never pause, because that would leave a gap in the WAL. So a deploy is rejected instead if it would give a

@@ -30,7 +30,16 @@ struct HelmGrants: StoredWorkSource {
                     var taken: HelmRelease = try HelmOwnership.release(record, at: Clock.now(), view)
                     taken.replaced = nil
                     for index in taken.history.indices {
-                        (taken.history[index].grant, taken.history[index].restricted) = (grant, grant.namespace != nil)
+                        var next: StoredGrant = grant
+                        // A review covers the installed revision, so the others keep the limits of their authors.
+                        if taken.history[index].revision != revision.revision,
+                            let old: StoredGrant = taken.grant(of: taken.history[index])
+                        {
+                            (next.role, next.namespace) = (min(grant.role, old.role), grant.namespace ?? old.namespace)
+                            let added: [APIRight] = (old.without ?? []).filter { grant.without?.contains($0) != true }
+                            if !added.isEmpty { next.without = (grant.without ?? []) + added }
+                        }
+                        (taken.history[index].grant, taken.history[index].restricted) = (next, next.namespace != nil)
                     }
                     for index in taken.objects.indices { taken.objects[index].limits = CallerLimits(grant) }
                     return [try record.replaced(by: taken)]
