@@ -71,8 +71,8 @@ let targets: [Target] = [
     module(
         "Replication", "Daemon/Core/Replication", [.optimized, .loose],
         uses: "DaemonSupport Orchestrator UnixSignals X509"),
-    module("Control", "Daemon/Core/Control", [.loose], uses: "Replication"),
-    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control HTTPClient NodeMetrics"),
+    module("Control", "Daemon/Core/Control", [.loose], uses: "HTTPClient Replication"),
+    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control NodeMetrics"),
     module("Secrets", "Daemon/Core/Secrets", [.loose], uses: "Replication"),
     module("Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Alerts HTTPAPI Logs ModelWeights NodeAgent"),
 

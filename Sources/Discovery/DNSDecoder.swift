@@ -57,6 +57,7 @@ struct DNSReader {
         var position = at
         var limit = at
         var end: Int?
+        var pointers: Int = 0
         while true {
             guard position < bytes.count else { throw .short }
             let length = Int(bytes[position])
@@ -72,7 +73,9 @@ struct DNSReader {
             case 0xc0...:
                 guard position + 1 < bytes.count else { throw .short }
                 let target = (length & 0x3f) << 8 | Int(bytes[position + 1])
-                guard target < limit else { throw .badName }
+                // A name has at most 127 labels. Longer chains would make a message take quadratic time.
+                pointers += 1
+                guard target < limit, pointers <= 128 else { throw .badName }
                 if end == nil { end = position + 2 }
                 position = target
                 limit = target

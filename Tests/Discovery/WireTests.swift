@@ -45,6 +45,22 @@ import Testing
         }
     }
 
+    @Test func `a name follows at most 128 pointers`() throws {
+        func chain(_ pointers: UInt8) -> [UInt8] {
+            var bytes: [UInt8] = [0, 1, 0x80, 0, 0, pointers + 1, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0, 1]
+            var previous: Int = 12
+            for _ in 0..<pointers {
+                let question: [UInt8] = [0xc0 | UInt8(previous >> 8), UInt8(previous & 0xff), 0, 1, 0, 1]
+                previous = bytes.count
+                bytes += question
+            }
+            return bytes
+        }
+        let (longest, tooLong): ([UInt8], [UInt8]) = (chain(128), chain(129))
+        #expect(try DNSMessage.decode(longest).questions.count == 129)
+        #expect(throws: DNSWireError.badName) { try DNSMessage.decode(tooLong) }
+    }
+
     @Test func `names have bounds`() throws {
         let label = String(repeating: "a", count: 63)
         #expect(DNSName(label) != nil)

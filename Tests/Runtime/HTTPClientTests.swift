@@ -35,6 +35,43 @@ struct HTTPClientTests {
     }
 
     @Test
+    func `a body survives a redirect, and is dropped while the response continues`() async throws {
+        let isDone = Mutex(false)
+        let server = try HTTPTestServer { request, connection in
+            guard request.path == "/end" else { return connection.answer(307, ["Location": "/end"]) }
+            connection.send("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n")
+            while !isDone.withLock({ $0 }) { usleep(10_000) }
+            connection.send("rest")
+        }
+        defer { server.stop() }
+        defer { isDone.withLock { $0 = true } }
+        func begin(_ bytes: [UInt8]) async throws -> HTTPStream {
+            try await client.stream(HTTPRequest(method: "POST", url: server.url, body: .bytes(bytes)))
+        }
+        var bytes = [UInt8](repeating: 7, count: 1 << 20)
+        let stream = try await begin(bytes)
+        try await stream.waitUntilSent()
+        #expect(server.requests.map(\.body.count) == [1 << 20, 1 << 20])
+        // An array moves on a write only if its storage has another owner.
+        let before = bytes.withUnsafeBytes { Int(bitPattern: $0.baseAddress) }
+        let after = bytes.withUnsafeMutableBytes { Int(bitPattern: $0.baseAddress) }
+        #expect(before == after)
+        isDone.withLock { $0 = true }
+        #expect(try await stream.body.collect(bytesMax: 100) == Array("rest".utf8))
+    }
+
+    @Test
+    func `a body that is not fully sent is kept`() {
+        let source = UploadSource(bytes: [1, 2, 3])
+        var buffer: [UInt8] = [0, 0]
+        let first = buffer.withUnsafeMutableBytes { source.read(into: $0) }
+        #expect(first == 2 && !source.dropIfRead())
+        let second = buffer.withUnsafeMutableBytes { source.read(into: $0) }
+        #expect(second == 1 && buffer[0] == 3)
+        #expect(source.dropIfRead() && !source.seek(to: 0))
+    }
+
+    @Test
     func `a file is uploaded through a unix socket`() async throws {
         let directory = try OwnedDirectory()
         let bytes = (0..<3_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }

@@ -239,7 +239,7 @@ final class Exchange {
 
     private func setBody(_ easy: UnsafeMutableRawPointer) throws(HTTPError) {
         let isBodyExpected = ["POST", "PUT", "PATCH"].contains(request.method)
-        switch request.body {
+        switch transfer.requestBody {
         case .none: source = isBodyExpected ? UploadSource(bytes: []) : nil
         case .bytes(let bytes): source = UploadSource(bytes: bytes)
         case .file(let path): source = try UploadSource(path: path)
@@ -307,7 +307,13 @@ final class Exchange {
         var pointer: UnsafeMutablePointer<CChar>?
         if let easy { _ = hm_easy_get_string(easy, CURLINFO_EFFECTIVE_URL, &pointer) }
         let url = pointer.map { String(cString: $0) } ?? request.url
+        dropSentBody()
         transfer.deliver(Transfer.Head(status: status, headers: headers, url: url))
+    }
+
+    /// Until the final head, libcurl may send the body again, for a redirect or on a new connection.
+    private func dropSentBody() {
+        if hasDeliveredHead, source?.dropIfRead() ?? true { transfer.dropRequestBody() }
     }
 
     private func body(_ bytes: UnsafeRawBufferPointer) -> Bool {
@@ -320,6 +326,7 @@ final class Exchange {
 
     private func read(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
         lastProgress = .now
+        defer { dropSentBody() }
         return source?.read(into: buffer) ?? hm_read_abort
     }
 

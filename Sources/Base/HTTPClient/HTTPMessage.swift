@@ -67,6 +67,8 @@ public struct HTTPLimits: Sendable {
     public var stall: Duration?
     /// Of a whole body (`HTTPClient.send`) or one line (`HTTPClient.lines`).
     public var bodyBytesMax: Int
+    /// The transfer pauses while this much of the response waits for its reader.
+    public var bufferBytesMax: Int = 1 << 20
 
     public init(
         connect: Duration = .seconds(10),
@@ -139,4 +141,10 @@ public struct HTTPStream: Sendable {
     public var body: HTTPBody
 
     public var isSuccess: Bool { (200..<300).contains(status) }
+
+    /// Waits until the client no longer holds the request's body: it was sent, or the transfer has ended.
+    /// This takes time only if the server responds before it has read the request. Call it before you read `body`.
+    public func waitUntilSent() async throws(HTTPError) {
+        try await body.guardian.transfer.waitUntilRequestBodyIsDropped()
+    }
 }

@@ -16,6 +16,8 @@ final class Transfer: Sendable {
     private struct State {
         /// The libcurl handle of the worker while it works on this transfer; only ever used to wake it up.
         nonisolated(unsafe) var multi: UnsafeMutableRawPointer?
+        var requestBody: HTTPRequest.Body = .none
+        var holdsRequestBody: Bool = true
         var head: Head?
         var buffer: [UInt8] = []
         var isPaused = false
@@ -30,12 +32,16 @@ final class Transfer: Sendable {
         }
     }
 
-    static let bufferBytesMax = 1 << 20
-
+    /// Without its body, which is `requestBody`.
     let request: HTTPRequest
     private let state = Mutex(State())
 
-    init(_ request: HTTPRequest) { self.request = request }
+    init(_ request: HTTPRequest) {
+        var bare: HTTPRequest = request
+        bare.body = .none
+        self.request = bare
+        state.withLock { $0.requestBody = request.body }
+    }
 
     // MARK: The consuming task
 
@@ -49,6 +55,13 @@ final class Transfer: Sendable {
             }
             if let found { return try found.get() }
             await change { $0.head != nil }
+        }
+    }
+
+    func waitUntilRequestBodyIsDropped() async throws(HTTPError) {
+        while state.withLock({ $0.holdsRequestBody }) {
+            if isAborted { throw .cancelled }
+            await change { !$0.holdsRequestBody }
         }
     }
 
@@ -115,6 +128,16 @@ final class Transfer: Sendable {
     var isAborted: Bool { state.withLock { $0.isAborted } }
     var isPaused: Bool { state.withLock { $0.isPaused } }
 
+    var requestBody: HTTPRequest.Body { state.withLock { $0.requestBody } }
+
+    func dropRequestBody() {
+        state.withLock { state in
+            state.requestBody = .none
+            state.holdsRequestBody = false
+            return state.takeWaiter()
+        }?.resume()
+    }
+
     func takeResume() -> Bool {
         state.withLock { state in
             defer { state.wantsResume = false }
@@ -133,7 +156,7 @@ final class Transfer: Sendable {
     func deliver(_ bytes: UnsafeRawBufferPointer) -> Bool {
         nonisolated(unsafe) let bytes = bytes
         let (taken, waiter) = state.withLock { state -> (Bool, CheckedContinuation<Void, Never>?) in
-            if state.buffer.count >= Self.bufferBytesMax {
+            if state.buffer.count >= request.limits.bufferBytesMax {
                 state.isPaused = true
                 return (false, nil)
             }
@@ -148,6 +171,8 @@ final class Transfer: Sendable {
     func finish(_ result: Result<Void, HTTPError>) {
         state.withLock { state in
             state.multi = nil
+            state.requestBody = .none
+            state.holdsRequestBody = false
             if state.end == nil { state.end = result }
             return state.takeWaiter()
         }?.resume()

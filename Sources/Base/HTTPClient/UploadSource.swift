@@ -8,7 +8,8 @@ final class UploadSource {
     let count: Int64
     /// errno of a failed read, 0 when none failed.
     private(set) var failure: Int32 = 0
-    private let bytes: [UInt8]
+    private var bytes: [UInt8]
+    private var isDropped: Bool = false
     private let descriptor: Int32
     private var offset: Int64 = 0
 
@@ -42,9 +43,17 @@ final class UploadSource {
 
     deinit { if descriptor >= 0 { close(descriptor) } }
 
+    /// Frees the bytes if all of them were read. They cannot be read again.
+    func dropIfRead() -> Bool {
+        guard offset == count else { return false }
+        bytes = []
+        isDropped = true
+        return true
+    }
+
     /// False when it is too late for that.
     func seek(to offset: Int64) -> Bool {
-        guard count >= 0 else { return offset == self.offset }
+        guard count >= 0, !isDropped else { return offset == self.offset }
         self.offset = min(max(0, offset), count)
         return true
     }

@@ -56,6 +56,26 @@ import Testing
         #expect(!String(decoding: try JSON.encodeExact(kept), as: UTF8.self).contains("-value"))
     }
 
+    @Test func `a service keeps its old mounts if the SHA-256 of its stored config matches`() async throws {
+        func run(_ cluster: ProjectJob.Cluster) async throws -> ProjectTranslation {
+            try await translate { job in
+                let text: String = "services: {web: {image: a, volumes: ['./site:/site:ro']}}"
+                try? Data(text.utf8).write(to: URL(filePath: "\(job.folder)/compose.yaml"))
+                job.cluster = cluster
+            }
+        }
+        var cluster: ProjectJob.Cluster = ProjectJob.Cluster()
+        var old: ServiceSpec = try await run(cluster).request.services[0]
+        old.mounts = []
+        cluster.services = [try Validation.service(old)]
+        let compared: Set<String> = try await run(cluster).comparedConfigs
+        let name: String = try #require(compared.first)
+        cluster.configs = [name: "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"]
+        #expect(try await run(cluster).request.services[0].mounts.isEmpty)
+        cluster.configs = [name: ProjectRelease.digest(Array("other".utf8))]
+        #expect(try await run(cluster).request.services[0].mounts.count == 1)
+    }
+
     @Test func `an edit reuses the built image, the mounted files and the secrets`() async throws {
         let first = try await translate()
         let second = try edit(first, replacing: ":-Shop", by: ":-Store")

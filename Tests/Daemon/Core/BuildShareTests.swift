@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import DaemonSupport
 import FeatureAPI
 import HTTPAPI
+import HTTPClient
 import Model
 import Testing
 
+@testable import Backend
 @testable import Builds
 @testable import GitSources
 @testable import ProjectDeploys
@@ -19,13 +22,19 @@ struct BuildShareTests {
         #expect(throws: Problem.self) { try ProjectTranslator.answer(large) }
     }
 
+    @Test func `the child gets the SHA-256 of a stored config`() {
+        let expected: String = "2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824"
+        #expect(ProjectDeploy.digest(ofConfig: "hello") == expected)
+    }
+
     @Test func `a large project reaches the daemon only in its namespace's turn`() async throws {
         var large = ProjectTranslation(request: PutAppRequest(services: []))
         #expect(try !ProjectTranslator.answer(large, mayBeLarge: false).isEmpty)
         let content = SecretBytes([UInt8](repeating: 97, count: 1 << 20))
         large.request.files = ["a", "b"].map { AppFile(kind: .config, name: $0, data: content) }
         #expect(try ProjectTranslator.answer(large, mayBeLarge: false).isEmpty)
-        #expect(try !ProjectTranslator.answer(large, mayBeLarge: true).isEmpty)
+        let answer: [UInt8] = Array(try ProjectTranslator.answer(large, mayBeLarge: true))
+        #expect(try ProjectTranslator.decode(answer).request.files == large.request.files)
 
         let turns: [ProjectTranslator.Turn] = ["a", "b", "a"].map { ProjectTranslator.Turn(for: $0) }
         defer { for turn in turns { turn.end() } }
@@ -59,5 +68,47 @@ struct BuildShareTests {
         var idle = ["b_upload1": month, "b_api1": 9 * hour, "b_docker": month, "b_git1": month, "a_apiold": 4 * hour]
         for number in 1...5 { idle["a_api\(number)"] = number }
         #expect(Workspace.staleClientCaches(idleSeconds: idle) == ["a_apiold", "b_upload1"])
+    }
+
+    @Test func `deploys without a caller's share do not wait for the registries of other namespaces`() async throws {
+        try await withSimulatedNode { node in
+            let shares = Noted<[String?]>([])
+            for namespace in ["team", "shop"] {
+                let service = ServiceSpec(name: "web", image: "web:1")
+                let spec = AppSpec(key: ObjectKey(namespace: namespace, name: "web"), services: [service])
+                _ = try await node.backend.chooseImages(of: spec, pull: [:]) { _ in
+                    shares.update { $0.append(HTTPClient.share) }
+                    return nil
+                }
+            }
+            #expect(shares.value == ["deploys of team", "deploys of shop"])
+        }
+    }
+
+    @Test func `the base images of a git source are downloaded in its namespace's share`() async throws {
+        try await withSimulatedNode { node in
+            let configuration = DaemonConfiguration(dataDirectory: node.directory.file("builder"))
+            let builder = Builder(backend: node.backend, configuration: configuration)
+            let request = try BuildRequest(
+                ImageBuild(image: "web:1", context: "."), from: .archive("/c.tar"), caller: .root, namespace: "team",
+                cacheKey: "key", deadline: 60_000)
+            let share = Noted<String?>(nil)
+            _ = try await builder.baseImages(in: "FROM missing:1\n", request, pull: .always) { _ in
+                share.value = HTTPClient.share
+            }
+            #expect(share.value == "builds of team")
+        }
+    }
+
+    @Test func `the builds of one namespace do not push out the build log of another`() async throws {
+        try await withSimulatedNode { node in
+            let shop = ObjectKey(namespace: "shop", name: "web")
+            let team: [ObjectKey] = (0..<100).map { ObjectKey(namespace: "team", name: "a\($0)") }
+            for app in [shop] + team { _ = ProjectDeploys.BuildLog.begin(for: app, on: node.backend, hiding: []) }
+            let kept: [Bool] = [shop, team[0], team[99]].map {
+                ProjectDeploys.BuildLog.latest(of: $0, on: node.backend) != nil
+            }
+            #expect(kept == [true, false, true])
+        }
     }
 }

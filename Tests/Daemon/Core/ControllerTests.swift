@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Control
+import HTTPClient
 import Logging
 import Model
 import Raft
@@ -8,6 +9,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import GitSources
 @testable import Replication
 
 /// Its keys are the configs whose names start with `job`.
@@ -113,6 +115,18 @@ private final class ConfigController: Controller {
         }
     }
 
+    @Test func `the HTTP requests of a run count against the namespace of its key`() async throws {
+        try await withCoreGroup { group in
+            let node = try group.start(1, founders: [1])
+            let controller = ConfigController { _, _, _ in throw Problem(.conflict, HTTPClient.share ?? "none") }
+            try await run([controller], on: node) { runner in
+                try await node.put("job", "")
+                try await eventually("the key has run") { !runner.ownFailures(in: nil).isEmpty }
+                #expect(runner.ownFailures(in: nil).first?.reason.message == "controllers of default")
+            }
+        }
+    }
+
     @Test func `a run is cancelled at its deadline and runs again`() async throws {
         try await withCoreGroup { group in
             let node = try group.start(1, founders: [1])
@@ -162,6 +176,13 @@ private final class ConfigController: Controller {
                 #expect(try await first.get("late") == nil)
                 #expect(try await first.get("result") == "in time")
             }
+        }
+    }
+
+    @Test func `a git source reads the state in its namespace's share`() async throws {
+        try await SourceController.withReaders(of: "team") {
+            #expect(StateMachine.readerShare != nil)
+            #expect(HTTPClient.share == nil)
         }
     }
 }

@@ -19,6 +19,16 @@ import Testing
         (try? await Shell.run(["pgrep", "-f", "^\(mark)"]).succeeded) ?? true
     }
 
+    @Test func `a job is not created before it has a slot`() async throws {
+        let runner = Runner(of: "tests", slots: 1, perShare: 1, patience: .milliseconds(1))
+        let slot = try await runner.slots.take(for: "team", within: nil)
+        await #expect(throws: Problem.self) { try await runner.run(for: "team") { throw CancellationError() } }
+        slot.release()
+        await #expect(throws: CancellationError.self) {
+            try await runner.run(for: "team") { throw CancellationError() }
+        }
+    }
+
     @Test func `a job gets its input, and returns its output, its log and its exit code`() async throws {
         try await withTemporaryDirectory("runner") { directory async throws in
             var job = RunnerJob(["sh", "-c", "cat; echo done >&2; exit 7"], in: directory.path, limits: Self.limits)

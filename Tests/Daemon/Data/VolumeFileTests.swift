@@ -62,4 +62,23 @@ import Testing
             #expect(try names(directory) == [other, young].sorted())
         }
     }
+
+    @Test func `a slow deletion of a moved volume delays only its own namespace, and each runs once`() async throws {
+        let deletions = CopyDeletions()
+        let started = Noted<[UInt64]>([])
+        func isDeleted(_ move: UInt64, _ namespace: String) -> Bool {
+            deletions.isDeleted(move, in: namespace) {
+                started.update { $0.append(move) }
+                if namespace == "team" { try? await Task.sleep(for: .seconds(3600)) }
+                return true
+            }
+        }
+        #expect(!isDeleted(1, "team"))
+        try await eventually("the slow deletion has started") { started.value == [1] }
+        #expect(!isDeleted(2, "team"))
+        try await eventually("the other namespace's copy is deleted") { isDeleted(3, "shop") }
+        #expect(isDeleted(3, "shop"))
+        #expect(started.value == [1, 3])
+        await deletions.end(except: [])
+    }
 }

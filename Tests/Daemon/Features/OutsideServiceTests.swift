@@ -25,4 +25,10 @@ import Testing
             #expect(source.url == "https://secretsmanager.\(region).\(domain)")
         }
     }
+
+    @Test func `a refresh without a caller counts against the namespace of its secret`() throws {
+        let request = SecretSourceRequest(kind: .url, url: "https://store.test/db")
+        let source = try SecretSource(request, by: Caller(kind: .socket, name: "root", role: .admin))
+        #expect(StoreClient(source: source, key: ObjectKey(namespace: "team", name: "db")).share == "team")
+    }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import Admission
+import DaemonSupport
 import Model
 import Raft
+import TestSupport
 import Testing
 
 @testable import Compliance
@@ -74,5 +76,26 @@ struct ScanTests {
             let action: String? = rule.judge(scan)?.action.rawValue
             #expect(action == item.action, "\(item)")
         }
+    }
+
+    @Test func `the waiting scans of one namespace do not pass that of another`() async throws {
+        let turns: FairSlots = Compliance.Scanner.turns(on: NodeID("turns"))
+        let scheduled: FairSlots.Slot = try await turns.take(for: "", within: nil)
+        defer { scheduled.release() }
+        let running: FairSlots.Slot = try await turns.take(for: "team", within: nil)
+        let order: [String] = try await withThrowingTaskGroup(of: (String, FairSlots.Slot).self) { group in
+            for (count, queue) in ["team", "team", "team", "shop"].enumerated() {
+                group.addTask { (queue, try await turns.take(for: queue, within: nil)) }
+                try await eventually("the scan waits") { turns.waitingCount > count }
+            }
+            running.release()
+            var served: [String] = []
+            for try await (queue, turn) in group {
+                served.append(queue)
+                turn.release()
+            }
+            return served
+        }
+        #expect(order == ["team", "shop", "team", "team"])
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
+import DaemonSupport
 import Foundation
 import Model
 import TestSupport
@@ -202,6 +203,24 @@ import Testing
                 }
             }
             #expect(statuses == [200, 404, 404, 200])
+        }
+    }
+
+    @Test func `a route check does not read the body of the app's response`() async throws {
+        let proxy = try await LoopbackServer.start { bytes, _ in
+            guard LoopbackServer.request(&bytes) != nil else { return [] }
+            return [.say("HTTP/1.1 200 OK\r\nContent-Length: 16000000\r\n\r\nstart")]
+        }
+        defer { proxy.close() }
+        let port = UInt16(proxy.port)
+        try await withServer(SimulatedNode.Options(configure: { $0.webPorts.http = port })) { server async throws in
+            try await server.node.deployWeb()
+            let route = #"{"app":"web","port":80,"https":"off"}"#
+            #expect(try await server.request("PUT", "/v1/routes/*.a.example", body: route).status == 201)
+            // The check of a wildcard makes no DNS query.
+            let answer = try await server.request("GET", "/v1/route-checks/*.a.example")
+            let steps = try answer.json(WebRouteCheckView.self).steps
+            #expect(steps.first { $0.what == "request" }?.passed == true, "\(answer.text)")
         }
     }
 }

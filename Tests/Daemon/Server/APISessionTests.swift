@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import Backend
+@testable import DockerWriting
 @testable import HTTPAPI
 @testable import SimulatedEffects
 
@@ -176,5 +177,15 @@ import Testing
         #expect(try reader.next() == nil)
         reader.feed([1, 255, 0, 0, 0])
         #expect(throws: SessionFrame.Reader.Malformed.self) { try reader.next() }
+    }
+
+    @Test func `a namespace keeps fewer Docker exec instances if their commands are large`() {
+        func kept(_ command: [String]) -> Int {
+            let bytes: Int = ExecInstances.memoryBytes(of: ProgramSpec(command: command))
+            return ExecInstances.keptCount(of: [Int](repeating: bytes, count: 512), beside: bytes)
+        }
+        #expect(kept(["true"]) == 511)
+        #expect(kept([String(repeating: "x", count: 250_000)]) == 32)
+        #expect(kept([String](repeating: "x", count: 60_000)) == 3)
     }
 }

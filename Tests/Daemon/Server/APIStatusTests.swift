@@ -313,6 +313,29 @@ import Testing
         }
     }
 
+    @Test func `a model whose files add up to an impossible size is rejected`() async throws {
+        let most: Int64 = 1 << 46
+        let cases: [(sizes: [Int64], status: Int, text: String)] = [
+            ([most, most, most, most - 1], 200, "281474976710655"),
+            ([most, most, most, most], 409, "impossible size for model"),
+            ([Int64.min, Int64.min], 409, "has no size"),
+        ]
+        try await withServer { server async throws in
+            for (index, item) in cases.enumerated() {
+                var files: [String] = []
+                for size in item.sizes { files.append(#"{"rfilename":"f\#(files.count)","size":\#(size)}"#) }
+                let list: String = files.joined(separator: ",")
+                let model: [UInt8] = Array(#"{"sha":"c0","siblings":[\#(list)]}"#.utf8)
+                let hub = try TestHub { _ in TestHub.Reply(body: model) }
+                defer { hub.stop() }
+                let body: String = #"{"model":"a/m\#(index)","endpoint":"\#(hub.url)"}"#
+                let answer = try await server.request("POST", "/v1/hub/model", body: body)
+                #expect(answer.status == item.status, "\(answer.text)")
+                #expect(answer.text.contains(item.text), "\(answer.text)")
+            }
+        }
+    }
+
     @Test func `models are searched, installed, verified and removed`() async throws {
         try await withModelHub { hub in
             try await withServer { server async throws in

@@ -22,6 +22,16 @@ import Testing
         #expect(read == [Reason(.waiting, quoted), Reason(.waiting, "late", hint: "set it"), reasons[2], caused])
     }
 
+    @Test func `a reply without later codes is not copied`() throws {
+        func address(of reply: APIReply) -> Int? {
+            guard case .bytes(let buffer) = reply.body else { return nil }
+            return buffer.withUnsafeReadableBytes { Int(bitPattern: $0.baseAddress) }
+        }
+        let reply: APIReply = try APIReply.json([Reason(.exited, "with 1")])
+        let readable: APIReply = ReleasedReasons.readable(reply, by: "hivemind")
+        #expect(address(of: readable) == address(of: reply))
+    }
+
     @Test(arguments: [
         ("hivemind", FeatureLevel?.some(.level4)), ("hivemind/0.2.0", .level5), ("hivemind/0.3.0", .level6),
         ("curl/8.0", nil), ("hivemind-fleet/0.3.0", nil),

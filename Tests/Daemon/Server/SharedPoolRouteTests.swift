@@ -10,7 +10,10 @@ import Testing
 
 @testable import Backend
 @testable import DaemonSupport
+@testable import DockerReading
+@testable import DockerWriting
 @testable import HTTPAPI
+@testable import Routes
 @testable import SimulatedEffects
 
 /// One caller cannot use up what all callers share.
@@ -47,13 +50,14 @@ import Testing
 
     /// Keeps a connection for each request open.
     private static func hold(
-        _ count: Int, _ target: String, _ token: String, _ server: TestServer
+        _ count: Int, _ target: String, _ token: String, _ server: TestServer, method: String = "GET"
     ) async throws -> [(connection: RawConnection, status: Int)] {
         let socket = server.socket
         return try await onThread {
             try (0..<count).map { _ in
                 let connection = try RawConnection(socket)
-                try connection.send("GET \(target) HTTP/1.1\r\nHost: localhost\r\nAuthorization: \(token)\r\n\r\n")
+                try connection.send(
+                    "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\nAuthorization: \(token)\r\n\r\n")
                 return (connection, try connection.head().status)
             }
         }
@@ -125,6 +129,104 @@ import Testing
             for item in held { item.connection.hangUp() }
             try await eventually("the share is free again") {
                 try await Self.hold(1, target + "team", tokens.team, server).first?.status == 200
+            }
+        }
+    }
+
+    @Test func `unread Helm revisions count against the share of their namespace`() async throws {
+        try await withTokens { server, tokens in
+            let manifest = String(repeating: "a", count: 1_000_000)
+            let begin =
+                #"{"id":"lock","action":"install","after":0,"chart":{"name":"c","version":"1"},"#
+                + #""content":{"manifest":"\#(manifest)","values":"","all_values":"","notes":""}}"#
+            let begun = try await server.request(
+                "POST", "/v1/helm-releases/big/begin", headers: ["Authorization": tokens.team], body: begin)
+            try #require(begun.status == 200)
+            let target = "/v1/helm-releases/big/content?revision=1"
+            let held = try await Self.hold(40, target, tokens.team, server, method: "POST")
+            #expect(held.map(\.status) == Array(repeating: 200, count: 33) + Array(repeating: 429, count: 7))
+            for item in held { item.connection.hangUp() }
+        }
+    }
+
+    @Test func `unread replies of the Docker API count against the share of their namespace`() async throws {
+        try await withSimulatedNode { node in
+            let api = LocalAPI(
+                routes: try node.routes(replacing: nil), node: node.backend, metrics: APIMetrics(),
+                logger: SimulatedNode.quiet)
+            let content: String = String(repeating: "0123456789", count: 400_000)
+            let route = DockerRoute("GET", "/large", .read, .task) { _ in DockerReply(200, bytes: Array(content.utf8)) }
+            let server = DockerServer(
+                routes: [route], api: api, node: node.backend, dataDirectory: node.directory.path,
+                log: SimulatedNode.quiet)
+            let caller = Caller(kind: .token, name: "", token: "a", role: .operator, namespace: "docker-reader")
+            let path = node.directory.file("docker.sock")
+            let socket = try SocketFile.listen(at: path, mode: 0o600)
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await server.serve(socket: socket, as: caller) }
+                defer { group.cancelAll() }
+                let held: [(connection: RawConnection, status: Int)] = try await onThread {
+                    try (0..<10).map { _ in
+                        let connection = try RawConnection(path)
+                        try connection.send("GET /large HTTP/1.1\r\nHost: localhost\r\n\r\n")
+                        return (connection, try connection.head().status)
+                    }
+                }
+                #expect(held.map(\.status) == Array(repeating: 200, count: 8) + [429, 429])
+                for item in held { item.connection.hangUp() }
+                try await eventually("the share is free again, and a reply arrives whole") {
+                    try await onThread { try RawConnection(path).request("GET", "/large").text } == content
+                }
+            }
+        }
+    }
+
+    @Test func `a namespace imports one image archive at a time`() async throws {
+        try await withTokenServer { server in
+            let first = try await server.client("first", namespace: "importer")
+            let other = try await server.client("other", namespace: "other")
+            let slot = try await Routes.ImageRoutes.imports.take(for: "importer", within: nil)
+            async let status: Int = first.send("POST", "/v1/images/import?name=a:1", "tar").status
+            try await eventually("the import waits") { Routes.ImageRoutes.imports.waitingCount > 0 }
+            #expect(try await other.send("POST", "/v1/images/import?name=b:1", "tar").status == 200)
+            slot.release()
+            let answer: Int = try await status
+            #expect(answer == 200)
+        }
+    }
+
+    @Test func `the bodies of a namespace share a budget of bytes and one of JSON values`() async throws {
+        let (bytes, values) = (BodyBudget(capacity: 800, patience: .zero), BodyBudget(capacity: 4_000, patience: .zero))
+        func share(_ token: String, _ namespace: String = "team") -> BodyShare {
+            let caller = Caller(kind: .token, name: "", token: token, role: .operator, namespace: namespace)
+            return BodyShare(of: caller, smallBytes: 16, bytes: bytes, values: values)
+        }
+        let (first, second) = (share("a"), share("b"))
+        try await first.grow(to: 17, of: 600)
+        await #expect(throws: Problem.self) { try await share("a").grow(to: 17, of: 17) }
+        try await second.grow(to: 17, of: 200)
+        await #expect(throws: Problem.self) { try await share("c").grow(to: 17, of: 17) }
+        try await share("c").grow(to: 16, of: 600)
+        try await share("d", "shop").grow(to: 17, of: 600)
+        // A chunked body gives back the part that it did not need.
+        try await first.admit([UInt8](repeating: 32, count: 100), isJSON: true)
+        try await share("c").grow(to: 17, of: 500)
+
+        let many: [UInt8] = Array("[\(String(repeating: "0,", count: 2_500))0]".utf8)
+        try await second.admit(many, isJSON: true)
+        await #expect(throws: Problem.self) { try await share("c").admit(many, isJSON: true) }
+        second.release()
+        try await share("c").admit(many, isJSON: true)
+        first.release()
+    }
+
+    @Test func `a body with too many JSON values is rejected, and commas in a text do not count`() async throws {
+        try await withTokens { server, tokens in
+            let numbers = String(repeating: "0,", count: 500_001)
+            for (body, status) in [(#"{"data":"a","x":[\#(numbers)0]}"#, 413), (#"{"data":"\"\#(numbers)"}"#, 200)] {
+                let answer = try await server.request(
+                    "PUT", "/v1/configs/a", headers: ["Authorization": tokens.team], body: body)
+                #expect(answer.status == status)
             }
         }
     }

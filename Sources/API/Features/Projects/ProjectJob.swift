@@ -29,7 +29,7 @@ package struct ProjectJob: Codable, Sendable {
         /// The volumes of the app's namespace.
         package var volumes: Set<String> = []
         package var level: FeatureLevel = .newest
-        /// The content of `ProjectTranslation.comparedConfigs`, by name.
+        /// The SHA-256 of each stored config in `ProjectTranslation.comparedConfigs`, in hexadecimal, by name.
         package var configs: [String: String] = [:]
 
         package init() {}

@@ -21,7 +21,7 @@ package struct ProjectPlan: Sendable {
         package var formerNames: [String] = []
         /// The volumes that exist in the app's namespace.
         package var volumes: Set<String> = []
-        /// The stored content of the configs in `ProjectRelease.comparedConfigs`, by name.
+        /// The `ProjectRelease.digest` of each stored config in `ProjectRelease.comparedConfigs`, by name.
         package var configs: [String: String] = [:]
         /// Every node can write a release's files into a volume (feature level 6).
         package var copiesFiles = true

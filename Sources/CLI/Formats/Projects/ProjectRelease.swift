@@ -3,6 +3,8 @@ package import APIClient
 package import APIModel
 package import Compose
 internal import Console
+internal import Crypto
+internal import FoundationEssentials
 internal import Model
 
 /// The deploy request for a Compose project. `hivemind up` and the daemon both create it here, so they store the same
@@ -57,6 +59,9 @@ package struct ProjectRelease: Sendable {
         }
     }
 
+    /// The form of a config's content in `ground.configs`.
+    package static func digest(_ content: [UInt8]) -> String { Hexadecimal.text(SHA256.hash(data: content)) }
+
     /// The configs whose stored content must be in `ground.configs`.
     package static func comparedConfigs(of project: Project, on ground: ProjectPlan.Ground) -> Set<String> {
         guard ground.present.contains(where: { !$0[.config].isEmpty }) else { return [] }
@@ -105,7 +110,7 @@ package struct ProjectRelease: Sendable {
         return plan.files.allSatisfy { file in
             guard file.kind == .config, old[.config].contains(where: { $0.name == file.name }) else { return true }
             guard let stored: String = ground.configs[file.name] else { return false }
-            return file.isShared || stored.utf8.elementsEqual(file.content.bytes)
+            return file.isShared || stored == digest(file.content.bytes)
         }
     }
 }

@@ -8,6 +8,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 package import HTTPAPI
+internal import HTTPClient
 package import Model
 internal import Programs
 
@@ -177,16 +178,20 @@ package struct Builder: Sendable {
         }
         let named: [String] = Dockerfile.images(in: dockerfile, arguments: arguments)
         let names: Set<String> = Set(named.filter { build.contexts[$0] == nil } + build.contextImages.values)
-        var bases: [BaseImage] = []
-        for name in names.sorted().prefix(Self.baseImagesMax) where (try? ImageReference(name)) != nil {
-            do {
-                bases.append(try await backend.baseImage(name, for: request.caller, pull: pull))
-            } catch let problem as Problem {
-                if pull != .never {
-                    try await log("the cluster cannot provide base image \(name): \(problem.detail)\n")
+        // Git sources and admins have no share of their own.
+        let share: String = HTTPClient.share ?? "builds of \(request.namespace)"
+        return try await HTTPClient.$share.withValue(share) { () async throws -> [BaseImage] in
+            var bases: [BaseImage] = []
+            for name in names.sorted().prefix(Self.baseImagesMax) where (try? ImageReference(name)) != nil {
+                do {
+                    bases.append(try await backend.baseImage(name, for: request.caller, pull: pull))
+                } catch let problem as Problem {
+                    if pull != .never {
+                        try await log("the cluster cannot provide base image \(name): \(problem.detail)\n")
+                    }
                 }
             }
+            return bases
         }
-        return bases
     }
 }

@@ -44,11 +44,19 @@ final class BuildLog: Sendable {
         state = Mutex(State(view: BuildLogView(id: id, startedAt: Clock.now())))
     }
 
-    /// Replaces the app's previous log on this node.
+    /// Replaces the app's previous log on this node. Beyond the limit, the namespace with the most loses its oldest.
     static func begin(for app: ObjectKey, on backend: NodeBackend, hiding secrets: [Secret]) -> BuildLog {
         let node: NodeID = backend.calls.own
         let log: BuildLog = BuildLog(id: "\(node.raw).\(newID())", hiding: secrets)
-        kept.withLock { $0 = $0.filter { $0.node != node || $0.app != app }.suffix(logsMax - 1) + [(node, app, log)] }
+        kept.withLock { logs in
+            logs.removeAll { $0.node == node && $0.app == app }
+            logs.append((node: node, app: app, log: log))
+            guard logs.count > logsMax else { return }
+            var counts: [String: Int] = [:]
+            for entry in logs { counts[entry.app.namespace, default: 0] += 1 }
+            let most: Int? = counts.values.max()
+            if let index = logs.firstIndex(where: { counts[$0.app.namespace] == most }) { logs.remove(at: index) }
+        }
         return log
     }
 

@@ -2,8 +2,10 @@
 package import APIModel
 package import Backend
 package import Builds
+internal import Crypto
 internal import DaemonSupport
 package import FeatureAPI
+internal import FoundationEssentials
 package import HTTPAPI
 package import Model
 package import Replication
@@ -136,14 +138,22 @@ package struct ProjectDeploy: Sendable {
         var job: ProjectJob = job
         job.isReview = isReview
         job.cluster = try await backend.state.read { [app = job.app] in try $0.projectFacts(of: app) }
-        let first: ProjectTranslation = try await translate(job, turn)
+        var first: ProjectTranslation = try await translate(job, turn)
+        let compared: Set<String> = first.comparedConfigs
         job.cluster.configs = try await backend.state.read { [namespace = job.app.namespace] view in
-            try first.comparedConfigs.reduce(into: [:]) { configs, name in
-                configs[name] = try view.config(ObjectKey(namespace: namespace, name: name))?.data
+            try compared.reduce(into: [:]) { configs, name in
+                let stored: String? = try view.config(ObjectKey(namespace: namespace, name: name))?.data
+                configs[name] = stored.map { Self.digest(ofConfig: $0) }
             }
         }
-        return (job.cluster.configs.isEmpty ? first : try await translate(job, turn), job)
+        if job.cluster.configs.isEmpty { return (first, job) }
+        // The second translation brings the files again.
+        first.request.files = nil
+        return (try await translate(job, turn), job)
     }
+
+    /// Must equal `ProjectRelease.digest`, which the daemon cannot import.
+    static func digest(ofConfig text: String) -> String { Hexadecimal.text(SHA256.hash(data: Array(text.utf8))) }
 
     private func translate(_ job: ProjectJob, _ turn: ProjectTranslator.Turn) async throws -> ProjectTranslation {
         do { return try await ProjectTranslator.translate(job, turn) } catch let problem as Problem {

@@ -60,12 +60,23 @@ package enum ProjectTranslator {
             throw Problem(.internal, "this program cannot read projects")
         }
         let question: Question = Question(job: job, mayBeLarge: turn.isHeld)
-        let answer: Data = Data(try await child.call(question, in: job.directory, on: runner, for: turn.share))
+        let answer: [UInt8] = try await child.call(question, in: job.directory, on: runner, for: turn.share)
         if answer.isEmpty, !question.mayBeLarge {
             try await turn.begin()
             return try await translate(job, turn)
         }
-        return try await Thread.value { Result { try JSON.decodeExact(ProjectTranslation.self, from: answer) } }.get()
+        return try await Thread.value { Result { try decode(answer) } }.get()
+    }
+
+    /// Reads the answer in place, because a copy would take up to 32 MiB.
+    static func decode(_ answer: [UInt8]) throws -> ProjectTranslation {
+        try answer.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) throws -> ProjectTranslation in
+            guard let start: UnsafeMutableRawPointer = UnsafeMutableRawPointer(mutating: bytes.baseAddress) else {
+                throw Problem(.internal, "the translation of the project is empty")
+            }
+            let data: Data = Data(bytesNoCopy: start, count: bytes.count, deallocator: .none)
+            return try JSON.decodeExact(ProjectTranslation.self, from: data)
+        }
     }
 
     /// YAML aliases can turn a small file into millions of values, which take many times their size once the daemon has

@@ -19,6 +19,9 @@ struct StoreClient: Sendable {
     let source: SecretSource
     let key: ObjectKey
 
+    /// Scheduled and forwarded refreshes have no caller whose share they could use.
+    var share: String { HTTPClient.share ?? key.namespace }
+
     func read() async throws -> SecretBytes {
         let bytes: [UInt8]
         switch source.request.kind {
@@ -119,7 +122,7 @@ struct StoreClient: Sendable {
         if let authorities: String = source.request.ca { request.trust = .authorities(authorities) }
         let client: HTTPClient = source.owner == nil ? Self.unrestricted : Self.restricted
         do throws(HTTPError) {
-            return try await client.send(request)
+            return try await client.counted(in: share).send(request)
         } catch {
             let hint: String = "check that the store is running, and that every voter can reach it"
             switch error.code {

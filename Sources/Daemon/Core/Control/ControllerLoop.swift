@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
+internal import HTTPClient
 internal import Logging
 internal import Model
 internal import Orchestrator
@@ -163,7 +164,12 @@ final class ControllerLoop<C: Controller>: AnyControllerLoop {
         let start = ContinuousClock.now
         let result: Result<NextRun, any Error>
         do {
-            result = .success(try await leader.perform { try await controller.reconcile(key, &memory, as: leader) })
+            // One namespace's silent server must not use up the connections for the keys of others.
+            let share: String? = controller.subject(of: key).namespace.map { "controllers of \($0)" }
+            let next: NextRun = try await HTTPClient.$share.withValue(share) {
+                try await leader.perform { try await controller.reconcile(key, &memory, as: leader) }
+            }
+            result = .success(next)
         } catch { result = .failure(error) }
         let run = EndedRun(key: key, memory: memory, result: result, duration: .now - start)
         post { $0.ended.append(run) }

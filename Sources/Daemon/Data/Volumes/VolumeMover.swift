@@ -13,8 +13,6 @@ package struct VolumeMover: Service {
     private static let interval = Duration.milliseconds(500)
     /// So often it says how far a copy is.
     private static let progressInterval = Duration.seconds(3)
-    /// After something could not be deleted.
-    private static let pause = Duration.seconds(10)
 
     package let node: NodeID
     package let core: CoreOwner
@@ -45,7 +43,7 @@ package struct VolumeMover: Service {
     private struct Own {
         var copies: [UInt64: VolumeCopy] = [:]
         var told: [UInt64: ContinuousClock.Instant] = [:]
-        var pauses: [UInt64: ContinuousClock.Instant] = [:]
+        let deletions: CopyDeletions = CopyDeletions()
     }
 
     private func work() async {
@@ -59,6 +57,7 @@ package struct VolumeMover: Service {
             guard await rounds.next(hasWork: hasWork) else { break }
         }
         for copy in own.copies.values { await copy.end() }
+        await own.deletions.end(except: [])
     }
 
     /// - Returns: whether a move is in progress.
@@ -77,7 +76,7 @@ package struct VolumeMover: Service {
             own.copies[id] = nil
             own.told[id] = nil
         }
-        own.pauses = own.pauses.filter { id, _ in moves.contains { $0.id == id } }
+        await own.deletions.end(except: Set(moves.map(\.id)))
         for move in moves {
             if move.phase == .finishing, move.to == node, own.copies[move.id] == nil {
                 try await propose(
@@ -99,7 +98,10 @@ package struct VolumeMover: Service {
             case .finish:
                 own.copies[move.id]?.finish()
                 if let copy = own.copies[move.id] { try await tell(of: copy, move, &own) }
-            case .delete: try await delete(move, &own)
+            case .delete:
+                // The move ends only after its deletion, so that cannot hit a later copy of the same volume.
+                let isDeleted: Bool = own.deletions.isDeleted(move.id, in: move.namespace) { await self.delete(move) }
+                if isDeleted { try await propose(move.step(move.reason == nil ? .done : .failed)) }
             case nil: break
             }
         }
@@ -124,8 +126,8 @@ package struct VolumeMover: Service {
         }
     }
 
-    private func delete(_ move: VolumeMoveRow, _ own: inout Own) async throws {
-        if let until = own.pauses[move.id], until > ContinuousClock.now { return }
+    /// - Returns: whether the old copies are gone.
+    private func delete(_ move: VolumeMoveRow) async -> Bool {
         do {
             for key in move.keys {
                 // The state says where the volume is: never here, or nothing is deleted.
@@ -136,12 +138,12 @@ package struct VolumeMover: Service {
                     metadata: ["volume": "\(key)"])
             }
         } catch {
-            own.pauses[move.id] = ContinuousClock.now + Self.pause
+            if Task.isCancelled { return false }
             log.warning(
                 "cannot delete the old copy of a moved volume yet",
                 metadata: ["volumes": "\(move.volumes)", "reason": "\(failureText(error))"])
-            return
+            return false
         }
-        try await propose(move.step(move.reason == nil ? .done : .failed))
+        return true
     }
 }

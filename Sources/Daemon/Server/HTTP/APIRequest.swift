@@ -240,31 +240,43 @@ extension APIRequest {
     private func unfitNumber(for type: (some Decodable).Type) -> (path: String, text: String)? {
         guard body.readableBytes <= 64 << 10, let root = JSONValue(parsing: String(buffer: body)) else { return nil }
         var numbers: [(path: String, text: String)] = []
-        func replacingNumbers(in value: JSONValue, at path: String, except kept: String?) -> JSONValue {
+        // Only the first 64 numbers get a path, because each path repeats the keys above it, which may be long.
+        var steps: [String] = []
+        var count: Int = 0
+        func replacingNumbers(in value: JSONValue, except kept: Int?) -> JSONValue {
             switch value {
             case .integer(0...127), .null, .bool, .text: return value
             case .integer, .unsigned, .real:
-                if kept == nil { numbers.append((path, value.jsonText)) }
-                return path == kept ? value : .integer(1)
-            case .array(let values):
-                return .array(values.enumerated().map { replacingNumbers(in: $1, at: "\(path)[\($0)]", except: kept) })
+                if kept == nil, count < 64 { numbers.append((steps.joined(), value.jsonText)) }
+                count += 1
+                return count - 1 == kept ? value : .integer(1)
+            case .array(var values):
+                for index in 0..<values.count {
+                    steps.append("[\(index)]")
+                    values[index] = replacingNumbers(in: values[index], except: kept)
+                    steps.removeLast()
+                }
+                return .array(values)
             case .object(var members):
                 for (key, member) in members.sorted(by: { $0.key < $1.key }) {
-                    members[key] = replacingNumbers(in: member, at: path.isEmpty ? key : "\(path).\(key)", except: kept)
+                    steps.append(steps.isEmpty ? key : ".\(key)")
+                    members[key] = replacingNumbers(in: member, except: kept)
+                    steps.removeLast()
                 }
                 return .object(members)
             }
         }
-        func hasPathlessError(keeping kept: String?) -> Bool {
-            let text: String = replacingNumbers(in: root, at: "", except: kept).jsonText
+        func hasPathlessError(keeping kept: Int?) -> Bool {
+            count = 0
+            let text: String = replacingNumbers(in: root, except: kept).jsonText
             do { _ = try JSON.decode(type, from: Data(text.utf8)) } catch {
                 return (error as? DecodingError).map { Self.keys(of: $0).isEmpty } ?? false
             }
             return false
         }
         guard !hasPathlessError(keeping: nil) else { return nil }
-        let candidates: [(path: String, text: String)] = Array(numbers.prefix(64))
-        return candidates.first { hasPathlessError(keeping: $0.path) }
+        for index in 0..<numbers.count where hasPathlessError(keeping: index) { return numbers[index] }
+        return nil
     }
 
     private static func keys(of error: DecodingError) -> [any CodingKey] {

@@ -31,20 +31,27 @@ enum ReleasedReasons {
         else {
             return reply
         }
-        var rest: ArraySlice<UInt8> = buffer.array[...]
-        var bytes: [UInt8] = []
+        let whole: ByteBufferView = buffer.readableBytesView
+        var rest: ByteBufferView = whole
+        // A reply can have 24 MiB, so it is copied only if it changes.
+        var changed: ByteBuffer = ByteBuffer()
+        var copiedEnd: Int = whole.startIndex
         while let brace = rest.firstIndex(of: UInt8(ascii: "{")) {
             // A cause sorts before the code, and its value has no comma.
             let hasCause = rest[brace...].starts(with: #"{"cause":""#.utf8)
             let end = hasCause ? rest[brace...].firstIndex(of: UInt8(ascii: ",")) ?? brace : brace
-            bytes += rest[...end]
-            rest = rest[(end + 1)...]
+            rest = whole[(end + 1)..<whole.endIndex]
             guard let found = starts.first(where: { rest.starts(with: $0.later) }) else { continue }
-            bytes += found.known
-            rest = rest.dropFirst(found.later.count)
+            changed.reserveCapacity(whole.count)
+            changed.writeBytes(whole[copiedEnd..<rest.startIndex])
+            changed.writeBytes(found.known)
+            copiedEnd = rest.startIndex + found.later.count
+            rest = whole[copiedEnd..<whole.endIndex]
         }
+        guard changed.readableBytes > 0 else { return reply }
+        changed.writeBytes(whole[copiedEnd..<whole.endIndex])
         var reply = reply
-        reply.body = .bytes(ByteBuffer(bytes: bytes + rest))
+        reply.body = .bytes(changed)
         return reply
     }
 }

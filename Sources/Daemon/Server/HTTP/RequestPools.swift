@@ -10,8 +10,18 @@ struct RequestPools: Sendable {
     private let streams: CallerPool
     private let bodies = CallerPool(of: "large requests", capacity: 128)
     private let uploads = CallerPool(of: "uploads", capacity: 16)
+    private let bodyBytes: BodyBudget = BodyBudget(capacity: 8 << 20, patience: RequestPools.patience)
+    private let bodyValues: BodyBudget = BodyBudget(capacity: 400_000, patience: RequestPools.patience)
+    private let modelBytes: BodyBudget = BodyBudget(capacity: 24 << 20, patience: RequestPools.patience)
 
     init(_ limits: RequestLimits) { streams = CallerPool(of: "streams", capacity: limits.streamsMax) }
+
+    /// - Parameter isForModel: such a request is not decoded and takes long, so it has a larger budget of its own.
+    func bodyShare(of caller: Caller, isForModel: Bool = false) -> BodyShare {
+        BodyShare(
+            of: caller, smallBytes: isForModel ? Int(Self.smallBodyBytes) : 16 << 10,
+            bytes: isForModel ? modelBytes : bodyBytes, values: bodyValues)
+    }
 
     /// - Returns: nil for a stream that needs no slot.
     /// - Throws: `busy`.

@@ -64,7 +64,9 @@ struct Responder: Sendable {
             defer { ListeningSockets.requestsInProgress.subtract(1, ordering: .relaxed) }
             reply = try await answer(request, id, &body, &attempt, &stream, writer, channel, started)
             // A write has already taken effect, so it must get its reply. Public replies are the same for everybody.
-            if let attempt, attempt.route.verb == .read || attempt.route.method == .get, !attempt.route.isPublic {
+            if let attempt, !attempt.route.isPublic,
+                attempt.route.verb == .read || attempt.route.method == .get || attempt.route.onlyReads
+            {
                 unread = try UnreadReply.counting(reply, for: attempt.request.caller)
             }
         } catch let broken as BodyReader.Broken {
@@ -99,6 +101,8 @@ struct Responder: Sendable {
                 "status": "\(reply.status.code)", "microseconds": "\(micros)",
             ])
         try await write(reply, request, id, attempt?.request.caller ?? .nobody, &body, writer, channel)
+        // The channel has its own bytes, which over TLS are an encrypted copy.
+        reply.body = .empty
         try await unread?.waitUntilSent(on: channel)
     }
 
@@ -130,6 +134,8 @@ struct Responder: Sendable {
 
         var upload: CallerPool.Slot?
         defer { upload?.release() }
+        var bodyShare: BodyShare?
+        defer { bodyShare?.release() }
         if let take = route.take {
             var reader = BodyReader(request, deadline: .distantFuture)
             defer { body = reader }
@@ -158,7 +164,11 @@ struct Responder: Sendable {
                     try await reader.next()
                 }
             } else {
-                context.body = try await reader.collect(upTo: jsonBytesMax)
+                let isForModel: Bool = route.parts.first == .text("openai")
+                let share: BodyShare = pools.bodyShare(of: caller, isForModel: isForModel)
+                bodyShare = share
+                context.body = try await reader.collect(upTo: jsonBytesMax, within: share)
+                try await share.admit(context.body.readableBytesView, isJSON: route.body == .json && !isForModel)
             }
         }
 

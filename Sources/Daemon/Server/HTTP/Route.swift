@@ -51,6 +51,8 @@ package struct Route: Sendable {
     package var archiveBytesMax: Int64 = .max
     /// The body is a file of any type. It is stored like an archive, unless it is empty.
     package var takesFile: Bool = false
+    /// It requires write access but only reads, so its reply counts as an `UnreadReply`.
+    package var onlyReads: Bool = false
     var handler: @Sendable (APIRequest) async throws -> APIReply
 
     package init(

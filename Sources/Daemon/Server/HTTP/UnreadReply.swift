@@ -4,7 +4,7 @@ internal import NIOCore
 internal import Synchronization
 
 /// A large reply that its client has not read yet. It stays in the daemon's memory, so it counts against the caller's share.
-final class UnreadReply: Sendable {
+package final class UnreadReply: Sendable {
     /// The limit on connections bounds smaller replies.
     private static let smallBytes: Int = 128 << 10
     private static let shareBytesMax: Int = 32 << 20
@@ -23,9 +23,13 @@ final class UnreadReply: Sendable {
     /// - Returns: nil for a reply that does not count.
     /// - Throws: `busy`, but never for a share's only unread reply.
     static func counting(_ reply: APIReply, for caller: Caller) throws -> UnreadReply? {
-        guard case .bytes(let bytes) = reply.body, bytes.readableBytes > smallBytes, let share = caller.shareName
-        else { return nil }
-        let size: Int = bytes.readableBytes
+        guard case .bytes(let bytes) = reply.body else { return nil }
+        return try counting(size: bytes.readableBytes, for: caller)
+    }
+
+    /// For a reply of another protocol. It counts until the last reference to the result ends.
+    package static func counting(size: Int, for caller: Caller) throws -> UnreadReply? {
+        guard size > smallBytes, let share = caller.shareName else { return nil }
         let fits: Bool = unreadBytes.withLock { all in
             if let own: Int = all[share], own + size > shareBytesMax { return false }
             all[share, default: 0] += size

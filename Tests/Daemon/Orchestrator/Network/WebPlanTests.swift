@@ -190,6 +190,22 @@ import Testing
         #expect(next([account, given], acme, after: 61 * Self.day) == .ask(domain: domain, acme))
     }
 
+    @Test func `namespaces take turns in ordering certificates`() throws {
+        let domains = ["a.example.com", "b.example.com", "z.example.com"]
+        let ground = try Self.ground(domains.map { ($0, WebRouteSpec(app: "shop")) })
+        var routes = try ground.state.read { try $0.webRoutes() }
+        for index in routes.indices where routes[index].address.domain == domains[2] {
+            routes[index].namespace = "team"
+        }
+        let (now, zero) = (ground.now, Timestamp(milliseconds: 0))
+        var rows = domains.map {
+            WebCertificateRow(name: $0, source: .local, sealed: "AA==", endsAt: now + 90 * Self.day, triedAt: zero)
+        }
+        (rows[0].faults, rows[0].triedAt) = (1, now)
+        rows.append(WebCertificateRow(name: "account", source: .account, open: "x", triedAt: zero))
+        #expect(CertificatePlan.next(routes, rows, acme, now: now) == .ask(domain: domains[2], acme))
+    }
+
     /// One route, and what is asked for with a certificate as it is.
     private static func next(
         _ domain: String, _ row: WebCertificateRow, _ acme: ACMESettings, _ account: WebCertificateRow? = nil,

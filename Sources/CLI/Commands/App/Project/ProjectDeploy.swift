@@ -29,10 +29,10 @@ struct ProjectDeploy: Sendable {
         var ground = try await ProjectPlan.Ground.find(for: project, client, isSocket: isSocket, present: current)
         ground.renewsAnonymousVolumes = renewsAnonymousVolumes
         for name in ProjectRelease.comparedConfigs(of: project, on: ground) {
-            do { ground.configs[name] = try await client.call(ConfigAPI.get, name).value.data } catch let error
-                as CLIError
-                where error.exit == .notFound
-            {
+            do {
+                let stored: String = try await client.call(ConfigAPI.get, name).value.data
+                ground.configs[name] = ProjectRelease.digest(Array(stored.utf8))
+            } catch let error as CLIError where error.exit == .notFound {
                 continue
             }
         }

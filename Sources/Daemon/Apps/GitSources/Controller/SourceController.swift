@@ -5,6 +5,7 @@ package import Control
 internal import DaemonSupport
 internal import FeatureAPI
 package import HTTPAPI
+internal import HTTPClient
 internal import Logging
 internal import Model
 package import Replication
@@ -187,8 +188,11 @@ package final class SourceController: Controller {
     private func run(_ slot: SourceSchedule.Slot, as leader: Authority) async throws {
         let task = state.withLock { state -> Task<Void, any Error>? in
             guard let job = state.jobs[slot] else { return nil }
-            let task = Task { [work = job.work, isCancelled = job.isCancelled] in
-                if !isCancelled { try await self.perform(work, as: leader) }
+            let task = Task<Void, any Error> { [work = job.work, isCancelled = job.isCancelled] in
+                guard !isCancelled else { return }
+                try await SourceController.withReaders(of: work.source.key.namespace) {
+                    try await self.perform(work, as: leader)
+                }
             }
             state.jobs[slot]?.task = task
             return task
@@ -205,6 +209,15 @@ package final class SourceController: Controller {
         }
         wake(.schedule)
         if !task.isCancelled { try result.get() }
+    }
+
+    /// Counts the reads of `body` against a namespace, like those of its tokens.
+    static func withReaders(of namespace: String, _ body: @Sendable () async throws -> Void) async throws {
+        let member: Caller = Caller(kind: .token, name: "", role: .operator, namespace: namespace)
+        try await member.withShare {
+            // Deploys and builds choose their own share of the registries.
+            try await HTTPClient.$share.withValue(nil) { try await body() }
+        }
     }
 
     /// A failure of the repository or of a commit is stored in the source, and is not thrown.

@@ -2,6 +2,7 @@
 package import APIModel
 internal import DaemonSupport
 internal import HTTPAPI
+internal import HTTPClient
 package import Model
 internal import NodeAgent
 internal import Orchestrator
@@ -100,8 +101,12 @@ extension NodeBackend {
         let asked = open.map { spec.services[$0] }
         let stored = try await storedImages(of: asked, pull, present: running)
         let names = asked.filter { stored[$0.name] == nil }.map(\.storedImage)
-        let found = try await ImageQuestions.answers(to: names) { [self] image in
-            try await naming(otherTagsOf: ScopedName(image).name, in: key.namespace) { try await find(image) }
+        // Git sources and admins have no share. That of the namespace would make them wait for its tasks' downloads.
+        let share: String = HTTPClient.share ?? "deploys of \(key.namespace)"
+        let found: [String: ResolvedImage?] = try await ImageQuestions.answers(to: names) { [self] image in
+            try await HTTPClient.$share.withValue(share) {
+                try await naming(otherTagsOf: ScopedName(image).name, in: key.namespace) { try await find(image) }
+            }
         }
         var declared: [String: [String]] = [:]
         for index in open {

@@ -58,6 +58,13 @@ extension NodeBackend {
         if let file = model.files.first(where: { $0.sizeBytes > 1 << 46 }) {
             throw Problem(.conflict, "the hub reports an impossible size for the file \(Validation.shown(file.path))")
         }
+        // Negative sizes would hide others, or overflow the sum. The selection rejects them.
+        let totalMax: Int64 = 1 << 48
+        var total: Int64 = 0
+        for file in model.files where file.sizeBytes > 0 { total = min(total + file.sizeBytes, totalMax) }
+        guard total < totalMax else {
+            throw Problem(.conflict, "the hub reports an impossible size for model `\(id)`")
+        }
         return FoundModel(
             model: model, files: try WeightsPlan.select(model.files, selection), answeredAt: found.answeredAt)
     }

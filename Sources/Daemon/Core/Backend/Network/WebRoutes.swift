@@ -296,11 +296,16 @@ extension NodeBackend {
         let (port, domain) = (webObstacles.ports.http, route.domain.replacing("*", with: "any"))
         var request = HTTPRequest(
             url: "http://127.0.0.1:\(port)\(route.path)", headers: ["Host": domain],
-            limits: HTTPLimits(total: .seconds(10), bodyBytesMax: 16 << 20))
+            limits: HTTPLimits(total: .seconds(10)))
         for (name, value) in route.address.match?.sample ?? [:] where name != "host" { request.headers[name] = value }
         request.followsRedirects = false
+        // A kept connection would still get the proxy's previous configuration.
+        request.headers["Connection"] = "close"
+        // A client of its own would leave an idle thread behind for each check.
+        enum Shared { static let client: HTTPClient = HTTPClient(transfersMax: 64) }
         do throws(HTTPError) {
-            let status = try await HTTPClient().send(request).status
+            // The app decides the size of the body, so it is not read.
+            let status = try await Shared.client.stream(request).status
             let isBad = status >= 500 || (status == 404 && route.path == "/")
             return WebRouteCheckView.Step(
                 "request", passed: !isBad, "GET http://\(domain)\(route.path) on this node returned status \(status)",

@@ -67,8 +67,20 @@ public struct CertificatePlan: Hashable, Sendable {
             }
             if let left { return .withdraw(left, acme) }
         }
-        for domain in domains {
-            guard let row = known[domain], isDue(row, now: now), refusal(of: domain, by: acme) == nil else { continue }
+        // One order runs at a time, and a domain's server can make it slow. So the namespaces take turns.
+        var owners: [String: String] = [:]
+        var lastTries: [String: Int64] = [:]
+        for route in routes {
+            let tried: Int64 = known[route.address.domain]?.triedAt.milliseconds ?? 0
+            owners[route.address.domain] = route.namespace
+            lastTries[route.namespace] = max(lastTries[route.namespace] ?? 0, tried)
+        }
+        func lastTry(_ domain: String) -> Int64 { owners[domain].flatMap { lastTries[$0] } ?? 0 }
+        let due: [String] = domains.filter { domain in
+            guard let row = known[domain] else { return false }
+            return isDue(row, now: now) && refusal(of: domain, by: acme) == nil
+        }
+        if let domain = due.min(by: { lastTry($0) < lastTry($1) }) {
             guard let account = certificates.first(where: { $0.source == .account }) else { return .account }
             // What it refuses the account, it refuses for every domain.
             let isOpen = mayTry(account, now: now) && now - account.triedAt >= accountMilliseconds

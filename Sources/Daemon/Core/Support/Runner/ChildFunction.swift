@@ -37,10 +37,14 @@ package struct ChildFunction<Request: Codable & Sendable>: Sendable {
                 Array(try await Thread.value { Result { try body(request) } }.get())
             }
         }
-        var job = RunnerJob(function: name, opening: files, in: directory, limits: limits)
-        job.input = Array(try JSON.encodeExact(request))
         let outcome: RunOutcome
-        do { outcome = try await runner.run(job, for: share) } catch let error as RunLimitError {
+        do {
+            outcome = try await runner.run(for: share) {
+                var job = RunnerJob(function: name, opening: files, in: directory, limits: limits)
+                job.input = Array(try JSON.encodeExact(request))
+                return job
+            }
+        } catch let error as RunLimitError {
             if error.limit == .freeSpace {
                 throw Problem(
                     .noSpace, error.message(about: subject), hint: "free disk space with `hivemind system prune`")

@@ -31,9 +31,15 @@ package final class Runner: Sendable {
     /// - Parameter share: a namespace, or `Caller.share`.
     /// - Throws: `RunLimitError`, `CancellationError`, or a `Problem` if it gets no slot or cannot start.
     package func run(_ job: RunnerJob, for share: String) async throws -> RunOutcome {
+        try await run(for: share) { job }
+    }
+
+    /// Creates the job only once it has a slot, so that a waiting caller holds no copy of a large input.
+    func run(for share: String, _ makeJob: () throws -> RunnerJob) async throws -> RunOutcome {
         let slot: FairSlots.Slot = try await slots.take(for: share, within: patience)
         defer { slot.release() }
         try Task.checkCancellation()
+        let job: RunnerJob = try makeJob()
         let cancellation = Cancellation()
         let result: Result<RunOutcome, any Error> = await withTaskCancellationHandler {
             await Thread.value { Result { try Self.supervise(job, for: share, cancellation) } }

@@ -14,9 +14,8 @@ struct BucketAnswer: Sendable {
         while let start = rest.firstRange(of: "<\(name)") {
             rest = rest[start.upperBound...]
             // Another name may begin so.
-            guard let next = rest.first, next == ">" || next.isWhitespace, let open = rest.firstIndex(of: ">") else {
-                continue
-            }
+            guard let next = rest.first, next == ">" || next.isWhitespace else { continue }
+            guard let open = rest.firstIndex(of: ">") else { break }
             rest = rest[rest.index(after: open)...]
             guard let end = rest.firstRange(of: "</\(name)>") else { break }
             found.append(BucketAnswer(rest[..<end.lowerBound]))
@@ -28,11 +27,12 @@ struct BucketAnswer: Sendable {
     /// Text of the first element of that name; nil without one.
     func text(_ name: String) -> String? { elements(name).first?.text }
 
+    /// At most 8 KiB, which is more than any key or token of S3 needs.
     var text: String {
         [
             ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&#34;", "\""), ("&#39;", "'"),
             ("&amp;", "&"),
         ]
-        .reduce(String(content)) { $0.replacing($1.0, with: $1.1) }
+        .reduce(String(decoding: content.utf8.prefix(8 << 10), as: UTF8.self)) { $0.replacing($1.0, with: $1.1) }
     }
 }

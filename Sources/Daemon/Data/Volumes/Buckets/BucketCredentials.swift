@@ -64,15 +64,19 @@ package struct BucketCredentials: Hashable, Sendable {
     /// Without its quotes, and without a comment after it.
     private static func value(_ text: Substring) -> String {
         let text: String = trimmed(text)
-        if let quote = text.first, "'\"".contains(quote), let end = text.dropFirst().lastIndex(of: quote) {
-            return String(text[..<end].dropFirst())
+        let rest: Substring.UTF8View = text.utf8.dropFirst()
+        if let quote = text.utf8.first, "'\"".utf8.contains(quote), let end = rest.lastIndex(of: quote) {
+            return String(decoding: rest[..<end], as: UTF8.self)
         }
         return trimmed(text[..<(text.firstRange(of: " #")?.lowerBound ?? text.endIndex)])
     }
 
     private static func trimmed(_ text: some StringProtocol) -> String {
-        let start = text.drop { $0.isWhitespace || $0 == "\u{FEFF}" }
-        return String(start.reversed().drop { $0.isWhitespace }.reversed())
+        // By scalars, because walking backwards over characters takes quadratic time in a run of flag emojis.
+        var rest: Substring.UnicodeScalarView = String(text)[...].unicodeScalars
+        while let first = rest.first, first.properties.isWhitespace || first == "\u{FEFF}" { rest = rest.dropFirst() }
+        while let last = rest.last, last.properties.isWhitespace { rest = rest.dropLast() }
+        return String(rest)
     }
 
     /// They stand in a header.

@@ -20,7 +20,7 @@ package enum ScanRoutes {
                 let body: ScanRequest = try request.json(for: ScanAPI.scan)
                 let subject: ScanSubject = try await subject(body.image, body.pull, request, store)
                 let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
-                try await scanner.scan(subject, for: namespace, queue: request.caller.namespace)
+                try await scanner.scan(subject, for: namespace, queue: request.caller.share)
                 let scan: ImageScan = try await store.details(
                     digest: subject.digest, record: ScanRecord.name(digest: subject.digest, owner: subject.owner),
                     in: request.caller.namespace, now: Clock.now())
@@ -42,7 +42,7 @@ package enum ScanRoutes {
                 let body: SBOMRequest = try request.json(for: ScanAPI.sbom)
                 let subject: ScanSubject = try await subject(body.image, body.pull, request, store)
                 let document: [UInt8] = try await scanner.sbom(
-                    subject, body.format ?? .cyclonedx, queue: request.caller.namespace)
+                    subject, body.format ?? .cyclonedx, queue: request.caller.share)
                 return APIReply.text(String(decoding: document, as: UTF8.self), type: "application/json")
             },
             Route(ScanAPI.scanner, reads: .linearizable) { request in

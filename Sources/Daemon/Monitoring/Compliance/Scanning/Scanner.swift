@@ -16,8 +16,8 @@ struct Scanner: Sendable {
 
     /// A node runs this many scans at a time. Each has its own database cache, because Trivy replaces it in place.
     private static let slotsMax: Int = 2
-    /// Each slot in use, with the namespace that requested the scan.
-    private static let slots: Mutex<[Slot: String?]> = Mutex([:])
+    private static let slots: Mutex<Set<Slot>> = Mutex([])
+    private static let queues: Mutex<[NodeID: FairSlots]> = Mutex([:])
 
     let backend: NodeBackend
 
@@ -27,7 +27,7 @@ struct Scanner: Sendable {
     /// - Parameters:
     ///   - namespace: may read the result afterwards.
     ///   - queue: scans with the same value run one after the other.
-    func scan(_ subject: ScanSubject, for namespace: String?, queue: String?) async throws {
+    func scan(_ subject: ScanSubject, for namespace: String?, queue: String) async throws {
         var record: ScanRecord = ScanRecord(
             image: subject.image, digest: subject.digest, owner: subject.owner, attemptedAt: Clock.now())
         var findings: [ScanFinding]?
@@ -52,18 +52,21 @@ struct Scanner: Sendable {
         throw Problem(failure.code, "cannot scan `\(subject.image)`: \(failure.detail)", hint: failure.hint)
     }
 
-    func sbom(_ subject: ScanSubject, _ format: SBOMRequest.Format, queue: String?) async throws -> [UInt8] {
+    func sbom(_ subject: ScanSubject, _ format: SBOMRequest.Format, queue: String) async throws -> [UInt8] {
         let output: ScannerRun.Output = try await run(
             subject, try await backend.fetch(subject), sbom: format, queue: queue)
         try TrivyOutput.check(sbom: output.report, format)
         return output.report
     }
 
-    private func run(_ subject: ScanSubject, _ archive: ImageArchiveStream, sbom: SBOMRequest.Format?, queue: String?)
+    private func run(_ subject: ScanSubject, _ archive: ImageArchiveStream, sbom: SBOMRequest.Format?, queue: String)
         async throws -> ScannerRun.Output
     {
-        let slot: Slot = try await takeSlot(queue: queue)
-        defer { Self.slots.withLock { $0[slot] = .none } }
+        // Waits as long as the request does.
+        let turn: FairSlots.Slot = try await Self.turns(on: backend.identity.id).take(for: queue, within: nil)
+        defer { turn.release() }
+        let slot: Slot = takeSlot()
+        defer { Self.slots.withLock { _ = $0.remove(slot) } }
         guard let settings = try await store.settings() else { throw ScanStore.notSetUp }
         let volume: String? = try await volume(settings.value, slot, isRequired: sbom == nil)
         let job: TrivyJob = TrivyJob(settings: settings.value, settingsVersion: settings.version, volume: volume)
@@ -71,19 +74,23 @@ struct Scanner: Sendable {
             .run()
     }
 
-    /// Waits as long as the request does.
-    private func takeSlot(queue: String?) async throws -> Slot {
-        let own: [Slot] = (1...Self.slotsMax).map { Slot(node: backend.identity.id, number: $0) }
-        while true {
-            let taken: Slot? = Self.slots.withLock { slots in
-                guard queue == nil || !own.contains(where: { slots[$0] == .some(queue) }),
-                    let free = own.first(where: { !slots.keys.contains($0) })
-                else { return nil }
-                slots[free] = .some(queue)
-                return free
-            }
-            if let taken { return taken }
-            try await Task.sleep(for: .milliseconds(250))
+    static func turns(on node: NodeID) -> FairSlots {
+        queues.withLock { (all: inout [NodeID: FairSlots]) -> FairSlots in
+            if let known = all[node] { return known }
+            let limits = FairQueue.Limits(slots: slotsMax, slotsPerShare: 1, waitingPerShare: .max, waiting: .max)
+            let created: FairSlots = FairSlots(of: "scans", limits: limits)
+            all[node] = created
+            return created
+        }
+    }
+
+    /// The caller has its turn, so one of the first `slotsMax` numbers is free.
+    private func takeSlot() -> Slot {
+        let node: NodeID = backend.identity.id
+        return Self.slots.withLock { (slots: inout Set<Slot>) -> Slot in
+            var slot: Slot = Slot(node: node, number: 1)
+            while !slots.insert(slot).inserted { slot.number += 1 }
+            return slot
         }
     }
 

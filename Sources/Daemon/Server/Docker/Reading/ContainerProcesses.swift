@@ -28,7 +28,7 @@ enum ContainerProcesses {
         "ARGS", "COMM",
     ]
 
-    private static func titles(for arguments: String) throws -> [String] {
+    static func titles(for arguments: String) throws -> [String] {
         let words: [Substring] = arguments.split(separator: " ")
         if arguments.allSatisfy({ "-Aefw".contains($0) }) {
             return ["UID", "PID", "PPID", "C", "STIME", "TTY", "TIME", "CMD"]

@@ -52,13 +52,14 @@ struct BodyReader {
     }
 
     /// The whole body.
-    /// - Throws: `payloadTooLarge`.
-    mutating func collect(upTo bytesMax: Int) async throws -> ByteBuffer {
+    /// - Throws: `payloadTooLarge` or `busy`.
+    mutating func collect(upTo bytesMax: Int, within share: BodyShare) async throws -> ByteBuffer {
         try refuse(above: Int64(bytesMax))
         var whole = ByteBuffer()
         while var part = try await next() {
             guard whole.readableBytes + part.readableBytes <= bytesMax else { throw Self.tooLarge(Int64(bytesMax)) }
             whole.writeBuffer(&part)
+            try await share.grow(to: whole.readableBytes, of: declared.map { Int($0) } ?? bytesMax)
         }
         return whole
     }

@@ -39,7 +39,7 @@ const removeProvider = action({
 
 const ruleFields = {
   issuer: { label: 'Issuer', mono: true, placeholder: 'https://token.actions.githubusercontent.com', hint: '' }, audience: { label: 'Audience', placeholder: 'hivemind-prod', hint: 'Use a different one for each cluster.' },
-  subject: { label: 'Subject', mono: true, placeholder: 'repo:acme/shop:*', hint: '`*` matches any text.' }, claims: { label: 'Other claims', keyLabel: 'Claim', hint: 'All must match.', item: { placeholder: 'Pattern' } },
+  subject: { label: 'Subject', mono: true, placeholder: 'repo:acme@ID/shop@ID:*', hint: '`*` matches any text.' }, claims: { label: 'Other claims', keyLabel: 'Claim', hint: 'All must match.', item: { placeholder: 'Pattern' } },
   ...roleFields, without: withoutField, ttl: { label: 'Token lifetime', widget: 'duration', placeholder: '15m', hint: '', advanced: true }, ...issuerFields,
 };
 const trusting = {

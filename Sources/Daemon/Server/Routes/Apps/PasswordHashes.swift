@@ -26,7 +26,7 @@ enum PasswordHashes {
     }
 
     /// An error names a line's number, never its content.
-    private static func users(in lines: SecretBytes) throws(Problem) -> [(name: String, password: [UInt8])] {
+    static func users(in lines: SecretBytes) throws(Problem) -> [(name: String, password: [UInt8])] {
         var users: [(name: String, password: [UInt8])] = []
         for (index, raw) in lines.bytes.split(separator: 10, omittingEmptySubsequences: false).enumerated() {
             let line: ArraySlice<UInt8> = raw.last == 13 ? raw.dropLast() : raw

@@ -16,21 +16,28 @@ final class OpenAICalls: Sendable {
     private let client = HTTPClient(transfersMax: callsMax)
     private let pool = CallerPool(of: "requests to models", capacity: callsMax)
 
-    /// Returns with the head of the answer.
+    /// Returns with the head of the answer, once `body` is sent. Until then, the caller's `BodyShare` counts it.
     /// - Parameter path: below `/v1/`.
     /// - Throws: `busy`, `runtimeUnavailable`, `timeout`.
     func send(
         _ body: [UInt8], to address: IPv4Address, port: UInt16, path: String, of model: ObjectKey, for caller: Caller
     ) async throws -> OpenAIAnswer {
         let place = try pool.take(for: caller)
+        var limits: HTTPLimits = HTTPLimits(connect: .seconds(5), total: Self.total, stall: Self.silence)
+        // Hundreds of clients may leave their replies unread.
+        limits.bufferBytesMax = 32 << 10
         let request = HTTPRequest(
             method: "POST", url: "http://\(address):\(port)/v1/\(path)",
             // The next request may be another replica's, and one that is to end must not wait for an idle connection.
             headers: ["Content-Type": "application/json", "Connection": "close"], body: .bytes(body),
-            limits: HTTPLimits(connect: .seconds(5), total: Self.total, stall: Self.silence), followsRedirects: false)
+            limits: limits, followsRedirects: false)
         let client = client
         do {
-            let stream = try await cancelWhenGracefulShutdown { try await client.stream(request) }
+            let stream: HTTPStream = try await cancelWhenGracefulShutdown { () async throws -> HTTPStream in
+                let begun: HTTPStream = try await client.stream(request)
+                try await begun.waitUntilSent()
+                return begun
+            }
             return OpenAIAnswer(
                 status: stream.status, contentType: stream.headers["Content-Type"] ?? "application/json",
                 body: stream.body, place: place)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Logs
@@ -8,6 +9,16 @@ internal import Model
 
 /// Domains and paths that lead to apps, and who makes their certificates.
 package enum DomainRoutes {
+    /// A check holds a thread until the DNS server responds, even after its request has ended.
+    static let checks: FairSlots = FairSlots(
+        of: "domain and route checks", limits: FairQueue.Limits(slots: 64, slotsPerShare: 8, waitingPerShare: 64))
+
+    /// Admins need no slot.
+    private static func checkSlot(for caller: Caller) async throws -> FairSlots.Slot? {
+        guard let share: String = caller.shareName else { return nil }
+        return try await checks.take(for: share, within: .seconds(15))
+    }
+
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(RouteAPI.list, reads: .local) { request in
@@ -39,12 +50,16 @@ package enum DomainRoutes {
                         try WebAddress(request.name), namespace: try request.routeNamespace()))
             },
             Route(RouteAPI.check, endsByItself: true, reads: .local) { request in
-                try .json(
+                let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
+                defer { slot?.release() }
+                return try .json(
                     try await backend.checkWebRoute(
                         try WebAddress(request.name), namespace: try request.routeNamespace()), index: nil)
             },
             Route(RouteAPI.checkDomain, reads: .local) { request in
-                try .json(try await backend.checkDomain(try WebAddress(request.name)), index: nil)
+                let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
+                defer { slot?.release() }
+                return try .json(try await backend.checkDomain(try WebAddress(request.name)), index: nil)
             },
             Route(RouteAPI.logs, reads: .local) { request in
                 var selection = try request.logSelection()

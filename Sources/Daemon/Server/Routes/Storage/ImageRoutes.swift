@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
 
 package enum ImageRoutes {
+    /// An import keeps the archive's names and manifests in memory, up to 64 MiB. The request's deadline ends the wait.
+    static let imports: FairSlots = FairSlots(
+        of: "image imports", limits: FairQueue.Limits(slots: 64, slotsPerShare: 1))
+
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ImageAPI.list) { request in
@@ -29,6 +34,8 @@ package enum ImageRoutes {
             Route(ImageAPI.importArchive, isImageWork: true) { request in
                 guard let archive = request.archive else { throw Problem(.internal, "the archive was not stored") }
                 if let name = request.query["name"] { try Validation.image(name) }
+                let slot: FairSlots.Slot = try await imports.take(for: request.caller.share, within: nil)
+                defer { slot.release() }
                 let scope = try await ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
                 let list = try await backend.importImages(archive: archive, name: request.query["name"]) { name in

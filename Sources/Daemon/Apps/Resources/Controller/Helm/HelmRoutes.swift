@@ -23,6 +23,22 @@ package enum HelmRoutes {
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let records: HelmRecords = HelmRecords(backend: backend)
+        // A read holds several copies of up to 1.4 MiB. The request's deadline ends the wait.
+        let reads: FairSlots = FairSlots(
+            of: "reads of Helm revisions",
+            limits: FairQueue.Limits(slots: 64, slotsPerShare: 2, waitingPerShare: .max, waiting: .max))
+        var content: Route = Route(HelmAPI.content) { request in
+            request.audit(action: "helm-get")
+            let key: ObjectKey = try request.key("release")
+            guard let revision: Int = request.query["revision"].flatMap({ Int($0) }) else {
+                throw Problem(.badRequest, "parameter `revision` must be a number")
+            }
+            let slot: FairSlots.Slot = try await reads.take(for: request.caller.share, within: nil)
+            defer { slot.release() }
+            try await backend.readBarrier(.linearizable)
+            return try .json(try await records.content(key, revision: revision, for: request.caller))
+        }
+        content.onlyReads = true
         return [
             Route(HelmAPI.list, reads: .local) { request in
                 let index: UInt64 = await backend.appliedIndex()
@@ -34,15 +50,7 @@ package enum HelmRoutes {
                 guard let found = try await records.find(key) else { throw HelmRelease.unknown(key.name) }
                 return try .json(request.view(of: found.release))
             },
-            Route(HelmAPI.content) { request in
-                request.audit(action: "helm-get")
-                let key: ObjectKey = try request.key("release")
-                guard let revision: Int = request.query["revision"].flatMap({ Int($0) }) else {
-                    throw Problem(.badRequest, "parameter `revision` must be a number")
-                }
-                try await backend.readBarrier(.linearizable)
-                return try .json(try await records.content(key, revision: revision, for: request.caller))
-            },
+            content,
             Route(HelmAPI.begin) { request in try .json(try await begin(request, records)) },
             Route(HelmAPI.renew, isAudited: false) { request in
                 let id: String = try request.json(for: HelmAPI.renew).id

@@ -19,6 +19,7 @@ package struct DockerRequest: Sendable {
     let head: RequestHead
     let wire: Wire
     let server: DockerServer
+    let bodyShare: BodyShare
 
     package var api: LocalAPI { server.api }
     /// The namespace of new objects.
@@ -69,7 +70,9 @@ package struct DockerRequest: Sendable {
         while let piece = try await readBody() {
             bytes += piece
             guard bytes.count <= Self.jsonBytesMax else { throw tooLarge }
+            try await bodyShare.grow(to: bytes.count, of: head.bodyBytes.map { Int($0) } ?? Self.jsonBytesMax)
         }
+        try await bodyShare.admit(bytes, isJSON: true)
         switch bytes.isEmpty ? JSONValue.null : JSONValue(parsing: String(decoding: bytes, as: UTF8.self)) {
         case .null?: return [:]
         case .object(let members)?: return .object(members)

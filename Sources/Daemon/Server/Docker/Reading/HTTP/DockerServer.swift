@@ -60,7 +60,16 @@ package final class DockerServer: Sendable {
             slot = try connections.take(for: caller)
             while let head = try await wire.readHead() {
                 let reply: DockerReply
-                do { reply = try await caller.withShare { try await answer(head, wire, caller) } } catch {
+                var unread: UnreadReply?
+                defer { withExtendedLifetime(unread) {} }
+                do {
+                    let answered: DockerReply = try await caller.withShare { try await answer(head, wire, caller) }
+                    // A write has already taken effect, so it must get its reply.
+                    if head.method == "GET", case .bytes(let bytes) = answered.body {
+                        unread = try UnreadReply.counting(size: bytes.count, for: caller)
+                    }
+                    reply = answered
+                } catch {
                     reply = .error(failure(error))
                 }
                 log.debug(
@@ -88,8 +97,12 @@ package final class DockerServer: Sendable {
                     denied: error.detail)
                 throw caller.role == .viewer ? Self.readOnly : DockerError(403, error.detail)
             }
+            let share: BodyShare = api.bodyShare(of: caller)
+            defer { share.release() }
             return try await route.handler(
-                DockerRequest(caller: caller, name: name, version: version, head: head, wire: wire, server: self))
+                DockerRequest(
+                    caller: caller, name: name, version: version, head: head, wire: wire, server: self,
+                    bodyShare: share))
         }
         if let error = UnsupportedEndpoints.error(for: head.path) { throw error }
         throw DockerError(404, "page not found")
@@ -133,10 +146,17 @@ package final class DockerServer: Sendable {
         case .bytes(let bytes):
             if reply.status != 204, reply.status != 304 { reply.headers["Content-Length"] = String(bytes.count) }
             var buffer: ByteBuffer = Self.head(of: reply)
-            if head?.method != "HEAD" { buffer.writeBytes(bytes) }
+            var rest: ArraySlice<UInt8> = head?.method == "HEAD" ? [] : bytes[...]
             let timer: Scheduled<Void> = wire.close(in: Wire.stall)
             defer { timer.cancel() }
-            return (try? await wire.write(buffer)) != nil && keepsAlive
+            // In pieces, so that an unread reply is in memory only once.
+            repeat {
+                buffer.writeBytes(rest.prefix(64 << 10))
+                rest = rest.dropFirst(64 << 10)
+                do { try await wire.write(buffer) } catch { return false }
+                buffer.clear()
+            } while !rest.isEmpty
+            return keepsAlive
         case .stream(let produce):
             let isChunked: Bool = head?.isHTTP10 == false
             if isChunked { reply.headers["Transfer-Encoding"] = "chunked" }

@@ -13,6 +13,7 @@ final class ExecInstances: Sendable {
         var container: String
         var owner: Caller
         var program: ProgramSpec
+        var bytes: Int
         var relay: StreamRelay
         var usedAt: ContinuousClock.Instant = .now
         var isStarted: Bool = false
@@ -24,6 +25,7 @@ final class ExecInstances: Sendable {
 
     /// For each namespace. The oldest instance that does not run is forgotten first.
     private static let keptMax: Int = 512
+    private static let keptBytesMax: Int = 8 << 20
     private static let bytesMax: Int = 256 << 10
 
     private let catalog: ContainerCatalog
@@ -56,12 +58,14 @@ final class ExecInstances: Sendable {
             try await handle.enter("exec", for: .run(program))
         }
         let id: String = DockerID.random()
+        let bytes: Int = Self.memoryBytes(of: program)
         instances.withLock { all in
             let idle: [String: Instance] = all.filter { $1.owner.namespace == caller.namespace && $1.session == nil }
-            if idle.count >= Self.keptMax, let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) {
-                all[oldest.key] = nil
-            }
-            all[id] = Instance(container: handle.container.id, owner: caller, program: program, relay: relay)
+            let newest: [(key: String, value: Instance)] = idle.sorted { $0.value.usedAt > $1.value.usedAt }
+            let count: Int = Self.keptCount(of: newest.map { $0.value.bytes }, beside: bytes)
+            for old in newest.dropFirst(count) { all[old.key] = nil }
+            all[id] = Instance(
+                container: handle.container.id, owner: caller, program: program, bytes: bytes, relay: relay)
         }
         try await handle.publish("exec_create: \(Self.shown(program))", ["execID": id])
         // Clients repeat the container and an option of the start here.
@@ -203,6 +207,24 @@ final class ExecInstances: Sendable {
             group.cancelAll()
         }
         if Task.isCancelled, !client.hasDetached.load(ordering: .relaxed) { await Task { await session.close() }.value }
+    }
+
+    /// An estimate. Many short arguments take several times the size of their JSON.
+    static func memoryBytes(of program: ProgramSpec) -> Int {
+        var texts: [String] = program.command + [program.user ?? "", program.workingDirectory ?? ""]
+        for (name, value) in program.environment { texts += [name, value] }
+        return texts.reduce(0) { $0 + $1.utf8.count + 32 }
+    }
+
+    /// How many idle instances of a namespace stay when it adds another.
+    /// - Parameter sizes: their `memoryBytes`, the newest first.
+    static func keptCount(of sizes: [Int], beside added: Int) -> Int {
+        var total: Int = added
+        for (index, size) in sizes.enumerated() {
+            total += size
+            if total > keptBytesMax || index + 1 >= keptMax { return index }
+        }
+        return sizes.count
     }
 
     private static func program(_ fields: RequestFields) throws -> ProgramSpec {
