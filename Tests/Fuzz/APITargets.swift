@@ -33,7 +33,10 @@ extension FuzzTarget {
         FuzzTarget("timestamp", kib: 64) { _ = try accepted(Timestamp($0.text)).description },
         FuzzTarget("subnet", kib: 64) { _ = try accepted(IPSubnet($0.text)).description },
         FuzzTarget("route", kib: 64) { _ = try WebAddress($0.text).description },
-        FuzzTarget("password-file", kib: 512) { try accept(if: !PasswordFile(SecretBytes($0.bytes)).users.isEmpty) },
+        FuzzTarget("password-file", kib: 512) { input in
+            readPlainPasswords(input.bytes)
+            try accept(if: !PasswordFile(SecretBytes(input.bytes)).users.isEmpty)
+        },
         FuzzTarget("backup-repository", kib: 64) { _ = try ResticPlace($0.text) },
         FuzzTarget("log-target", kib: 64) { _ = try LogTargetAddress(Secret($0.text)) },
         FuzzTarget("file-pattern", kib: 2) { _ = try FileSelection(include: [$0[0]]).contains($0[1]) },

@@ -12,7 +12,11 @@ import Model
 extension FuzzTarget {
     static let docker: [FuzzTarget] = [
         FuzzTarget("image-reference", kib: 64) { _ = try ImageReference($0.text).description },
-        FuzzTarget("registry-challenge", kib: 64) { try accept(if: !AuthChallenge.parse($0.text).isEmpty) },
+        FuzzTarget("registry-challenge", kib: 64) { input in
+            _ = UploadPlace(input[1], base: "https://example.com")?.finished("sha256:0")
+            _ = UploadPlace(input[1], base: "https://example.com", asked: "https://a.example.com")
+            try accept(if: !AuthChallenge.parse(input[0]).isEmpty)
+        },
         FuzzTarget("image-config", kib: 1024) { input in
             _ = ImageHistory.completed(input.text)
             _ = try Documents.config(input.bytes, layers: 1, platform: .current, of: "image").config.health?
@@ -52,7 +56,8 @@ extension FuzzTarget {
         },
         FuzzTarget("docker-head", kib: 64) { _ = try RequestHead(lines: $0.text.splitBytes(at: "\n")) },
         FuzzTarget("docker-filters", kib: 64) { input in
-            let filters: DockerFilters = try DockerFilters(input.text, allowed: ["label", "name", "until", "dangling"])
+            _ = try? ContainerProcesses.titles(for: input[1])
+            let filters: DockerFilters = try DockerFilters(input[0], allowed: ["label", "name", "until", "dangling"])
             _ = filters.allows(labels: ["a": "b"])
             _ = try? filters.flag("dangling")
             _ = try? filters.time("until", now: Timestamp(milliseconds: 1_800_000_000_000))?.description

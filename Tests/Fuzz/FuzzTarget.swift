@@ -36,7 +36,10 @@ struct FuzzTarget: Sendable {
 
     struct Rejected: Error {}
 
-    static let all: [FuzzTarget] = api + compose + docker + features + hops + uploads
+    static let all: [FuzzTarget] = groups.flatMap { (group: [FuzzTarget]) -> [FuzzTarget] in group }
+    private static let groups: [[FuzzTarget]] = [
+        api, compose, containers, docker, features, hops, replies, requests, uploads,
+    ]
 
     let name: String
     /// The most that a caller can send to this parser.

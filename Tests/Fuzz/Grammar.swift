@@ -17,7 +17,9 @@ struct Grammar: Sendable {
     static func load() throws -> Grammar { try Grammar(text() + ComposeRules.lines().joined(separator: "\n")) }
 
     static func text() throws -> String {
-        let names: [String] = ["common", "api", "compose", "docker", "features", "hops", "uploads"]
+        let names: [String] = [
+            "common", "api", "compose", "containers", "docker", "features", "hops", "replies", "requests", "uploads",
+        ]
         return try names.map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }.joined()
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-import HopsFeatures
 import HopsModel
 
+@testable import HopsFeatures
 @testable import HopsStorage
 @testable import HopsViews
 
@@ -18,6 +18,8 @@ extension FuzzTarget {
             _ = Timestamp(parsing: input[0])?.description
             _ = try? parseSeconds(input[1])
             _ = try? Embedding(parsing: input[2])
+            _ = try? [Split](parsing: [input[5]]).ranges(rows: 1_000)
+            _ = try Parameters.parse(input[4])
             _ = try DateFormat(input[3])
         },
         FuzzTarget("hops-filter", kib: 256) { input in
@@ -40,6 +42,12 @@ extension FuzzTarget {
             try table.readJSON(input.path)
         },
     ]
+
+    /// The number of transformations that a text gives for a view with these features.
+    static func transformationCount(_ text: String, features: [String], store root: String) throws -> Int {
+        let fields: [Field] = features.map { Field($0, .double) }
+        return try Transformation.resolve([text], fields: fields, in: FeatureStore(root: root)).count
+    }
 
     /// Other columns get an inferred type.
     private static func table() throws -> TextTable {

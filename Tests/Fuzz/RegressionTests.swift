@@ -15,6 +15,7 @@ import struct TestSupport.TemporaryDirectory
 @testable import Findings
 @testable import ProjectDeploys
 @testable import ResourceAPI
+@testable import VolumeData
 
 /// Inputs that once took unbounded time or memory.
 extension Parsers {
@@ -87,6 +88,56 @@ extension Parsers {
         let faults: [JSONSchema.Fault] = try JSONSchema(keyed).check(.array(Array(repeating: ["a": 1], count: 1000)))
             .faults
         #expect(faults.first?.message.containsBytes("takes too long") == true)
+    }
+
+    @Test func `the XML of a bucket takes linear time`() throws {
+        let unclosed: [UInt8] = [UInt8](String(repeating: "<Error ", count: 70_000).utf8)
+        try Watchdog.run("tags without an end") { _ in
+            try accept(if: BucketAnswer(unclosed).elements("Error").isEmpty)
+        }
+
+        // The search for a key's last slash takes quadratic time in a run of flag emojis.
+        let flags: String = String(repeating: "\u{1f1e9}", count: 4_096)
+        let key: String? = BucketAnswer([UInt8]("<Key>\(flags)</Key>".utf8)).text("Key")
+        #expect(key?.utf8.count == 8_192)
+    }
+
+    @Test func `the search for a number that is out of range does not copy a long key for each number`() throws {
+        let key: String = String(repeating: "z", count: 32_000)
+        let numbers: String = Self.list(10_000) { _ in "-1" }
+        let body: String = #"{"id":"a","action":"install","after":1.5,"\#(key)":[\#(numbers)]}"#
+        try Watchdog.run("numbers below a long key") { _ in
+            for _ in 0..<100 {
+                var message: String = ""
+                do { _ = try FuzzTarget.helmRequest(body) } catch { message = "\(error)" }
+                try accept(if: message.containsBytes("`after`: 1.5 is out of range"))
+            }
+        }
+    }
+
+    @Test func `the parameters of a transformation take linear time`() throws {
+        let parameters: String = Self.list(150_000) { "p\($0)=1" }
+        let text: String = "\u{1e}\u{1e}\u{1e}\u{1e}\(parameters),p0=2"
+        #expect(try error(of: "hops-options", text)?.containsBytes("given twice") == true)
+    }
+
+    @Test func `the features of a transformation take linear time`() throws {
+        let directory: TemporaryDirectory = try TemporaryDirectory("fuzz")
+        defer { directory.remove() }
+        let features: [String] = (0..<300_000).map { "f\($0)" }
+        let text: String = "log_transform:" + features.suffix(20_000).joined(separator: ",")
+        try Watchdog.run("a transformation of many features") { _ in
+            let count: Int = try FuzzTarget.transformationCount(text, features: features, store: directory.path)
+            try accept(if: count == 20_000)
+        }
+    }
+
+    @Test func `the keys of a bucket take linear time in flag emojis`() throws {
+        let text: String = "aws_access_key_id=\"" + String(repeating: "\u{1f1e9}", count: 125_000)
+        let content: SecretBytes = SecretBytes([UInt8](text.utf8))
+        try Watchdog.run("keys of flag emojis") { _ in
+            try accept(if: (try? BucketCredentials(content, of: nil)) == nil)
+        }
     }
 
     @Test func `a JSON path descends at most three times`() throws {
