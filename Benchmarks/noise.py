@@ -3,12 +3,15 @@
 
 import contextlib
 import http.client
+import importlib
+import io
 import json
 import os
 import shutil
 import socket
 import ssl
 import struct
+import tarfile
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -16,8 +19,9 @@ from typing import Any
 
 # One entry for each client. It returns what the cluster answered, for the table.
 Work = list[Callable[[], str]]
-# More than any pool gives to one namespace.
+# More than any pool of child processes gives to one namespace.
 CLIENTS = 8
+JSON, TAR = "application/json", "application/x-tar"
 
 
 @dataclass(frozen=True)
@@ -32,10 +36,10 @@ class Team:
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return context.wrap_socket(socket.create_connection((self.node.address, self.node.api_port), 70))
 
-    def send(self, method: str, path: str, body: bytes | None = None) -> tuple[int, bytes]:
+    def send(self, method: str, path: str, body: bytes | None = None, kind: str = JSON) -> tuple[int, bytes]:
         with contextlib.closing(http.client.HTTPConnection(self.node.address)) as connection:
             connection.sock = self.connect()
-            headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
+            headers = {"Authorization": f"Bearer {self.token}", "Content-Type": kind}
             connection.request(method, path, body, headers)
             reply = connection.getresponse()
             return reply.status, reply.read()
@@ -48,6 +52,9 @@ class Team:
     def request(self, method: str, path: str, body: object) -> Callable[[], str]:
         data = json.dumps(body).encode()
         return lambda: str(self.send(method, path, data)[0])
+
+    def upload(self, method: str, path: str, archive: bytes) -> Callable[[], str]:
+        return lambda: str(self.send(method, path, archive, TAR)[0])
 
     def watch(self, path: str, describe: Callable[[Any], str]) -> Callable[[], str]:
         def look() -> str:
@@ -65,6 +72,16 @@ class Setting:
     bucket: str
     # Returns a new repository of Tests/Operations/git_servers.py.
     repository: Callable[[], Any]
+
+
+def tar(files: dict[str, bytes]) -> bytes:
+    buffer = io.BytesIO()
+    with tarfile.open(fileobj=buffer, mode="w", format=tarfile.GNU_FORMAT) as archive:
+        for name, content in files.items():
+            entry = tarfile.TarInfo(name)
+            entry.size = len(content)
+            archive.addfile(entry, io.BytesIO(content))
+    return buffer.getvalue()
 
 
 def yaml(setting: Setting) -> Iterator[Work]:
@@ -89,6 +106,78 @@ def sql(setting: Setting) -> Iterator[Work]:
     endless = "with recursive r(n) as (values (1) union all select n + 1 from r) select"
     ends = ["count(*) from r", "randomblob(9000) b from r order by b", "hex(zeroblob(400)) from r", "n, n, n from r"]
     yield [viewer.request("POST", "/v1/query", {"sql": f"{endless} {end}"}) for end in ends] * (CLIENTS // 4)
+
+
+def results(setting: Setting) -> Iterator[Work]:
+    """Queries that succeed with almost 24 MiB, because JSON takes six bytes for a control character."""
+    node = setting.team.node
+    viewer = Team(node, node.api("POST", "/v1/tokens", {"name": "reader", "role": "viewer"})["token"])
+    rows = "with recursive r(n) as (values (1) union all select n + 1 from r where n < 1000)"
+    text = "replace(hex(zeroblob(2000)), '0', char(1))"
+    yield [viewer.request("POST", "/v1/query", {"sql": f"{rows} select {text} from r"})] * CLIENTS
+
+
+def plans(setting: Setting) -> Iterator[Work]:
+    """Plans of almost 4 MiB, of almost 128 KiB, and with many small values."""
+    team, service = setting.team, {"name": "web", "image": setting.image, "replicas": 0}
+
+    def plan(count: int, length: int) -> Callable[[], str]:
+        environment = {f"V{number}": "a" * length for number in range(count)}
+        services = [{**service, "name": f"s{number}", "environment": environment} for number in range(4)]
+        return team.request("POST", "/v1/apps/planned/plan", {"services": services})
+
+    yield [plan(10, 100_000), plan(1, 30_000), plan(1, 30_000), plan(50_000, 1)] * 4 * CLIENTS
+
+
+def projects(setting: Setting) -> Iterator[Work]:
+    """The translation has almost 32 MiB, because it contains the mounted files in Base64."""
+    files = {f"f{number}": os.urandom(500_000).hex().encode() for number in range(23)}
+    service = {"image": setting.image, "volumes": [f"./{name}:/{name}:ro" for name in files], "deploy": {"replicas": 0}}
+    text = json.dumps({"services": {"web": {**service, "restart": "always"}}})
+    archive, path = tar({"compose.yaml": text.encode(), **files}), "/v1/apps/upload/project"
+    yield [setting.team.upload("PUT", path + query, archive) for query in ("", "?dry_run=true")] * 2
+    setting.team.send("DELETE", "/v1/apps/upload")
+
+
+def templates(setting: Setting) -> Iterator[Work]:
+    """A token for one namespace may deploy a template, but not add a source."""
+    service = {"image": setting.image, "environment": {f"V{number}": "a" for number in range(400)}}
+    text = json.dumps({"services": {f"s{number}": service for number in range(40)}})
+    node, source = setting.team.node, "/v1/template-sources/large"
+    node.api("PUT", source, {"location": "large", "files": {"large.yaml": text}})
+    yield [setting.team.request("POST", "/v1/apps/copy/template?dry_run=true", {"template": "large"})] * 2 * CLIENTS
+    node.api("DELETE", source)
+
+
+def docker(setting: Setting) -> Iterator[Work]:
+    """Bodies of almost 1 MiB, through the limited socket of a container. The invalid name rejects them late."""
+    team, options = setting.team, {"docker_socket": {"target": "/var/run/docker.sock", "access": "write"}}
+    placement = {"constraints": [f"node.hostname=={team.node.name}"]}
+    service = {"name": "client", "image": setting.image, "options": options, "placement": placement}
+    team.call("PUT", "/v1/apps/client", {"services": [{**service, "stop_timeout_milliseconds": 0}]})
+    end = time.monotonic() + 60
+    while not (pids := [task["pid"] for task in team.call("GET", "/v1/tasks?app=client")["items"] if task["ready"]]):
+        assert time.monotonic() < end, "the container with the Docker socket did not start"
+        time.sleep(0.1)
+    engine = importlib.import_module("docker_clients").Engine.inside(pids[0])
+    body = json.dumps({"Image": setting.image, "Unknown": [{"a": 0}] * 100_000}).encode()
+    yield [lambda: str(engine.http("POST", "/containers/create?name=-", body)[0])] * 4 * CLIENTS
+    team.call("DELETE", "/v1/apps/client")
+
+
+def helm(setting: Setting) -> Iterator[Work]:
+    team, path = setting.team, "/v1/helm-releases/large"
+    content = {"manifest": "a" * 1_400_000, "values": "", "all_values": "", "notes": ""}
+    begin = {"id": "lock", "action": "install", "after": 0, "chart": {"name": "large", "version": "1"}}
+    team.call("POST", f"{path}/begin", {**begin, "content": content})
+    team.call("POST", f"{path}/end", {"id": "lock"})
+    yield [lambda: str(team.send("POST", f"{path}/content?revision=1")[0])] * 8 * CLIENTS
+
+
+def archives(setting: Setting) -> Iterator[Work]:
+    """Almost 32 MiB of names. The node reads them all before it finds that the archive has no image."""
+    archive = tar({f"{'d' * 200}/{number:0120}": b"" for number in range(99_000)})
+    yield [setting.team.upload("POST", "/v1/images/import", archive)] * 4
 
 
 def sources(setting: Setting, repository: Any, count: int) -> Iterator[Work]:
@@ -194,5 +283,9 @@ def standbys(setting: Setting) -> Iterator[Work]:
 # The volumes of `standbys` stay, so it runs last.
 INPUTS = {
     make.__name__: contextlib.contextmanager(make)
-    for make in (yaml, compose, sql, schemas, websockets, hooks, git, builds, standbys)
+    for makers in (
+        (yaml, compose, sql, results, plans, projects, templates, docker, helm, archives),
+        (schemas, websockets, hooks, git, builds, standbys),
+    )
+    for make in makers
 }
