@@ -221,7 +221,8 @@ let targets: [Target] = [
             + "OIDCPlan Profiler ResourcePlan SecretSources SourcePlan TestSupport VolumeDelta"),
     tests("DaemonTests", "Daemon", [.loose], uses: "Daemon TestSupport HummingbirdCore"),
     tests("CLITests", "CLI", data: "Golden", uses: "DaemonTools RootCommand TestSupport"),
-    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon HopsFeatures Projects TestSupport GRPCCore"),
+    module("FuzzGenerator", "../Tests/Fuzz/Generator", [.optimized], uses: "TestSupport"),
+    tests("FuzzTests", "Fuzz", [.loose], data: "Grammars", uses: "Daemon FuzzGenerator HopsFeatures Projects GRPCCore"),
 ]
 
 // `scripts/build edit StoreTests` compiles only the named test modules and what they use.

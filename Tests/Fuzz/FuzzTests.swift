@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import FuzzGenerator
 import TestSupport
 import Testing
 
@@ -6,7 +7,7 @@ import Testing
 @Suite(.serialized) struct Parsers {
     /// scripts/fuzz sets the environment variables. Without them, every run has the same few small inputs.
     @Test func `no generated input crashes or hangs a parser`() throws {
-        let grammar: Grammar = try Grammar.load()
+        let grammar: Grammar = try Grammar(Grammar.text() + ComposeRules.lines().joined(separator: "\n"))
         let chosen: String? = Host.environment("FUZZ_PARSER")
         let seconds: Int? = Host.environment("FUZZ_SECONDS").flatMap { Int($0) }
         let first: UInt64 = seconds == nil ? 1 : SeededRandom.fromEnvironment().seed
@@ -32,24 +33,23 @@ import Testing
         _ target: FuzzTarget, _ grammar: Grammar, from first: UInt64, seconds: Int?, _ path: String,
         _ watchdog: Watchdog
     ) throws {
-        guard grammar.rules[target.name] != nil else { throw TestFailure("there is no rule <\(target.name)>") }
-        let end: ContinuousClock.Instant = .now + .seconds(seconds ?? 0)
+        // CPU time, so that a busy machine does not shorten the search.
+        let end: Double = Watchdog.cpuSeconds + Double(seconds ?? 0)
         var (seed, valid): (UInt64, Int) = (first, 0)
         var slowest: (time: Duration, seed: UInt64) = (.zero, first)
         repeat {
             watchdog.begin("the generator of \(target.name), seed \(seed)")
-            let bytes: [UInt8] = Generator.input(target.name, of: grammar, seed: seed, bytesMax: target.bytesMax)
+            let bytes: [UInt8] = try Generator.input(target.name, of: grammar, seed: seed, bytesMax: target.bytesMax)
             let input: FuzzTarget.Input = try FuzzTarget.Input(bytes, at: path)
             watchdog.begin(
                 """
-                \(target.name), with the \(bytes.count) bytes in \(path), which start with
-                \(String(decoding: bytes.prefix(600), as: UTF8.self).debugDescription)
+                \(target.name), with the \(bytes.count) bytes in \(path)
                 repeat it with: SEED=\(seed) FUZZ_SECONDS=0 scripts/fuzz \(target.name)
                 """)
             let time: Duration = ContinuousClock().measure { if (try? target.parse(input)) != nil { valid += 1 } }
             if time > slowest.time { slowest = (time, seed) }
             seed += 1
-        } while seconds == nil ? !Generator.isLarge(seed) : .now < end
+        } while seconds == nil ? !Generator.isLarge(seed) : Watchdog.cpuSeconds < end
         print(
             "fuzz \(target.name): \(seed - first) inputs from seed \(first), \(valid) accepted; "
                 + "the slowest took \(Int(slowest.time / .milliseconds(1))) ms (seed \(slowest.seed))")

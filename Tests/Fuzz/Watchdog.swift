@@ -19,6 +19,8 @@ final class Watchdog: Sendable {
     private let started: Mutex<(cpu: Double, wall: Double)> = Mutex((0, 0))
     private let outcome: Mutex<Result<Void, any Error>?> = Mutex(nil)
 
+    static var cpuSeconds: Double { seconds(CLOCK_PROCESS_CPUTIME_ID) }
+
     static func run(_ what: String, _ body: @escaping @Sendable (Watchdog) throws -> Void) throws {
         let watchdog: Watchdog = Watchdog()
         let usualBytes: Int = Host.residentBytes(getpid()) ?? 0
@@ -42,7 +44,7 @@ final class Watchdog: Sendable {
             if let result = watchdog.outcome.withLock({ $0 }) { return try result.get() }
             usleep(10_000)
             let (cpu, wall): (Double, Double) = watchdog.started.withLock { $0 }
-            if seconds(CLOCK_PROCESS_CPUTIME_ID) - cpu > cpuSecondsMax { fail("took \(cpuSecondsMax) s of CPU time") }
+            if cpuSeconds - cpu > cpuSecondsMax { fail("took \(cpuSecondsMax) s of CPU time") }
             if seconds(CLOCK_MONOTONIC) - wall > secondsMax { fail("took \(secondsMax) s") }
             if (Host.residentBytes(getpid()) ?? 0) - usualBytes > memoryBytesMax { fail("took more than 1 GiB") }
         }
@@ -50,8 +52,10 @@ final class Watchdog: Sendable {
 
     /// Restarts the deadlines. `what` is printed if the work fails.
     func begin(_ what: String) {
-        Self.reportBytes = Self.report.update(fromContentsOf: Array("\nFAILED: \(what)\n".utf8.prefix(8192)))
-        started.withLock { $0 = (Self.seconds(CLOCK_PROCESS_CPUTIME_ID), Self.seconds(CLOCK_MONOTONIC)) }
+        let text: String = "\nFAILED: \(what)\n"
+        Self.reportBytes = min(text.utf8.count, Self.report.count)
+        Self.report.baseAddress?.update(from: text, count: Self.reportBytes)
+        started.withLock { $0 = (Self.cpuSeconds, Self.seconds(CLOCK_MONOTONIC)) }
     }
 
     private static func printReport() { _ = write(STDERR_FILENO, report.baseAddress, reportBytes) }

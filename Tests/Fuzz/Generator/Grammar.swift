@@ -3,40 +3,42 @@ import BaseText
 import TestSupport
 
 /// The rules that generate inputs. Grammars/common.txt describes their syntax.
-struct Grammar: Sendable {
+package struct Grammar: Sendable {
     enum Symbol: Sendable {
         case bytes([UInt8])
         /// A number that no other place of the input has.
         case counter
         /// `mark` is the byte after the rule's name: `?`, `*`, `+`, `,` or `>`.
-        case rule(String, mark: UInt8)
+        case rule(Int, mark: UInt8)
     }
 
-    private(set) var rules: [String: [[Symbol]]] = [:]
+    /// The choices of each rule, by its number.
+    let rules: [[[Symbol]]]
+    let numbers: [String: Int]
 
-    static func load() throws -> Grammar { try Grammar(text() + ComposeRules.lines().joined(separator: "\n")) }
-
-    static func text() throws -> String {
+    package static func text() throws -> String {
         let names: [String] = [
             "common", "api", "compose", "containers", "docker", "features", "hops", "replies", "requests", "uploads",
         ]
         return try names.map { try Repository.text("Tests/Fuzz/Grammars/\($0).txt") }.joined()
     }
 
-    private init(_ text: String) throws {
+    package init(_ text: String) throws {
+        var numbers: [String: Int] = [:]
+        var choices: [[String]] = []
         for line in text.replacingBytes("\n    ", with: " ").splitBytes(at: "\n") where !line.hasPrefix("#") {
             let words: [String] = line.splitBytes(at: " ", maxSplits: 2)
-            guard words.count == 3, words[1] == "=", rules[words[0]] == nil else {
+            guard words.count == 3, words[1] == "=", numbers[words[0]] == nil else {
                 throw TestFailure("the rule is malformed or defined twice: \(line)")
             }
-            rules[words[0]] = words[2].replacingBytes(" | ", with: "\n").splitBytes(at: "\n").map(Self.symbols)
+            numbers[words[0]] = choices.count
+            choices.append(words[2].replacingBytes(" | ", with: "\n").splitBytes(at: "\n"))
         }
-        for case .rule(let name, _) in rules.values.joined().joined() where rules[name] == nil {
-            throw TestFailure("there is no rule <\(name)>")
-        }
+        self.numbers = numbers
+        rules = try choices.map { try $0.map { try Self.symbols($0, numbers) } }
     }
 
-    private static func symbols(_ text: String) -> [Symbol] {
+    private static func symbols(_ text: String, _ numbers: [String: Int]) throws -> [Symbol] {
         let pieces: [String] = text.splitBytes(at: "<", omittingEmpty: false)
         var symbols: [Symbol] = [.bytes(Array(pieces[0].utf8))]
         for piece in pieces.dropFirst() {
@@ -55,8 +57,11 @@ struct Grammar: Sendable {
                     String(decoding: name[$0...].prefix(2), as: UTF8.self)
                 }
                 symbols.append(.bytes(pairs.compactMap { UInt8($0, radix: 16) }))
+            } else if word == "id" {
+                symbols.append(.counter)
             } else {
-                symbols.append(word == "id" ? .counter : .rule(word, mark: mark))
+                guard let number = numbers[word] else { throw TestFailure("there is no rule <\(word)>") }
+                symbols.append(.rule(number, mark: mark))
             }
             symbols.append(.bytes(Array(bytes[(end + 1)...])))
         }

@@ -2,10 +2,10 @@
 import TestSupport
 
 /// Expands a rule into one input, and mutates it. The same seed gives the same input.
-struct Generator {
+package struct Generator {
     /// The bytes that one use of a rule produced.
     private struct Span {
-        let rule: String
+        let rule: Int
         let range: Range<Int>
     }
 
@@ -22,9 +22,10 @@ struct Generator {
     private var mayFill: Bool = false
 
     /// Large inputs take most of the time, so only these seeds may reach a parser's limit.
-    static func isLarge(_ seed: UInt64) -> Bool { seed % 64 == 0 }
+    package static func isLarge(_ seed: UInt64) -> Bool { seed % 64 == 0 }
 
-    static func input(_ rule: String, of grammar: Grammar, seed: UInt64, bytesMax: Int) -> [UInt8] {
+    package static func input(_ name: String, of grammar: Grammar, seed: UInt64, bytesMax: Int) throws -> [UInt8] {
+        guard let rule = grammar.numbers[name] else { throw TestFailure("there is no rule <\(name)>") }
         var generator: Generator = Generator(grammar, seed, isLarge(seed) ? bytesMax : min(bytesMax, smallBytesMax))
         generator.mayFill = generator.random.oneIn(isLarge(seed) ? 2 : 16)
         generator.expand(rule, depth: 0)
@@ -42,8 +43,8 @@ struct Generator {
     private mutating func below(_ count: Int) -> Int { Int(random.next() % UInt64(count)) }
     private mutating func pick<Element>(_ all: [Element]) -> Element { all[below(all.count)] }
 
-    private mutating func expand(_ rule: String, depth: Int) {
-        guard let choices = grammar.rules[rule] else { return }
+    private mutating func expand(_ rule: Int, depth: Int) {
+        let choices: [[Grammar.Symbol]] = grammar.rules[rule]
         let start: Int = bytes.count
         let mustEnd: Bool = depth > Self.depthMax || start > bytesMax
         for symbol in mustEnd ? choices[0] : pick(choices) {
@@ -52,7 +53,7 @@ struct Generator {
             case .counter:
                 counter += 1
                 bytes.append(contentsOf: String(counter).utf8)
-            case .rule(let name, let mark): expand(name, mark: Unicode.Scalar(mark), depth: depth + 1, mustEnd: mustEnd)
+            case .rule(let next, let mark): expand(next, mark: Unicode.Scalar(mark), depth: depth + 1, mustEnd: mustEnd)
             }
         }
         if spans.count < 500 || depth < 3 && spans.count < 1000 {
@@ -60,7 +61,7 @@ struct Generator {
         }
     }
 
-    private mutating func expand(_ rule: String, mark: Unicode.Scalar, depth: Int, mustEnd: Bool) {
+    private mutating func expand(_ rule: Int, mark: Unicode.Scalar, depth: Int, mustEnd: Bool) {
         if mark == ">" { return expand(rule, depth: depth) }
         var count: Int = (mark == "?" || mark == "*" ? 0 : 1) + (mustEnd ? 0 : below(mark == "?" ? 2 : 3))
         if mayFill, mark != "?", random.oneIn(3) { (mayFill, count) = (false, bytesMax) }
@@ -123,9 +124,9 @@ struct Generator {
         return result
     }
 
-    private mutating func fragment(_ rule: String) -> [UInt8] {
+    private mutating func fragment(_ name: String) -> [UInt8] {
         var other: Generator = Generator(grammar, random.next(), Self.smallBytesMax)
-        other.expand(rule, depth: 0)
+        if let rule = grammar.numbers[name] { other.expand(rule, depth: 0) }
         return other.bytes
     }
 }
