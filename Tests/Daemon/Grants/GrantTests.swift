@@ -11,6 +11,7 @@ import Testing
 @testable import GitSources
 @testable import HTTPAPI
 @testable import OIDCLogin
+@testable import ProjectDeploys
 @testable import SourcePlan
 
 /// A grant stays with its work through edits, renames and rollbacks, and ends with its holder's access.
@@ -223,14 +224,65 @@ import Testing
         #expect(limits { $0.audience = "test" } == nil)
     }
 
+    /// A grant without limits, whose trust rule has since lost the permission `secret`.
+    private static func narrowedGrant(in scene: WorkScene) async throws -> StoredGrant {
+        var rule = TrustRule(issuer: "https://ci.example", audience: "prod")
+        (rule.subject, rule.role, rule.without) = ("repo:shop:*", .operator, [.secret])
+        try await scene.server.node.write(
+            .changeRecords(ChangeRecords([try StoredSettings.ruleRecords.put("ci", rule)])))
+        var grant = StoredGrant(kind: "token", name: "ci:shop", role: .operator)
+        grant.login = "trust:ci"
+        return grant
+    }
+
+    @Test func `an edit or take-over of a source keeps the limits of a narrowed trust rule`() async throws {
+        try await WorkScene.run { scene in
+            let (key, grant) = (WorkScene.key("web"), try await Self.narrowedGrant(in: scene))
+            let settings = try SourceSettings().applying(SourceSettings(git: StoredWorkCase.closedURL() + "/web.git"))
+            let source = Source(key, id: "id", settings: settings, grant: grant)
+            try await scene.server.node.write(.changeRecords(ChangeRecords([try SourceStore.records.put(key, source)])))
+            let edit = try await scene.send(scene.admin, "PUT", "/v1/apps/web/source", #"{"branch":"release"}"#)
+            #expect(edit.headers["hivemind-warning"]?.contains("keeps") == true, "\(edit.headers)")
+            #expect(try await scene.grant("source", "web").storedBy == "ci:shop")
+            #expect(try await scene.takeOver("source", "web", by: scene.admin) == 200)
+            let taken = try await SourceStore(backend: scene.backend).source(key)
+            #expect(taken?.grant.name == "boss" && taken?.grant.without == [.secret])
+        }
+    }
+
+    @Test func `an admin's deploy keeps the grant of a narrowed trust rule`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(Self.declaring(), by: scene.admin)
+            let grant = try await Self.narrowedGrant(in: scene)
+            let keys = try await scene.backend.state.read { try CoreWork.all(in: $0, namespace: "team").map(\.ownKey) }
+            let key = try #require(keys.first)
+            try await scene.server.node.write(.changeRecords(ChangeRecords([try StoredGrant.records.put(key, grant)])))
+            try await scene.deploy(Self.declaring(onNode: true), by: scene.admin)
+            #expect(try await scene.grant("autoscale", "web").storedBy == "ci:shop")
+        }
+    }
+
+    @Test func `an admin's deploy of a team's kept files does not resume their paused work`() async throws {
+        try await WorkScene.run { scene in
+            try await scene.deploy(Self.declaring(), by: scene.team)
+            try await scene.revokeTeam()
+            let author = CallerLimits(role: .operator, namespace: "team", without: [])
+            let limits = try AuthorLimits(author, on: .root, subject: "the files", hint: "")
+            let act = Act(by: Caller.root, what: "put", kind: .app, namespace: "team", name: "web")
+            let (app, request) = (WorkScene.key("web"), PutAppRequest(services: [Self.declaring()]))
+            try await RequestContext(caller: .root, act: act).perform {
+                try await limits.deploy(app) {
+                    _ = try await Deployer(scene.backend).apply(request, for: app, Deployer.Options())
+                }
+            }
+            let found = try await scene.grant("autoscale", "web")
+            #expect(found.storedBy == "ci" && found.state == .paused)
+        }
+    }
+
     @Test func `a narrowed trust rule also limits the removal of a preview`() async throws {
         try await WorkScene.run { scene in
-            var rule = TrustRule(issuer: "https://ci.example", audience: "prod")
-            (rule.subject, rule.role, rule.without) = ("repo:shop:*", .operator, [.secret])
-            try await scene.server.node.write(
-                .changeRecords(ChangeRecords([try StoredSettings.ruleRecords.put("ci", rule)])))
-            var grant = StoredGrant(kind: "token", name: "ci:shop", role: .operator)
-            grant.login = "trust:ci"
+            let grant = try await Self.narrowedGrant(in: scene)
             let source = Source(WorkScene.key("web"), id: "id", settings: SourceSettings(), grant: grant)
             let preview = ObjectKey(namespace: "preview", name: "web")
             let caller: Caller = try await scene.backend.state.read { [grants = scene.backend.grants] in

@@ -41,7 +41,7 @@ package struct AuthorLimits: Sendable {
         let outer: RequestContext? = try RequestContext.required()
         let record: Act? = outer?.unrecorded
         let act: Act = record ?? Act(by: caller, what: "put", kind: .app, namespace: app.namespace, name: app.name)
-        let inner: RequestContext = RequestContext(caller: caller, act: act, isAudited: record != nil)
+        let inner = RequestContext(caller: caller, act: act, isAudited: record != nil, sender: outer?.caller)
         defer {
             if record != nil, inner.unrecorded == nil { outer?.markRecorded() }
             for warning in inner.warnings { outer?.warn(warning) }

@@ -25,6 +25,8 @@ package final class RequestContext: Requester {
     }
 
     package let caller: Caller
+    /// The caller before the limits of stored content narrowed it; nil if none did.
+    package let sender: Caller?
     /// False for a request that changes nothing, although its method is not GET.
     let isAudited: Bool
     private let state: Mutex<(act: Act, isRecorded: Bool)>
@@ -32,8 +34,9 @@ package final class RequestContext: Requester {
     private let editing = Mutex<(edit: ObjectEdit?, isLost: Bool)>((nil, false))
     private static let warningsMax: Int = 20
 
-    package init(caller: Caller, act: Act, isAudited: Bool = true) {
+    package init(caller: Caller, act: Act, isAudited: Bool = true, sender: Caller? = nil) {
         self.caller = caller
+        self.sender = sender
         self.isAudited = isAudited
         state = Mutex((act, false))
     }

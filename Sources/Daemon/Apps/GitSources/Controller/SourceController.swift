@@ -59,7 +59,7 @@ package final class SourceController: Controller {
         store = SourceStore(backend: backend)
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
-        backend.grants.register(SourceGrants())
+        backend.grants.register(SourceGrants(grants: backend.grants))
         backend.calls.register(SourceCall.self) { [self] call, _ in
             switch call {
             case .sourceClock: return SourceCall.Answer(now: Clock.now())

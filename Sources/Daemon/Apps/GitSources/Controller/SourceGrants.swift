@@ -10,6 +10,8 @@ internal import Store
 struct SourceGrants: StoredWorkSource {
     private static let askOperator: String = "ask an operator whose token has no limits"
 
+    unowned let grants: Grants
+
     var kinds: [String] { ["source"] }
 
     func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
@@ -25,9 +27,10 @@ struct SourceGrants: StoredWorkSource {
                     var source: Source = record.value
                     try Self.permit(grant, toChange: source)
                     // A review cannot cover future commits, so the pushers keep the limits that they had.
+                    let old = try grants.narrowed(source.grant, for: source.key.namespace, in: view)
                     var limited: StoredGrant = grant
-                    (limited.namespace, limited.without) = (source.grant.namespace, source.grant.without)
-                    limited.role = min(grant.role, source.grant.role)
+                    (limited.namespace, limited.without) = (old.namespace, old.without)
+                    limited.role = min(grant.role, old.role)
                     source.change(to: source.settings, for: SourceSettings(), by: limited)
                     return [try record.replaced(by: source)]
                 })

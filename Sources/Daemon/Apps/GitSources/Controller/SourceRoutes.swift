@@ -123,16 +123,19 @@ package enum SourceRoutes {
                 }
             )
         }
+        let present = owner.map { plainGrant(of: $0) }
         let written: Source? = try await store.update(key, with: files) { (source: inout Source?) in
             if let source { try SourceGrants.permit(grant, toChange: source) }
             let settings: SourceSettings = try source?.settings(after: body) ?? SourceSettings().applying(body)
             var next: Source = source ?? Source(key, id: newID(), settings: settings, grant: grant)
             if let old = source {
-                next.change(to: settings, for: body, by: old.passes(to: grant, for: body) ? grant : old.grant)
+                // Another request may have changed the owner since it was read.
+                let passes = old.passes(to: grant, for: body) && old.passes(to: grant, from: present, for: body)
+                next.change(to: settings, for: body, by: passes ? grant : old.grant)
             }
             // These are the settings after the request, so a new branch, path or preview is checked too.
             try SourceGrants.permit(caller, toRun: next)
-            if let old = source, let owner, grant.exceeds(old.grant) {
+            if let old = source, let owner, grant.exceeds(old.grant) || grant.exceeds(plainGrant(of: owner)) {
                 try checkEdit(from: old, to: next, of: owner, keepsEnv: hasEnv && body.env == nil)
             }
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {

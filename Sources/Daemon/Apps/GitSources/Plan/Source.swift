@@ -101,11 +101,12 @@ package struct Source: Hashable, Codable, Sendable {
 
     /// Whether the caller of a request becomes the owner. Everyone who can push to the repository has the owner's permissions,
     /// so they grow only with another repository, or on purpose: by a request without settings.
-    package func passes(to caller: StoredGrant, for request: SourceSettings) -> Bool {
+    /// - Parameter present: the owner's grant with the limits that it has now; nil for the stored one.
+    package func passes(to caller: StoredGrant, from present: StoredGrant? = nil, for request: SourceSettings) -> Bool {
         if request == SourceSettings() || request.git ?? settings.git != settings.git { return true }
         let choosesContent: Bool =
             request.git != nil || request.branch != nil || request.path != nil || request.env != nil
-        return choosesContent && !caller.exceeds(grant)
+        return choosesContent && !caller.exceeds(present ?? grant)
     }
 
     /// - Parameter grant: that of the owner from now on.

@@ -49,6 +49,7 @@ extension Grants {
         -> [ChangeRecords.Item]
     {
         guard let own = try grant(of: context.caller, in: view) else { return [] }
+        let sender = try context.sender.flatMap { try grant(of: $0, in: view) } ?? own
         let cache = WorkloadCache(view)
         var used: Set<ObjectPart>?
         var backups: [CoreWork]?
@@ -77,7 +78,8 @@ extension Grants {
             if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
             if context.caller.isRestricted { try item.judge(context.caller) }
             for record in try versions(of: work).map({ try $0.grantKey(in: view) }) {
-                guard let old = try view.get(StoredGrant.records, record)?.value, own.exceeds(old), try isInUse(record)
+                guard let old = try view.get(StoredGrant.records, record)?.value,
+                    sender.exceeds(try narrowed(old, for: work.key.namespace, in: view)), try isInUse(record)
                 else { continue }
                 // Each may have a permission that the other lacks, and the work is now that of both.
                 chosen = old

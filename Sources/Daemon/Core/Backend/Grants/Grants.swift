@@ -66,6 +66,17 @@ package final class Grants: Sendable {
         return Resolution(caller: caller, end: try Self.end(of: caller, in: view))
     }
 
+    /// The grant with the limits that its issuer has added since. An edit or take-over must not lift those either.
+    /// - Parameter namespace: that of the work. A limit to another one would pause the work for its next holder too.
+    package func narrowed(_ grant: StoredGrant, for namespace: String, in view: StateView) throws -> StoredGrant {
+        let holder = try resolve(grant, in: view, now: Clock.now()).caller
+        var result = grant
+        result.role = holder.role
+        if grant.namespace == nil, holder.namespace != nil { result.namespace = namespace }
+        if !holder.without.isEmpty { result.without = holder.without }
+        return result
+    }
+
     /// The caller as whom work runs now. Call it on each use.
     /// - Returns: nil for work without a grant.
     /// - Throws: `forbidden` if the work must pause.

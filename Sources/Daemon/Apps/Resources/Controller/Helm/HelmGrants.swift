@@ -10,6 +10,8 @@ internal import Store
 /// A release has a grant for each revision, and limits for each listed object. The CLI applies a release, so the daemon sends it
 /// these limits, and the CLI sends them back with each request that the stored content causes.
 struct HelmGrants: StoredWorkSource {
+    unowned let grants: Grants
+
     var kinds: [String] { ["helm"] }
 
     func work(in view: StateView, namespace: String?) throws -> [WorkItem] {
@@ -33,8 +35,9 @@ struct HelmGrants: StoredWorkSource {
                         var next: StoredGrant = grant
                         // A review covers the installed revision, so the others keep the limits of their authors.
                         if taken.history[index].revision != revision.revision,
-                            let old: StoredGrant = taken.grant(of: taken.history[index])
+                            let stored: StoredGrant = taken.grant(of: taken.history[index])
                         {
+                            let old = try grants.narrowed(stored, for: release.namespace, in: view)
                             (next.role, next.namespace) = (min(grant.role, old.role), grant.namespace ?? old.namespace)
                             let added: [APIRight] = (old.without ?? []).filter { grant.without?.contains($0) != true }
                             if !added.isEmpty { next.without = (grant.without ?? []) + added }

@@ -15,7 +15,7 @@ internal import Store
 package enum HelmRoutes {
     /// Registers the stored work, and lets other nodes ask this one to decrypt a revision.
     package static func register(_ backend: NodeBackend) {
-        backend.grants.register(HelmGrants())
+        backend.grants.register(HelmGrants(grants: backend.grants))
         backend.calls.register(HelmCall.self) { call, member in
             try await HelmRecords(backend: backend).answer(call, for: member)
         }
