@@ -12,3 +12,10 @@ __attribute__((constructor)) static void limit_arenas(void) {
     long half = sysconf(_SC_NPROCESSORS_ONLN) / 2;
     mallopt(M_ARENA_MAX, half > 2 ? (int)half : 2);
 }
+
+/// After it frees a large buffer, glibc would serve buffers of up to 32 MiB from the heap and keep twice that unused.
+__attribute__((constructor)) static void return_large_buffers(void) {
+    if (getenv("MALLOC_MMAP_THRESHOLD_")) return;
+    mallopt(M_MMAP_THRESHOLD, 1 << 20);
+    mallopt(M_TRIM_THRESHOLD, 4 << 20);
+}

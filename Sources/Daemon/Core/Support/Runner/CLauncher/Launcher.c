@@ -107,6 +107,13 @@ static void lower_limit(int resource, rlim_t value) {
     if (setrlimit(resource, &(struct rlimit){value, value}) != 0) launcher_fail("call", "setrlimit");
 }
 
+static void write_if_possible(const char *path, const char *text) {
+    int file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file < 0) return;
+    dprintf(file, "%s", text);
+    close(file);
+}
+
 /// The kernel's limits bound what a program can take between two measurements. They are higher than the watched ones, because
 /// only the watcher can name the cause.
 static void limit_program(bool has_own_user) {
@@ -116,11 +123,7 @@ static void limit_program(bool has_own_user) {
     lower_limit(RLIMIT_DATA, 2 * memory_max + (256 + 16 * sysconf(_SC_NPROCESSORS_ONLN)) * MIB);
     // This counts the threads of all runs of the user.
     if (has_own_user) lower_limit(RLIMIT_NPROC, 4096);
-    int score = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-    if (score >= 0) {
-        dprintf(score, "1000");
-        close(score);
-    }
+    write_if_possible("/proc/self/oom_score_adj", "1000");
     setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 5);
     // The daemon's umask would make checked-out files unreadable in images.
     umask(022);
@@ -197,6 +200,8 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     // The watcher kills its whole session, so it must have its own.
     if (getppid() != atoi(words[2]) || getsid(0) != getpid()) _exit(125);
     fcntl(REPORT, F_SETFD, FD_CLOEXEC);
+    // Outside a CPU cgroup, Linux may schedule by session, and then ignores the priority of the program alone.
+    write_if_possible("/proc/self/autogroup", "5");
 
     memory_max = atoll(words[4]);
     disk_max = atoll(words[5]);
