@@ -176,6 +176,19 @@ def peak_megabytes(cluster: Any) -> float:
     return max(peaks)
 
 
+def wait_until_idle(node: Any) -> None:
+    """Handlers outlive their clients, and would otherwise count for the next input."""
+
+    def ticks() -> int:
+        return sum(map(int, Path(f"/proc/{node.process.pid}/stat").read_text().split()[13:17]))
+
+    for _ in range(DEADLINE // 2):
+        before = ticks()
+        time.sleep(2)
+        if ticks() - before < 20:
+            return
+
+
 def row(name: str, times: tuple[list[float], ...], usual: list[float], elections: int, peak: float, got: str) -> bool:
     ratios = [statistics.median(values) / median for values, median in zip(times, usual, strict=True)]
     cells = [
@@ -216,10 +229,14 @@ def main() -> int:
         results = [row("none", times, usual, term(cluster) - before, peak_megabytes(cluster), "-")]
         for name in sorted(chosen, key=list(INPUTS).index):
             before = term(cluster)
-            with INPUTS[name](setting) as work, sending(work) as answers:
-                # The queues fill first.
-                time.sleep(3)
-                times = shop.measure(SECONDS)
+            with INPUTS[name](setting) as work:
+                with sending(work) as answers:
+                    # The queues fill first.
+                    time.sleep(3)
+                    times = shop.measure(SECONDS)
+                # Git sources keep working without clients.
+                if name not in ("git", "builds"):
+                    wait_until_idle(leader)
             got = ", ".join(f"{answer}: {count}" for answer, count in sorted(answers.items())) or "none"
             results.append(row(name, times, usual, term(cluster) - before, peak_megabytes(cluster), got))
             # Input that is denied or fails early costs nothing, so its row would prove nothing.

@@ -32,7 +32,7 @@ class Team:
     token: str
 
     def connect(self) -> ssl.SSLSocket:
-        context = ssl.create_default_context()
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return context.wrap_socket(socket.create_connection((self.node.address, self.node.api_port), 70))
 
@@ -117,16 +117,21 @@ def results(setting: Setting) -> Iterator[Work]:
     yield [viewer.request("POST", "/v1/query", {"sql": f"{rows} select {text} from r"})] * CLIENTS
 
 
+def plan(setting: Setting, services: int, variables: int, length: int) -> Callable[[], str]:
+    environment = {f"V{number}": "a" * length for number in range(variables)}
+    service = {"image": setting.image, "replicas": 0, "environment": environment}
+    body = {"services": [{**service, "name": f"s{number}"} for number in range(services)]}
+    return setting.team.request("POST", "/v1/apps/planned/plan", body)
+
+
 def plans(setting: Setting) -> Iterator[Work]:
-    """Plans of almost 4 MiB, of almost 128 KiB, and with many small values."""
-    team, service = setting.team, {"name": "web", "image": setting.image, "replicas": 0}
+    """Plans of almost 4 MiB, and with 100,000 variables."""
+    yield [plan(setting, 4, 10, 100_000), plan(setting, 100, 1000, 1)] * 4 * CLIENTS
 
-    def plan(count: int, length: int) -> Callable[[], str]:
-        environment = {f"V{number}": "a" * length for number in range(count)}
-        services = [{**service, "name": f"s{number}", "environment": environment} for number in range(4)]
-        return team.request("POST", "/v1/apps/planned/plan", {"services": services})
 
-    yield [plan(10, 100_000), plan(1, 30_000), plan(1, 30_000), plan(50_000, 1)] * 4 * CLIENTS
+def requests(setting: Setting) -> Iterator[Work]:
+    """Plans of almost 128 KiB, which need no slot."""
+    yield [plan(setting, 4, 1, 30_000)] * 8 * CLIENTS
 
 
 def projects(setting: Setting) -> Iterator[Work]:
@@ -176,7 +181,7 @@ def helm(setting: Setting) -> Iterator[Work]:
 
 def archives(setting: Setting) -> Iterator[Work]:
     """Almost 32 MiB of names. The node reads them all before it finds that the archive has no image."""
-    archive = tar({f"{'d' * 200}/{number:0120}": b"" for number in range(99_000)})
+    archive = tar({f"{'d' * 250}/{'e' * 250}/{number:0175}": b"" for number in range(49_000)})
     yield [setting.team.upload("POST", "/v1/images/import", archive)] * 4
 
 
@@ -284,7 +289,7 @@ def standbys(setting: Setting) -> Iterator[Work]:
 INPUTS = {
     make.__name__: contextlib.contextmanager(make)
     for makers in (
-        (yaml, compose, sql, results, plans, projects, templates, docker, helm, archives),
+        (yaml, compose, sql, results, plans, requests, projects, templates, docker, helm, archives),
         (schemas, websockets, hooks, git, builds, standbys),
     )
     for make in makers
