@@ -3,7 +3,7 @@
 /// FNV-1a: the same in every process, unlike `Hasher`. No secret may depend on it.
 public enum StableHash {
     /// - Parameter salt: gives another one for the same bytes.
-    public static func of(_ bytes: some Sequence<UInt8>, salt: UInt64 = 0) -> UInt64 {
+    @inlinable public static func of(_ bytes: some Sequence<UInt8>, salt: UInt64 = 0) -> UInt64 {
         bytes.reduce(0xcbf2_9ce4_8422_2325 ^ salt) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
     }
 

@@ -24,6 +24,8 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     "Sources/Base/Programs/": {"Glibc", "Dispatch"},
     "Sources/Raft/Consensus/": set(),
     "Sources/Daemon/Core/Orchestrator/": {"FoundationEssentials"},
+    # A serial queue of Dispatch has a thread only while it has work.
+    "Sources/Daemon/Core/Support/CPUShare.swift": USUAL | {"Dispatch"},
     "Sources/Base/Archive/": {"Glibc", "Synchronization"},
     "Sources/Runtime/ContainerdAPI/": {"Foundation", "FoundationEssentials"},
     # gRPC loads CoreFoundation anyway, which declares C structs. Dispatch runs a bounded pool of threads for file trees.

@@ -65,7 +65,7 @@ package enum ProjectTranslator {
             try await turn.begin()
             return try await translate(job, turn)
         }
-        return try await Thread.value { Result { try decode(answer) } }.get()
+        return try await CPUShare.value { Result { try decode(answer) } }.get()
     }
 
     /// Reads the answer in place, because a copy would take up to 32 MiB.

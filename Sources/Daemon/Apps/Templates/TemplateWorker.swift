@@ -6,7 +6,7 @@ internal import Model
 
 /// Parses templates in child processes (docs/decisions/0040-one-runner.md).
 package enum TemplateWorker {
-    private static let runner: Runner = Runner(of: "templates", slots: 4, perShare: 2, patience: .seconds(60))
+    private static let runner: Runner = Runner(of: "templates", slots: 4, perShare: 1, patience: .seconds(60))
     /// The directory may hold a git checkout.
     private static let limits: RunLimits = RunLimits(
         time: .seconds(90), memoryBytes: 512 << 20, diskBytes: 3 << 30, outputBytes: 8 << 20)
@@ -24,7 +24,7 @@ package enum TemplateWorker {
             throw Problem(.internal, "this program cannot read templates")
         }
         let answer: Data = Data(try await child.call(job, in: directory, on: runner, for: share))
-        return try await Thread.value { Result { try JSON.decodeExact(Answer.self, from: answer) } }.get()
+        return try await CPUShare.value { Result { try JSON.decodeExact(Answer.self, from: answer) } }.get()
     }
 
     private static func function(_ body: @escaping @Sendable (TemplateJob) throws -> Data) -> ChildFunction<TemplateJob>

@@ -11,7 +11,7 @@ extension NodeBackend {
         if let problem = try await core.refusalForSpace(of: change) { throw problem }
         if change.level > .first { try await core.require(change.level) }
         try await catchUp()
-        let result: Result<[DryRunView.Item], any Error> = await Thread.value { [state = state] in
+        let result: Result<[DryRunView.Item], any Error> = await CPUShare.value { [state = state] in
             Result { try state.dryRun(change, without: run.gone, now: Clock.now()) }
         }
         return DryRun.Ended(changes: try result.get())

@@ -26,6 +26,12 @@ extension Caller {
         return namespace ?? group
     }
 
+    /// Runs the handler of a request within all of the caller's shares. Health checks and logins never wait for CPU time.
+    /// - Throws: `busy`, or the error of `handler`.
+    package func serve<Value: Sendable>(_ handler: () async throws -> Value) async throws -> Value {
+        try await CPUShare.run(for: kind == .anybody ? nil : shareName) { try await withShare(handler) }
+    }
+
     /// Counts the reads of the state and the outgoing HTTP requests of `body` against the caller's share.
     package func withShare<Value>(_ body: () async throws -> Value) async rethrows -> Value {
         guard let share: String = shareName else { return try await body() }

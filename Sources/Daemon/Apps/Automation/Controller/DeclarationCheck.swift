@@ -32,7 +32,7 @@ package struct DeclarationCheck: DeployHook {
         guard !changes.isEmpty else { return spec }
         // Quotas limit the number and size of schedules and backup rules.
         try await backend.core.require(.level6)
-        let outcome: Result<Void, any Error> = await Thread.value { [state = backend.state] in
+        let outcome: Result<Void, any Error> = await CPUShare.value { [state = backend.state] in
             Result { _ = try state.preview(changes, now: Clock.now(), before: { _ in }, after: { _ in }) }
         }
         try outcome.get()

@@ -121,7 +121,9 @@ extension NodeBackend {
         let key = ObjectKey(namespace: app.namespace, name: file.name)
         if file.kind == .config {
             let newest = try await state.read { try $0.config(key)?.data }
-            return newest?.utf8.elementsEqual(data.bytes) == true ? nil : String(decoding: data.bytes, as: UTF8.self)
+            // `SecretBytes` compares in optimized code.
+            return newest.map { SecretBytes(Array($0.utf8)) } == data
+                ? nil : String(decoding: data.bytes, as: UTF8.self)
         }
         let (newest, current) = try await state.read { view in
             let version = try view.services(of: app).compactMap { $0.removed ? nil : $0.spec.version(of: file) }.max()

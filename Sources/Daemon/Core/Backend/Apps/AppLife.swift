@@ -123,7 +123,7 @@ extension NodeBackend {
     private func preview(_ rollback: Change, to target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey)
         async throws -> (changes: [SpecChange], warnings: [Reason])
     {
-        let result: Result<([SpecChange], [Reason]), any Error> = await Thread.value { [state = state] in
+        let result: Result<([SpecChange], [Reason]), any Error> = await CPUShare.value { [state = state] in
             Result {
                 func services(_ view: StateView) throws -> [ServiceSpec] {
                     try view.services(of: key).filter { !$0.removed }.map(\.deployed)

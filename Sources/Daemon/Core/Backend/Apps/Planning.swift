@@ -40,7 +40,7 @@ extension NodeBackend {
         if let level = changes.map(\.level).max(), level > .first { try await core.require(level) }
         let volumes = Set(
             spec.services.flatMap { $0.volumes(of: ReplicaVolumes.numbers(of: $0.replicas)) })
-        let result: Result<Outlook, any Error> = await Thread.value { [state = state, changes] in
+        let result: Result<Outlook, any Error> = await CPUShare.value { [state = state, changes] in
             Result {
                 let read = try state.preview(changes, now: Clock.now()) { view in
                     let homes = try view.volumeHomes().filter { $0.key.namespace == key.namespace }

@@ -38,6 +38,7 @@ package final class Runner: Sendable {
     func run(for share: String, _ makeJob: () throws -> RunnerJob) async throws -> RunOutcome {
         let slot: FairSlots.Slot = try await slots.take(for: share, within: patience)
         defer { slot.release() }
+        try await CPUShare.waitForBudget()
         try Task.checkCancellation()
         let job: RunnerJob = try makeJob()
         let cancellation = Cancellation()

@@ -68,7 +68,7 @@ package final class LocalAPI: Sendable {
     }
 
     private func run(_ route: Route, _ request: APIRequest) async throws -> APIReply {
-        try await request.caller.withShare {
+        try await request.caller.serve {
             guard let context = request.changeContext else {
                 return try await Authority.withhold { try await handle(route, request) }
             }

@@ -63,7 +63,7 @@ package final class DockerServer: Sendable {
                 var unread: UnreadReply?
                 defer { withExtendedLifetime(unread) {} }
                 do {
-                    let answered: DockerReply = try await caller.withShare { try await answer(head, wire, caller) }
+                    let answered: DockerReply = try await caller.serve { try await answer(head, wire, caller) }
                     // A write has already taken effect, so it must get its reply.
                     if head.method == "GET", case .bytes(let bytes) = answered.body {
                         unread = try UnreadReply.counting(size: bytes.count, for: caller)

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Dispatch
+internal import Glibc
+internal import Model
+internal import Synchronization
+
+/// Decides how long a share must wait after it has used CPU time. Times are those of a monotonic clock.
+struct CPUBudget: Sendable {
+    /// An idle share saves up its part of this much time.
+    private static let savedMax: Duration = .seconds(3)
+    private static let pauseMax: Duration = .seconds(5)
+
+    private let factor: Double
+    /// The time from which the share may start more work.
+    private(set) var due: ContinuousClock.Instant
+
+    /// A share gets a sixth of the CPUs, but at least a third of one and at most a whole one.
+    init(cpus: Int, now: ContinuousClock.Instant) {
+        factor = 6 / Double(min(max(cpus, 2), 6))
+        due = now - Self.savedMax
+    }
+
+    mutating func spend(_ time: Duration, now: ContinuousClock.Instant) {
+        due = min(max(due, now - time - Self.savedMax) + time * factor, now + Self.pauseMax)
+    }
+}
+
+/// Runs the requests of one namespace on a thread of their own, so that they block no event loop, and limits their CPU time.
+///
+/// It delays only the start of work. A pause in the middle could hold an actor that other namespaces need.
+package final class CPUShare: TaskExecutor {
+    @TaskLocal private static var current: CPUShare?
+    private static let all: Mutex<[String: CPUShare]> = Mutex([:])
+    private static let patience: Duration = .seconds(30)
+
+    private let queue: DispatchQueue = DispatchQueue(label: "hivemind.share")
+    private let budget: Mutex<CPUBudget> = Mutex(CPUBudget(cpus: sysconf(Int32(_SC_NPROCESSORS_ONLN)), now: .now))
+    /// Requests start in order and one by one, so that each sees the cost of those before it. The limits on connections
+    /// bound the queue.
+    private let starts: FairSlots = FairSlots(
+        of: "requests", limits: FairQueue.Limits(slots: 1, slotsPerShare: 1, waitingPerShare: .max, waiting: .max))
+
+    /// - Parameter name: nil for a caller without a share.
+    /// - Throws: `busy` if the share's earlier requests take too long.
+    package static func run<Value: Sendable>(for name: String?, _ body: () async throws -> Value) async throws -> Value
+    {
+        guard let name else { return try await body() }
+        let share = named(name)
+        // A request that another one makes is in the middle of that work.
+        let turn = current == nil ? try await share.takeTurn() : nil
+        defer { turn?.release() }
+        return try await $current.withValue(share) {
+            try await withTaskExecutorPreference(share) {
+                if turn != nil { try await waitForBudget() }
+                turn?.release()
+                return try await body()
+            }
+        }
+    }
+
+    /// Call before an expensive step of a request, while it holds nothing that others need.
+    static func waitForBudget() async throws {
+        guard let due = current?.budget.withLock({ $0.due }), due > .now else { return }
+        try await Task.sleep(until: due)
+    }
+
+    /// Like `Thread.value`, for work that mostly computes. It counts against the share of the running request.
+    package static func value<Value: Sendable>(_ make: @escaping @Sendable () -> Value) async -> Value {
+        guard let share = current else { return await Thread.value(make) }
+        return await withCheckedContinuation { continuation in share.submit { continuation.resume(returning: make()) } }
+    }
+
+    package func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
+
+    private func takeTurn() async throws -> FairSlots.Slot {
+        do { return try await starts.take(for: "", within: Self.patience) } catch is Problem {
+            throw Problem(
+                .busy, "the requests of your namespace or token have used up their share of this node's CPU time",
+                hint: "send fewer large requests at the same time, or use another node")
+        }
+    }
+
+    private func submit(_ work: @escaping @Sendable () -> Void) {
+        queue.async {
+            let before = Self.threadTime()
+            work()
+            let time = Self.threadTime() - before
+            self.budget.withLock { $0.spend(time, now: .now) }
+        }
+    }
+
+    private static func named(_ name: String) -> CPUShare {
+        all.withLock { all in
+            if let known = all[name] { return known }
+            let idleSince = ContinuousClock.now - .seconds(60)
+            all = all.filter { $0.value.budget.withLock { $0.due } > idleSince }
+            let share = CPUShare()
+            all[name] = share
+            return share
+        }
+    }
+
+    private static func threadTime() -> Duration {
+        var time = timespec()
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
+        return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
+    }
+}

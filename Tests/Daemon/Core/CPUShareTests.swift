@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+import Glibc
+import TestSupport
+import Testing
+
+@testable import DaemonSupport
+
+@Suite struct CPUShareTests {
+    @Test(arguments: [(1, 3), (2, 3), (3, 1), (6, -1), (64, -1)])
+    func `a share waits after its burst, and less on a larger node`(cpus: Int, seconds: Int) {
+        let start = ContinuousClock.now
+        var budget = CPUBudget(cpus: cpus, now: start)
+        budget.spend(.seconds(2), now: start + .seconds(2))
+        #expect(budget.due == start + .seconds(seconds))
+    }
+
+    @Test func `the saved time and the pause of a share are limited`() {
+        let later = ContinuousClock.now + .seconds(3600)
+        var budget = CPUBudget(cpus: 2, now: .now)
+        budget.spend(.seconds(2), now: later)
+        #expect(budget.due == later + .seconds(1))
+        budget.spend(.seconds(600), now: later)
+        #expect(budget.due == later + .seconds(5))
+    }
+
+    @Test func `handlers that block delay only their own namespace`() async throws {
+        let (started, mayEnd) = (Noted<Int>(0), Noted<Bool>(false))
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { mayEnd.value = true }
+            for _ in 0..<64 {
+                group.addTask {
+                    try await CPUShare.run(for: "blocking") {
+                        started.update { $0 += 1 }
+                        while !mayEnd.value { usleep(1_000) }
+                    }
+                }
+            }
+            try await eventually("a handler runs") { started.value > 0 }
+            let seen = try await CPUShare.run(for: "other") {
+                try await CPUShare.run(for: "other") { await CPUShare.value { started.value } }
+            }
+            #expect(seen == 1)
+        }
+        #expect(started.value == 64)
+    }
+}
