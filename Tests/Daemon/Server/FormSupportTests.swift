@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import BaseText
-import DaemonSupport
 import Model
-import TestSupport
 import Testing
 
 @testable import Daemon
 @testable import HTTPAPI
-@testable import Routes
 
 /// The parts of the API that forms rely on: conflicts, the fields of errors, and the endpoints of a caller.
 @Suite struct FormSupportTests {
@@ -29,15 +26,15 @@ import Testing
     @Test func `the settings of each editable object are fields of its reply`() async throws {
         let table = try await allRoutes()
         let text = try OpenAPIDocument.make(table, version: VersionView(version: "1", api: "v1")).text
-        let document = try #require(BaseText.JSONValue(parsing: text))
-        func fields(_ schema: BaseText.JSONValue?) -> BaseText.JSONValue? {
+        let document = try #require(JSONValue(parsing: text))
+        func fields(_ schema: JSONValue?) -> JSONValue? {
             guard let schema else { return nil }
             if let name = schema["$ref"]?.text?.split(separator: "/").last {
                 return fields(document["components"]?["schemas"]?[String(name)])
             }
             return schema["properties"] ?? fields(schema["items"] ?? schema["anyOf"]?.array?.first)
         }
-        func reply(_ path: String?) -> BaseText.JSONValue? {
+        func reply(_ path: String?) -> JSONValue? {
             let operation = document["paths"]?[path?.replacing("...", with: "") ?? ""]?["get"]
             return fields(operation?["responses"]?["200"]?["content"]?["application/json"]?["schema"])
         }
@@ -48,7 +45,7 @@ import Testing
             if let presence = object.presence { paths.append(presence) }
             for path in paths {
                 let names = path.split(separator: ".").map(String.init)
-                var parent: BaseText.JSONValue? = view
+                var parent: JSONValue? = view
                 for name in names.dropLast() { parent = fields(parent?[name]) }
                 #expect(parent?[names.last ?? ""] != nil, "\(object.path) has no field \(path)")
             }
@@ -60,7 +57,7 @@ import Testing
     @Test func `a tag follows the settings and ignores the status`() throws {
         let object = EditableObject("/v1/x", settings: ["rule", "items.limit"])
         func tag(_ json: String, lastEdit: UInt64 = 0) throws -> UInt64 {
-            object.tag(of: try #require(BaseText.JSONValue(parsing: json)), lastEdit: lastEdit)
+            object.tag(of: try #require(JSONValue(parsing: json)), lastEdit: lastEdit)
         }
         let first = try tag(#"{"rule":1,"state":"a","items":[{"limit":1,"used":0}]}"#)
         #expect(try tag(#"{"state":"b","rule":1,"items":[{"used":1},{"limit":1,"used":5}]}"#) == first)
@@ -102,31 +99,6 @@ import Testing
         try await withServer { server async throws in
             let answer = try await server.request(method, target, body: body)
             #expect(answer.problem?.fields?.map(\.path).joined(separator: " ") == paths, "\(answer.text)")
-        }
-    }
-
-    @Test func `the slow domain checks of one namespace delay only its own`() async throws {
-        try await withSimulatedNode { node in
-            var headers: [[String: String]] = []
-            for (number, namespace) in ["slow", "shop"].enumerated() {
-                let token = try #require(APIToken(identity: [1, 2, 3, 4, UInt8(number)], secret: [UInt8](0..<20)))
-                try await node.putToken(token, name: "", role: .operator, namespace: namespace)
-                headers.append(["Authorization": "Bearer \(token.text)"])
-            }
-            let (slow, shop) = (headers[0], headers[1])
-            let authentication = Authentication.browser(RateLimitedLogger(SimulatedNode.quiet))
-            try await node.withServer(authentication: authentication) { server in
-                var held: [FairSlots.Slot] = []
-                for _ in 0..<8 { held.append(try await DomainRoutes.checks.take(for: "slow", within: nil)) }
-                // A wildcard is not looked up.
-                let target = "/v1/domain-checks/%2A.example.com"
-                async let waiting = server.request("GET", target, headers: slow)
-                try await eventually("the ninth check waits") { DomainRoutes.checks.waitingCount > 0 }
-                let other = try await server.request("GET", target, headers: shop)
-                for slot in held { slot.release() }
-                let own = try await waiting
-                #expect(other.status == 200 && own.status == 200)
-            }
         }
     }
 }

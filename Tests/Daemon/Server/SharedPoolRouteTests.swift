@@ -181,6 +181,31 @@ import Testing
         }
     }
 
+    @Test func `the slow domain checks of one namespace delay only its own`() async throws {
+        try await withSimulatedNode { node in
+            var headers: [[String: String]] = []
+            for (number, namespace) in ["slow", "shop"].enumerated() {
+                let token = try #require(APIToken(identity: [1, 2, 3, 4, UInt8(number)], secret: [UInt8](0..<20)))
+                try await node.putToken(token, name: "", role: .operator, namespace: namespace)
+                headers.append(["Authorization": "Bearer \(token.text)"])
+            }
+            let (slow, shop) = (headers[0], headers[1])
+            let authentication = Authentication.browser(RateLimitedLogger(SimulatedNode.quiet))
+            try await node.withServer(authentication: authentication) { server in
+                var held: [FairSlots.Slot] = []
+                for _ in 0..<8 { held.append(try await DomainRoutes.checks.take(for: "slow", within: nil)) }
+                // A wildcard is not looked up.
+                let target = "/v1/domain-checks/%2A.example.com"
+                async let waiting = server.request("GET", target, headers: slow)
+                try await eventually("the ninth check waits") { DomainRoutes.checks.waitingCount > 0 }
+                let other = try await server.request("GET", target, headers: shop)
+                for slot in held { slot.release() }
+                let own = try await waiting
+                #expect(other.status == 200 && own.status == 200)
+            }
+        }
+    }
+
     @Test func `a namespace imports one image archive at a time`() async throws {
         try await withTokenServer { server in
             let first = try await server.client("first", namespace: "importer")
