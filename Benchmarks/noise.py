@@ -134,6 +134,15 @@ def requests(setting: Setting) -> Iterator[Work]:
     yield [plan(setting, 4, 1, 30_000)] * 8 * CLIENTS
 
 
+def specs(setting: Setting) -> Iterator[Work]:
+    """An app with 100,000 variables, which the clients read."""
+    service = {"image": setting.image, "replicas": 0, "environment": {f"V{number}": "a" for number in range(1000)}}
+    team, path = setting.team, "/v1/apps/stored"
+    team.call("PUT", path, {"services": [{**service, "name": f"s{number}"} for number in range(100)]})
+    yield [lambda: str(team.send("GET", path)[0])] * 4 * CLIENTS
+    team.call("DELETE", path)
+
+
 def projects(setting: Setting) -> Iterator[Work]:
     """The translation has almost 32 MiB, because it contains the mounted files in Base64."""
     files = {f"f{number}": os.urandom(500_000).hex().encode() for number in range(23)}
@@ -289,7 +298,7 @@ def standbys(setting: Setting) -> Iterator[Work]:
 INPUTS = {
     make.__name__: contextlib.contextmanager(make)
     for makers in (
-        (yaml, compose, sql, results, plans, requests, projects, templates, docker, helm, archives),
+        (yaml, compose, sql, results, plans, requests, specs, projects, templates, docker, helm, archives),
         (schemas, websockets, hooks, git, builds, standbys),
     )
     for make in makers

@@ -240,7 +240,9 @@ extension WorkScene {
             var service = try DatabaseSpec().service(named: "db")
             let volume: String = try #require(DatabaseService.volume(of: service))
             let mount: MountSpec = try #require(service.mounts.first { $0.source == .volume(volume) })
-            let bucket = BucketAccess(credentials: "keys", endpoint: try StoredWorkCase.closedURL())
+            // A database rejects a loopback address, but not this name for it.
+            let endpoint = try StoredWorkCase.closedURL().replacing("127.0.0.1", with: "s3.localhost")
+            let bucket = BucketAccess(credentials: "keys", endpoint: endpoint)
             let rule = VolumeBackupRule(schedule: "@daily", directory: "s3://backups/db", bucket: bucket)
             var automation = ServiceAutomation()
             automation.backups = [DeclaredBackup(mount: mount.target, rule: rule)]

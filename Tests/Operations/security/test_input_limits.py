@@ -5,6 +5,8 @@ import contextlib
 import json
 import os
 import socket
+import ssl
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from git_servers import SourceTest, compose
@@ -14,7 +16,7 @@ from nodes import Node, eventually, run
 class InputLimits(SourceTest):
     @classmethod
     def setUpClass(cls):
-        cls.one = cls.enterClassContext(Node("--min-healthy", "100ms"))
+        cls.one = cls.enterClassContext(Node("--min-healthy", "100ms", tls=True))
 
     def tearDown(self):
         status = Path(f"/proc/{self.one.process.pid}/status").read_text()
@@ -50,6 +52,26 @@ class InputLimits(SourceTest):
         status, problem = self.one.http("POST", "/v1/query", {"sql": "select printf('%.*c', 7000000, char(1))"})
         self.assertEqual((status, problem["detail"]), (400, "the query produced more than 24 MiB of output"))
         self.assertEqual(self.one.api("POST", "/v1/query", {"sql": "select count(*) from nodes"})["rows"], [[1]])
+
+    def test_bodies_that_wait_for_their_share_are_not_read_into_memory(self):
+        token = self.one.api("POST", "/v1/tokens", {"name": "a", "role": "operator", "namespace": "a"})["token"]
+        head = f"PUT /v1/configs/a HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {token}\r\nContent-Length: 4000001\r\n\r\n"
+        request = head.encode() + b" " * 4_000_000
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+
+        def send(connection):
+            # The last byte never comes, so the first body keeps the share and the others wait.
+            connection.settimeout(3)
+            with contextlib.suppress(TimeoutError):
+                connection.sendall(request)
+
+        address = ("127.0.0.1", self.one.api_port)
+        connections = [self.enterContext(context.wrap_socket(socket.create_connection(address))) for _ in range(100)]
+        with ThreadPoolExecutor(len(connections)) as pool:
+            list(pool.map(send, connections))
+        # `tearDown` checks the memory.
+        self.assertEqual(self.one.http("GET", "/health")[0], 200)
 
     def test_branches_that_a_source_does_not_need_cost_the_daemon_nothing(self):
         commit = self.repo.push(compose())

@@ -11,7 +11,7 @@ struct RequestPools: Sendable {
     private let bodies = CallerPool(of: "large requests", capacity: 128)
     private let uploads = CallerPool(of: "uploads", capacity: 16)
     private let bodyBytes: BodyBudget = BodyBudget(capacity: 8 << 20, patience: RequestPools.patience)
-    private let bodyValues: BodyBudget = BodyBudget(capacity: 400_000, patience: RequestPools.patience)
+    private let bodyValues: BodyBudget = BodyBudget(capacity: 100_000, patience: RequestPools.patience)
     private let modelBytes: BodyBudget = BodyBudget(capacity: 24 << 20, patience: RequestPools.patience)
 
     init(_ limits: RequestLimits) { streams = CallerPool(of: "streams", capacity: limits.streamsMax) }

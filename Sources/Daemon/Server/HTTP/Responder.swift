@@ -118,6 +118,16 @@ struct Responder: Sendable {
         _ attempt: inout (request: APIRequest, route: Route)?, _ stream: inout CallerPool.Slot?,
         _ writer: borrowing ResponseWriter, _ channel: any Channel, _ started: NIODeadline
     ) async throws -> APIReply {
+        // A large body stays in the kernel until it has its slots, because hundreds of requests may wait for them.
+        let length = request.headers[.contentLength].flatMap { Int($0) } ?? 0
+        var isPaused = connections != nil && (length > 16 << 10 || request.headers[.transferEncoding] != nil)
+        if isPaused { _ = channel.setOption(.autoRead, value: false) }
+        func resumeReading() {
+            if isPaused { _ = channel.setOption(.autoRead, value: true) }
+            isPaused = false
+        }
+        defer { resumeReading() }
+
         let (route, names) = try routes.find(request.method, path: request.uri.path)
         let caller = route.isPublic ? .nobody : try await authentication.caller(request.headers, node, channel)
         if !route.isPublic { try connections?.identify(channel, as: caller) }
@@ -139,6 +149,7 @@ struct Responder: Sendable {
         if let take = route.take {
             var reader = BodyReader(request, deadline: .distantFuture)
             defer { body = reader }
+            resumeReading()
             try await hand(&reader, to: take, context, channel)
         } else if route.body != .none {
             var reader = BodyReader(request, deadline: deadline)
@@ -160,6 +171,7 @@ struct Responder: Sendable {
             let timer = channel.eventLoop.scheduleTask(deadline: deadline) { channel.close(mode: .input, promise: nil) }
             defer { timer.cancel() }
             if route.body == .archive, !route.takesFile || reader.declared != 0 {
+                resumeReading()
                 context.archive = try await spool.store(declared: reader.declared, bytesMax: archiveBytesMax) {
                     try await reader.next()
                 }
@@ -167,6 +179,8 @@ struct Responder: Sendable {
                 let isForModel: Bool = route.parts.first == .text("openai")
                 let share: BodyShare = pools.bodyShare(of: caller, isForModel: isForModel)
                 bodyShare = share
+                try await share.grow(to: length, of: length)
+                resumeReading()
                 context.body = try await reader.collect(upTo: jsonBytesMax, within: share)
                 try await share.admit(context.body.readableBytesView, isJSON: route.body == .json && !isForModel)
             }

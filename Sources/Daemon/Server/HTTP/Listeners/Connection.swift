@@ -41,6 +41,12 @@ struct LoopBoundConnection: ServerChildChannel {
 
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
         connections?.opened(channel)
+        if connections != nil {
+            // A connection buffers ten reads that no handler has taken. By default, each could have 256 KiB.
+            let sizes = AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 2 << 10, maximum: 16 << 10)
+            _ = channel.setOption(.recvAllocator, value: sizes)
+            _ = channel.setOption(.maxMessagesPerRead, value: 1)
+        }
         return base.setup(channel: channel, logger: logger)
     }
 
