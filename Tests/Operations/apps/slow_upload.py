@@ -24,6 +24,18 @@ class UploadedBuilds(BuildTest):
     def send(self, query=""):
         return upload(self.node, "shop", self.tar.read_bytes(), query, {"Hivemind-Limits": self.limits})
 
+    def test_an_edit_after_a_rollback_keeps_the_built_image_and_its_volume(self):
+        for version in ("first", "second"):
+            self.push(f"RUN echo {version} >/mark", "VOLUME /data")
+            self.cli("up", self.repo.work, "-p", "shop", "--build", timeout=300)
+        self.cli("rollback", "shop")
+        before = settled(self.one, "shop", self.team)["services"][0]["spec"]
+        self.assertIn("/data", [mount["target"] for mount in before["mounts"]])
+        kept = self.one.api("GET", f"/v1/apps/shop/project?namespace={self.team}")
+        self.one.api("POST", f"/v1/apps/shop/project/edit?namespace={self.team}", {"version": kept["version"]})
+        self.assertEqual(settled(self.one, "shop", self.team)["services"][0]["spec"], before)
+        self.assertEqual(self.read("/mark"), "first\n")
+
     def test_a_long_build_does_not_replace_a_later_deploy(self):
         self.pack("RUN sleep 8")
         with ThreadPoolExecutor() as pool:

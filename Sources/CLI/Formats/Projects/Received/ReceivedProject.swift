@@ -66,7 +66,24 @@ package enum ReceivedProject {
         ground.deployed = DeployedParts(of: old, on: ground)
         var loaded: RecordedProject = try read(after.request, after.files, job, &inputs, deployed: ground.deployed)
         try DeployedParts.reuseImages(in: &loaded.project, of: old, running: job.cluster.services)
-        return try translateAlone(loaded, on: ground, &inputs)
+        var result = try translateAlone(loaded, on: ground, &inputs)
+        // After a rollback, the tag of a built image points to a later build than the one that runs.
+        let builders = old.services.filter { $0.build != nil }.map { ObjectName.make($0.name) }
+        let built = job.cluster.services.filter { builders.contains($0.name) }.map(\.image)
+        for (index, sent) in result.request.services.enumerated() where built.contains(sent.image) {
+            guard let running = job.cluster.services.first(where: { $0.name == sent.name && $0.image == sent.image }),
+                running.imageDigest != nil, running.operatorName == nil
+            else { continue }
+            result.request.services[index].imageDigest = running.imageDigest
+            result.request.services[index].imageArchitectures = running.imageArchitectures
+            // The daemon does not look up an image with a digest, so it would not add the image's volumes.
+            let volumes = running.mounts.filter {
+                ImageVolumes.made($0, service: sent.name, app: job.app.name, formerly: job.cluster.formerNames)
+            }
+            result.request.services[index].mounts += ImageVolumes.mounts(
+                volumes.map(\.target), for: sent, of: job.app.name, kept: volumes)
+        }
+        return result
     }
 
     /// For a project that came without its directory.
