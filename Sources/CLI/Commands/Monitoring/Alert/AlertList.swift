@@ -41,7 +41,10 @@ struct AlertList: AsyncParsableCommand {
             }
             return Table(["ID", "SINCE", "STATE", "WHAT"], rows).rendered(style)
         }
-        if let hint = shown.first?.hint { output.note("hint: \(hint)") }
+        var seen: Set<String> = []
+        let hints = shown.filter { $0.endedAt == nil }.compactMap(\.hint).filter { seen.insert($0).inserted }
+        for hint in hints.prefix(10) { output.note("hint: \(hint)") }
+        if hints.count > 10 { output.note("hint: add `-o yaml` to see the hints of all alerts") }
     }
 
     private static func state(_ alert: AlertView, now: Timestamp) -> String {
