@@ -295,7 +295,8 @@ struct MountMapping: Sendable {
     }
 
     private static func isText(_ content: [UInt8]) -> Bool {
-        !content.contains(0) && String(validating: content, as: UTF8.self) != nil
+        // A C string ends at the first zero. In this unoptimized module, `contains(0)` would take seconds.
+        String(validating: content, as: UTF8.self)?.withCString { String(cString: $0).utf8.count } == content.count
     }
 
     /// Of a project that came without its directory.

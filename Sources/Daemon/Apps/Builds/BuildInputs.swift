@@ -100,7 +100,8 @@ struct BuildInputs {
                 ignore = try await read(path + suffix)
             }
         }
-        try await store(Array(Dockerfile.adaptedForBuildah(dockerfile).utf8), as: "Dockerfile")
+        let adapted = await CPUShare.value { [text = dockerfile] in Dockerfile.adaptedForBuildah(text) }
+        try await store(Array(adapted.utf8), as: "Dockerfile")
         guard let ignore else { return }
         try await store(Array(ignore.utf8), as: "ignore")
         flags.append("--ignorefile=/work/ignore")

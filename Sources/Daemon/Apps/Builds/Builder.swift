@@ -176,7 +176,7 @@ package struct Builder: Sendable {
         for side in ["BUILD", "TARGET"] {
             arguments.merge(["\(side)OS": "linux", "\(side)ARCH": BuilderImage.architecture]) { given, _ in given }
         }
-        let named: [String] = Dockerfile.images(in: dockerfile, arguments: arguments)
+        let named = await CPUShare.value { [arguments] in Dockerfile.images(in: dockerfile, arguments: arguments) }
         let names: Set<String> = Set(named.filter { build.contexts[$0] == nil } + build.contextImages.values)
         // Git sources and admins have no share of their own.
         let share: String = HTTPClient.share ?? "builds of \(request.namespace)"
