@@ -20,6 +20,13 @@ import Testing
         #expect(look(&schedule, 70))
     }
 
+    @Test func `a large growth is returned under load too`() {
+        var schedule = TrimSchedule()
+        #expect(look(&schedule, 150, busy: 90))
+        schedule.trimmed(resident: 140 * Self.mebibyte)
+        #expect(!look(&schedule, 150, busy: 90))
+    }
+
     @Test func `growth counts from what was left, and what always comes back is asked for ever more rarely`() {
         var schedule = TrimSchedule()
         #expect(look(&schedule, 70))

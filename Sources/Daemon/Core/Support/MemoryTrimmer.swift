@@ -10,7 +10,7 @@ package import Store
 /// the last time.
 ///
 /// Memory that grows back after each trim is in use, so the pauses get longer and trimming costs next to nothing. Under load
-/// nothing is returned, as it would be needed again at once.
+/// only a large growth is returned, as the rest would be needed again at once.
 struct TrimSchedule: Hashable, Sendable {
     /// Share of one processor below which a node is idle, in percent.
     static let busyPercent: Int64 = 10
@@ -30,6 +30,8 @@ struct TrimSchedule: Hashable, Sendable {
     ///   - elapsedMilliseconds: since the last look.
     mutating func isDue(resident: Int, processorMilliseconds: Int64, elapsedMilliseconds: Int64) -> Bool {
         passed += max(0, elapsedMilliseconds)
+        // Large requests leave free memory in the heap that the next kind of request cannot use.
+        if resident > 100 << 20, resident - kept > 24 << 20 { return true }
         guard elapsedMilliseconds > 0, processorMilliseconds * 100 < elapsedMilliseconds * Self.busyPercent,
             passed >= pause
         else { return false }

@@ -116,7 +116,7 @@ static void write_if_possible(const char *path, const char *text) {
 
 /// The kernel's limits bound what a program can take between two measurements. They are higher than the watched ones, because
 /// only the watcher can name the cause.
-static void limit_program(bool has_own_user) {
+static void limit_program(bool has_own_user, int niceness) {
     lower_limit(RLIMIT_CORE, 0);
     lower_limit(RLIMIT_FSIZE, disk_max + 64LL * MIB);
     // Unlike RLIMIT_AS, this ignores reserved address space. It does count the stack of each thread.
@@ -124,7 +124,7 @@ static void limit_program(bool has_own_user) {
     // This counts the threads of all runs of the user.
     if (has_own_user) lower_limit(RLIMIT_NPROC, 4096);
     write_if_possible("/proc/self/oom_score_adj", "1000");
-    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 5);
+    setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + niceness);
     // The daemon's umask would make checked-out files unreadable in images.
     umask(022);
 }
@@ -200,8 +200,6 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     // The watcher kills its whole session, so it must have its own.
     if (getppid() != atoi(words[2]) || getsid(0) != getpid()) _exit(125);
     fcntl(REPORT, F_SETFD, FD_CLOEXEC);
-    // Outside a CPU cgroup, Linux may schedule by session, and then ignores the priority of the program alone.
-    write_if_possible("/proc/self/autogroup", "5");
 
     memory_max = atoll(words[4]);
     disk_max = atoll(words[5]);
@@ -211,6 +209,10 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     while (end < count - 2 && words[end][0] == '/') end++;
     const char *mode = words[end];
     bool executes = strcmp(mode, "--exec") == 0;
+    // A namespace runs only one or two functions of a kind at a time, but up to ten git commands.
+    const char *niceness = executes ? "8" : "5";
+    // Outside a CPU cgroup, Linux may schedule by session, and then ignores the priority of the program alone.
+    write_if_possible("/proc/self/autogroup", niceness);
 
     if (user && enter_namespaces()) {
         char **paths = calloc(end, sizeof *paths);
@@ -226,7 +228,7 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     if (program > 0) watch(program);
 
     if (chdir(*directory ? directory : "/") != 0) launcher_fail("enter", directory);
-    limit_program(user != 0);
+    limit_program(user != 0, atoi(niceness));
     if (user) become(user, mode);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigprocmask(SIG_UNBLOCK, &awaited, NULL);
