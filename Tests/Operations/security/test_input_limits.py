@@ -55,7 +55,9 @@ class InputLimits(SourceTest):
 
     def test_bodies_that_wait_for_their_share_are_not_read_into_memory(self):
         token = self.one.api("POST", "/v1/tokens", {"name": "a", "role": "operator", "namespace": "a"})["token"]
-        head = f"PUT /v1/configs/a HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {token}\r\nContent-Length: 4000001\r\n\r\n"
+        head = (
+            f"PUT /v1/configs/a HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer {token}\r\nContent-Length: 4000001\r\n\r\n"
+        )
         request = head.encode() + b" " * 4_000_000
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
