@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import APIModel
 import Model
 import Testing
@@ -22,6 +23,28 @@ import Testing
         #expect(autumn == "2026-10-25 02:30, 2026-10-25 02:30, 2026-10-25 03:30")
         let india: String = try times("@daily", from: "2026-12-30T18:30:00Z", in: "IST-5:30")
         #expect(india == "2026-12-31 00:00, 2027-01-01 00:00, 2027-01-02 00:00")
+    }
+
+    @Test(arguments: ["default", "other"])
+    func `a schedule that its grant has paused shows no next run`(namespace: String) async {
+        let cron = CronView(
+            name: "nightly", namespace: "default", schedule: "0 3 * * *", zone: "UTC", overlap: .skip,
+            windowMilliseconds: nil, paused: false, nextAt: Timestamp(milliseconds: 10_800_000), lastAt: nil,
+            lastJob: nil, lastState: nil, createdAt: Timestamp(milliseconds: 0), version: 1,
+            spec: JobSpec(service: ServiceSpec(name: "nightly", image: "x")))
+        let grant = GrantView(
+            kind: "schedule", key: ObjectKey(namespace: namespace, name: "nightly"), part: nil, storedBy: "ci",
+            state: .paused, reason: Reason(.paused, "the token was revoked"))
+        let daemon = FakeDaemon().on("GET /v1/crons?", .ok(Sample.list(cron)))
+            .on("GET /v1/crons/nightly?", .ok(cron)).on("GET /v1/grants?", .ok(Sample.list(grant)))
+        let isPaused: Bool = namespace == cron.namespace
+        for words in [["cron", "ls"], ["cron", "info", "nightly"]] {
+            let result = await hivemind(words, daemon: daemon)
+            #expect(result.status == 0, "\(result)")
+            #expect(result.out.contains("paused") == isPaused, "\(result)")
+            #expect(result.err.contains("was revoked") == isPaused, "\(result)")
+            if isPaused { #expect(!result.out.contains("03:00"), "\(result)") }
+        }
     }
 
     @Test func `a schedule shows its retries and next times`() {

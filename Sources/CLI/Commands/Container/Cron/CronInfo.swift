@@ -22,9 +22,12 @@ struct CronInfo: AsyncParsableCommand {
         try await EachOf.show(names, output) { name in
             let client = global.client(namespace: scope.namespace)
             let view = try await client.call(CronAPI.get, name, query: read.query)
+            let paused = await PausedSchedules.among([view.value], client)
             let now = output.terminal.now()
-            try output.show(json: view.body, names: [name]) { CronText.block(view.value, now: now).rendered($0) }
-            await PausedSchedules.warn(of: [view.value], client, output)
+            try output.show(json: view.body, names: [name]) {
+                CronText.block(paused.marked(view.value), now: now).rendered($0)
+            }
+            paused.warn(output)
             output.next("cron history \(name)", afterReading: true)
         }
     }

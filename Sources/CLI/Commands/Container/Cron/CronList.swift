@@ -21,11 +21,12 @@ struct CronList: AsyncParsableCommand {
         let output = try global.result(namespace: scope.namespace)
         let client = global.client(namespace: scope.namespace)
         let crons = try await client.call(CronAPI.list, query: read.query)
+        let paused = await PausedSchedules.among(crons.value.items, client)
         let now = output.terminal.now()
         try output.show(json: crons.body, names: crons.value.items.map(\.name)) {
-            CronText.table(crons.value.items, now: now).rendered($0)
+            CronText.table(crons.value.items.map(paused.marked), now: now).rendered($0)
         }
-        await PausedSchedules.warn(of: crons.value.items, client, output)
+        paused.warn(output)
         guard let first = crons.value.items.first else {
             return output.next("cron create NAME --schedule \"0 3 * * *\" --image IMAGE")
         }

@@ -4,15 +4,34 @@ internal import APIModel
 internal import Console
 internal import Model
 
-/// A schedule that its grant has paused still shows its next run, so it needs a warning.
-enum PausedSchedules {
-    static func warn(of crons: [CronView], _ client: Client, _ output: Output) async {
+/// The schedules that their grants have paused. `CronView.paused` reports only `cron pause`.
+struct PausedSchedules {
+    private let grants: [GrantView]
+
+    static func among(_ crons: [CronView], _ client: Client) async -> PausedSchedules {
         // Nodes before 0.4.0 have no such route.
-        guard !crons.isEmpty, let grants = try? await client.call(GrantAPI.list).value.items else { return }
-        for grant in grants where grant.kind == "schedule" && grant.state == .paused {
-            guard let reason = grant.reason,
-                crons.contains(where: { $0.name == grant.name && $0.namespace == grant.namespace })
-            else { continue }
+        guard !crons.isEmpty, let all = try? await client.call(GrantAPI.list).value.items else {
+            return PausedSchedules(grants: [])
+        }
+        return PausedSchedules(grants: all.filter { grant in crons.contains { pauses(grant, $0) } })
+    }
+
+    private static func pauses(_ grant: GrantView, _ cron: CronView) -> Bool {
+        grant.state == .paused && grant.kind == "schedule" && grant.name == cron.name
+            && grant.namespace == cron.namespace
+    }
+
+    /// Marks the schedule as paused and removes its next run, if its grant has paused it.
+    func marked(_ cron: CronView) -> CronView {
+        guard grants.contains(where: { Self.pauses($0, cron) }) else { return cron }
+        var shown: CronView = cron
+        shown.paused = true
+        shown.nextAt = nil
+        return shown
+    }
+
+    func warn(_ output: Output) {
+        for reason in grants.compactMap(\.reason) {
             output.note("warning: \(reason.message.printable)")
             if let hint = reason.hint { output.note("hint: \(hint.printable)") }
         }
