@@ -100,6 +100,14 @@ import Testing
         }
     }
 
+    @Test(.timeLimit(.minutes(1))) func `port-forward fails before it listens if the token may not forward`() async {
+        let denial = PermissionView(allowed: false, reason: "the token may not forward ports")
+        let denying = daemon().on("GET /v1/can-i?verb=write&kind=forward", .ok(denial))
+        let result = await hivemind("port-forward", "web", ":80", daemon: denying)
+        #expect(result.status == 5 && result.err.contains("may not forward ports"), "\(result)")
+        #expect(!result.err.contains("forwarding") && !denying.log.contains("POST /v1/sessions"), "\(result)")
+    }
+
     @Test func `a session that breaks off is no success`() async {
         let result = await hivemind("exec", "web", "ls", daemon: daemon(.output([65])))
         #expect(result.status == 3 && result.err.contains("lost the connection"), "\(result)")

@@ -73,6 +73,7 @@ package struct PortForwardCommand: AsyncParsableCommand {
         let client = global.client(namespace: scope.namespace)
         let destination = try await Destination(TaskTarget.named(target), client, terminal)
         let task = await destination.task
+        try await Self.requirePermission(client)
         let listeners = try pairs.map { (pair) throws(CLIError) in
             (listener: try PortListener(address, pair.local, to: pair.remote), port: pair.remote)
         }
@@ -105,6 +106,16 @@ package struct PortForwardCommand: AsyncParsableCommand {
                 }
             }
         }
+    }
+
+    /// Reports a denial before any port listens, and without a connection to the app.
+    private static func requirePermission(_ client: Client) async throws {
+        // The daemon checks each connection too, so forwarding can start without this answer.
+        let answer = try? await client.call(TokenAPI.canI, query: [("verb", "write"), ("kind", "forward")])
+        guard let permission = answer?.value, !permission.allowed else { return }
+        throw CLIError(
+            .permission, permission.reason ?? "permission denied", hint: permission.hint ?? Hints.problem(.forbidden),
+            code: Problem.Code.forbidden.rawValue)
     }
 
     private static func forward(
