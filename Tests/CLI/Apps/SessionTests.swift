@@ -108,6 +108,18 @@ import Testing
         #expect(!result.err.contains("forwarding") && !denying.log.contains("POST /v1/sessions"), "\(result)")
     }
 
+    @Test(arguments: [true, false])
+    func `exec reports a token that is revoked while it runs`(isRevoked: Bool) async {
+        let problem = Problem(isRevoked ? .unauthenticated : .notFound, "rejected")
+        let closing = FakeDaemon().on("GET /v1/tasks?app=web", .ok(TaskListView(items: [Sample.task("t1")], index: 5)))
+            .on("POST /v1/sessions", .ok(SessionView(id: "s1", task: "t1", node: "alpha"), status: 201))
+            .fail("GET /v1/sessions/s1/output", CLIError(.connection, "lost the connection"))
+            .on("GET /v1/whoami", .problem(problem))
+        let result = await hivemind("exec", "web", "ls", daemon: closing)
+        #expect(result.status == (isRevoked ? 4 : 3), "\(result)")
+        #expect(result.err.contains("the token is no longer valid") == isRevoked, "\(result)")
+    }
+
     @Test func `a session that breaks off is no success`() async {
         let result = await hivemind("exec", "web", "ls", daemon: daemon(.output([65])))
         #expect(result.status == 3 && result.err.contains("lost the connection"), "\(result)")

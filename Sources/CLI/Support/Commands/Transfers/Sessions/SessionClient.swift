@@ -72,7 +72,29 @@ package struct SessionClient: Sendable {
     }
 
     private func run(_ opened: Answer<SessionView>, _ subject: String, _ streams: Streams) async throws -> Int {
-        let id = opened.value.id
+        do {
+            return try await exchange(opened.value.id, subject, streams)
+        } catch let error as CLIError where error.exit == .connection {
+            // The daemon closes the stream of a revoked or expired token without a reason.
+            guard let rejection = await tokenRejection() else { throw error }
+            throw CLIError(
+                .authentication, "the connection to \(subject) was closed, because the token is no longer valid",
+                hint: rejection.hint, code: rejection.code)
+        }
+    }
+
+    /// Nil if the daemon still accepts the token, or does not respond.
+    private func tokenRejection() async -> CLIError? {
+        do {
+            _ = try await client.call(TokenAPI.whoAmI, timeout: .seconds(3))
+            return nil
+        } catch {
+            guard let failure = error as? CLIError, failure.exit == .authentication else { return nil }
+            return failure
+        }
+    }
+
+    private func exchange(_ id: String, _ subject: String, _ streams: Streams) async throws -> Int {
         let company = Task { await feed(id, streams) }
         defer { company.cancel() }
         var reader = SessionFrame.Reader()
