@@ -69,6 +69,19 @@ import Testing
         #expect(result.out.contains("1 of 3 ready: exited") && result.err.contains("not checked"), "\(result)")
     }
 
+    @Test func `alert ls prints the take-over command of each paused item`() async {
+        let names: [String] = ["schedule/report", "source/web"]
+        let alerts: [AlertView] = names.map { name in
+            AlertView(
+                id: "grant_ended/default/\(name)", rule: "grant_ended", kind: "grant", namespace: "default", name: name,
+                message: "paused", hint: "hivemind auth grant take \(name)", since: Timestamp(milliseconds: 0),
+                endedAt: nil, ackedBy: nil, silencedUntil: nil)
+        }
+        let alerting = FakeDaemon().on("GET /v1/alerts?", .ok(ItemList(items: alerts, index: 7)))
+        let result = await hivemind("alert", "ls", daemon: alerting)
+        for name in names { #expect(result.err.contains("auth grant take \(name)"), "\(result)") }
+    }
+
     @Test func `what cannot be looked at is said`() async {
         let result = await hivemind(
             "doctor", daemon: FakeDaemon().on("GET /v1/status", .problem(Problem(.busy, "later"))))

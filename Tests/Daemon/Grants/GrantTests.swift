@@ -225,7 +225,7 @@ import Testing
     }
 
     /// A grant without limits, whose trust rule has since lost the permission `secret`.
-    private static func narrowedGrant(in scene: WorkScene) async throws -> StoredGrant {
+    static func narrowedGrant(in scene: WorkScene) async throws -> StoredGrant {
         var rule = TrustRule(issuer: "https://ci.example", audience: "prod")
         (rule.subject, rule.role, rule.without) = ("repo:shop:*", .operator, [.secret])
         try await scene.server.node.write(

@@ -366,18 +366,38 @@ extension WorkScene {
 }
 
 @Suite struct HelmTakeOverTests {
+    private static func storeTwoRevisions(at path: String, in scene: WorkScene) async throws {
+        for after in [0, 1] {
+            var begin = HelmBegin(id: "lock\(after)", action: after == 0 ? .install : .upgrade, after: after)
+            begin.chart = HelmChart(name: "c", version: "1")
+            begin.content = HelmContent(
+                manifest: Secret("# helm.sh/hook"), values: Secret(""), allValues: Secret(""), notes: Secret(""))
+            let body = String(decoding: try JSON.encode(begin), as: UTF8.self)
+            try await scene.send(scene.team, "POST", path + "/begin", body)
+            try await scene.send(scene.team, "POST", path + "/end", #"{"id":"lock\#(after)"}"#)
+        }
+    }
+
+    @Test func `taking over a release keeps the limits of a narrowed trust rule on earlier revisions`() async throws {
+        try await WorkScene.run { scene in
+            let path = "/v1/helm-releases/shop"
+            try await Self.storeTwoRevisions(at: path, in: scene)
+            let grant: StoredGrant = try await GrantTests.narrowedGrant(in: scene)
+            let record = try await scene.backend.state.read { try $0.list(HelmRecords.releases, in: "team")[0] }
+            var release: HelmRelease = record.value
+            release.history[0].grant = grant
+            try await scene.write([try record.replaced(by: release)])
+            #expect(try await scene.takeOver("helm", "shop", by: scene.admin) == 200)
+            let earlier = try await scene.admin.send("POST", path + "/content?namespace=team&revision=1")
+                .json(HelmContent.self)
+            #expect(earlier.limits == CallerLimits(role: .operator, without: [.secret]))
+        }
+    }
+
     @Test func `taking over a release leaves its earlier revisions the limits of their author`() async throws {
         try await WorkScene.run(without: [.exec]) { scene in
             let path = "/v1/helm-releases/shop"
-            for after in [0, 1] {
-                var begin = HelmBegin(id: "lock\(after)", action: after == 0 ? .install : .upgrade, after: after)
-                begin.chart = HelmChart(name: "c", version: "1")
-                begin.content = HelmContent(
-                    manifest: Secret("# helm.sh/hook"), values: Secret(""), allValues: Secret(""), notes: Secret(""))
-                let body = String(decoding: try JSON.encode(begin), as: UTF8.self)
-                try await scene.send(scene.team, "POST", path + "/begin", body)
-                try await scene.send(scene.team, "POST", path + "/end", #"{"id":"lock\#(after)"}"#)
-            }
+            try await Self.storeTwoRevisions(at: path, in: scene)
             try await scene.revokeTeam()
             #expect(try await scene.takeOver("helm", "shop", by: scene.admin) == 200)
             let earlier = try await scene.admin.send("POST", path + "/content?namespace=team&revision=1")
