@@ -78,15 +78,20 @@ extension Applier {
                 named[name, default: []].append(port)
             }
         }
+        var free: [PortProtocol: [UInt16]] = [:]
+        func takeFreePort(_ transport: PortProtocol) throws -> UInt16? {
+            if free[transport] == nil { free[transport] = try freePorts(transport) }
+            return free[transport]?.popLast()
+        }
         for keepsChosen in [true, false] {
             for (index, service) in services.enumerated() {
-                let before = old.first { $0.name == service.name }?.spec.ports ?? []
+                let oldPorts: [PortSpec] = old.first { $0.name == service.name }?.spec.ports ?? []
+                let before: [UInt16: [PortSpec]] = Dictionary(grouping: oldPorts, by: { $0.containerPort })
                 for (portIndex, port) in service.ports.enumerated() where port.hostPort == nil {
                     let chosen =
                         keepsChosen
-                        ? before.first { $0.containerPort == port.containerPort && $0.protocol == port.protocol }?
-                            .hostPort
-                        : try freePort(port.protocol)
+                        ? before[port.containerPort]?.first { $0.protocol == port.protocol }?.hostPort
+                        : try takeFreePort(port.protocol)
                     guard let chosen, try publish(chosen, port, service.name) else { continue }
                     services[index].ports[portIndex].hostPort = chosen
                     isPublished[index][portIndex] = true
@@ -102,7 +107,8 @@ extension Applier {
         return (services, lost)
     }
 
-    private func freePort(_ transport: PortProtocol) throws -> UInt16? {
+    /// The lowest port comes last.
+    private func freePorts(_ transport: PortProtocol) throws -> [UInt16] {
         let taken = Set(
             try db.rows(
                 """
@@ -110,6 +116,6 @@ extension Applier {
                 UNION SELECT host_port FROM host_ports WHERE protocol = ?1 ORDER BY host_port
                 """, [transport.rawValue]
             ).map { $0.integer("host_port") })
-        return Self.automaticPorts.first { !taken.contains($0) }.map { UInt16($0) }
+        return Self.automaticPorts.reversed().filter { !taken.contains($0) }.map { UInt16($0) }
     }
 }

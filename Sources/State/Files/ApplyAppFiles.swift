@@ -2,6 +2,43 @@
 internal import GRDB
 internal import Model
 
+/// The file versions that a namespace needs. One command reads them once, however many apps and files it cleans up.
+struct FileNeeds {
+    /// The apps whose files may be cleaned up.
+    let owners: [ObjectKey]
+    /// The apps that must be read again.
+    var changedApps: [String] = []
+    fileprivate var isLoaded: Bool = false
+    fileprivate var usedOutsideApps: Set<FileKey>?
+    private var byApp: [String: [FileKey: Set<UInt64>]] = [:]
+    /// The number of apps that need each version.
+    private var counts: [FileKey: [UInt64: Int]] = [:]
+
+    init(owners: [ObjectKey]) { self.owners = owners }
+
+    fileprivate func versions(of file: FileKey) -> Set<UInt64> {
+        let all: [UInt64: Int] = counts[file] ?? [:]
+        return Set(all.compactMap { $0.value > 0 ? $0.key : nil })
+    }
+
+    fileprivate mutating func add(_ spec: ServiceSpec, of app: String) {
+        for kind in FileKind.allCases {
+            for file in spec[kind] {
+                let key: FileKey = FileKey(kind, file.name)
+                let version: UInt64 = file.version ?? 0
+                guard byApp[app, default: [:]][key, default: []].insert(version).inserted else { continue }
+                counts[key, default: [:]][version, default: 0] += 1
+            }
+        }
+    }
+
+    fileprivate mutating func remove(_ app: String) {
+        for (key, versions) in byApp.removeValue(forKey: app) ?? [:] {
+            for version in versions { counts[key, default: [:]][version, default: 0] -= 1 }
+        }
+    }
+}
+
 // Secrets and configs that are part of an app's releases. From feature level 6 on.
 extension Applier {
     static let stagedBytesMax = 128 << 20
@@ -82,11 +119,14 @@ extension Applier {
     private func keepVersions(of files: Set<FileKey>, in spec: inout AppSpec) throws {
         let namespace = spec.key.namespace
         let present = try serviceRows(spec.key).filter { !$0.removed }
+        var known: [FileKey: [UInt64: Bool]] = [:]
         for index in spec.services.indices {
             guard let old = present.first(where: { $0.name == spec.services[index].name })?.spec else { continue }
             try spec.services[index].setVersions { file, wanted in
                 guard wanted == nil, files.contains(file), let version = old.version(of: file) else { return wanted }
-                return try isNewest(version, of: file, in: namespace) ? version : nil
+                let isSame: Bool = try known[file]?[version] ?? isNewest(version, of: file, in: namespace)
+                known[file, default: [:]][version] = isSame
+                return isSame ? version : nil
             }
         }
     }
@@ -98,10 +138,15 @@ extension Applier {
         let view = StateView(db: db)
         let own = try view.ownFiles(of: app)
         var services = ServiceSpec.withFiles(of: present, in: release, own: own)
+        var known: [FileKey: [UInt64: Bool]] = [:]
         for index in services.indices {
             try services[index].setVersions { file, version in
-                guard own.contains(file) else { return version }
-                return try view.storedData(of: file, in: app.namespace, version: version) == nil ? nil : version
+                guard own.contains(file), let wanted = version else { return version }
+                if known[file]?[wanted] == nil {
+                    let data: String? = try view.storedData(of: file, in: app.namespace, version: wanted)
+                    known[file, default: [:]][wanted] = data != nil
+                }
+                return known[file]?[wanted] == true ? wanted : nil
             }
         }
         return services
@@ -163,32 +208,83 @@ extension Applier {
         return versions
     }
 
+    /// Adds the kept releases, and the specs that `FileUse.all` counts as used.
+    /// - Parameters:
+    ///   - app: nil for the whole namespace.
+    ///   - names: the files of interest; nil for all.
+    private func load(_ needs: inout FileNeeds, in namespace: String, app: String?, names: [String]?) throws {
+        var words: [String] = [Self.fileFields.0, Self.fileFields.1]
+        // Each name costs one search of every text. JSON may escape a slash.
+        if let names, names.count <= 64 { words = names.map { String($0.split(separator: "/").last ?? "") } }
+        let scope: String = app == nil ? "g.namespace = ?1 AND ?2 IS NULL" : "g.namespace = ?1 AND g.app = ?2"
+        let text: String = try encodeText(words)
+        let releases: [Row] = try db.rows(
+            """
+            SELECT app, services FROM (
+                SELECT app, services FROM releases g WHERE \(scope)
+                UNION ALL SELECT app, given_up FROM release_notes g WHERE \(scope))
+            WHERE EXISTS (SELECT 1 FROM json_each(?3) WHERE instr(services, value) > 0)
+            """, [namespace, app, text])
+        for row in releases {
+            for service in try ReleaseService.all(row.text("services")) { needs.add(service.spec, of: row.text("app")) }
+        }
+        let specs: [Row] = try db.rows(
+            """
+            SELECT g.app, g.spec FROM specs g
+            WHERE \(scope) AND (instr(g.spec, ?3) > 0 OR instr(g.spec, ?4) > 0) AND (
+                EXISTS (SELECT 1 FROM services s WHERE s.namespace = g.namespace AND s.app = g.app
+                    AND s.name = g.service AND s.generation = g.generation AND s.removed = 0)
+                OR EXISTS (SELECT 1 FROM tasks t WHERE t.namespace = g.namespace AND t.app = g.app
+                    AND t.service = g.service AND t.generation = g.generation AND t.state NOT IN ('stopped', 'failed')))
+            """, [namespace, app, Self.fileFields.0, Self.fileFields.1])
+        for row in specs { needs.add(try decodeSpec(row.text("spec")), of: row.text("app")) }
+    }
+
+    private func refresh(_ needs: inout FileNeeds, in namespace: String) throws {
+        if needs.isLoaded {
+            for app in needs.changedApps {
+                needs.remove(app)
+                try load(&needs, in: namespace, app: app, names: nil)
+            }
+        } else {
+            let files: [FileKey] = try needs.owners.flatMap { try StateView(db: db).recordedFiles(of: $0) }
+            try load(&needs, in: namespace, app: nil, names: files.map(\.name))
+        }
+        needs.isLoaded = true
+        needs.changedApps = []
+    }
+
     /// Deletes old content of the app's own files that no kept release and no task needs, and whole files that have left all
     /// kept releases.
     /// - Parameter last: the files of an app that was just removed; their newest content stays for the next deploy.
     func forgetUnusedFiles(of app: ObjectKey, last: Set<FileKey>? = nil) throws {
+        var needs: FileNeeds = FileNeeds(owners: [app])
+        try forgetUnusedFiles(of: app, last: last, needs: &needs)
+    }
+
+    func forgetUnusedFiles(of app: ObjectKey, last: Set<FileKey>? = nil, needs: inout FileNeeds) throws {
         guard try StateMachine.level(db) >= .level6 else { return }
         let own = try StateView(db: db).recordedFiles(of: app)
         guard !own.isEmpty else { return }
-        var needed = try releasedVersions(of: own.map(\.name), in: app.namespace)
-        for kind in FileKind.allCases {
-            for use in try FileUse.all(kind, namespace: app.namespace, db) {
-                needed[FileKey(kind, use.name), default: []].insert(use.version)
-            }
-        }
+        try refresh(&needs, in: app.namespace)
         for file in own {
+            let needed: Set<UInt64> = needs.versions(of: file)
             let key = ObjectKey(namespace: app.namespace, name: file.name)
             // The newest version of a secret is the secret; a config has a row of its own.
-            try forgetVersions(file.kind, key, keeping: file.kind == .secret ? 1 : 0, and: needed[file] ?? [])
-            guard needed[file] == nil || last != nil else { continue }
+            try forgetVersions(file.kind, key, keeping: file.kind == .secret ? 1 : 0, and: needed)
+            guard needed.isEmpty || last != nil else { continue }
             try db.run(
                 "DELETE FROM app_files WHERE namespace = ? AND app = ? AND kind = ? AND name = ?",
                 [app.namespace, app.name, file.kind.rawValue, file.name])
-            guard needed[file] == nil, file.isNamed(after: app), last?.contains(file) != true else { continue }
-            // Both refuse while a route, a backup or a schedule uses the file; it then stays.
+            guard needed.isEmpty, file.isNamed(after: app), last?.contains(file) != true else { continue }
+            if needs.usedOutsideApps == nil { needs.usedOutsideApps = try filesUsedOutsideApps(in: app.namespace) }
+            guard needs.usedOutsideApps?.contains(file) != true else { continue }
             switch file.kind {
-            case .secret: _ = try deleteSecret(SecretChange(secret: key))
-            case .config: _ = try deleteConfig(DeleteConfig(config: key, condition: .none))
+            case .secret: try eraseSecret(key)
+            case .config:
+                // Its versions were deleted above.
+                try db.run("DELETE FROM configs WHERE namespace = ? AND name = ?", [key.namespace, key.name])
+                if db.changesCount > 0 { note(.config, key, .deleted) }
             }
         }
     }

@@ -6,6 +6,8 @@ internal import Model
 extension Applier {
     /// Of each, beside those that are used: for going back to an earlier release.
     static let fileVersionsKept = 10
+    /// The JSON of a spec with secrets or configs contains one of these.
+    static let fileFields: (String, String) = ("\"secrets\":", "\"configs\":")
 
     // MARK: - Secrets
 
@@ -80,10 +82,32 @@ extension Applier {
                                 + "\(row.volume.name) --schedule off")
                 ))
         }
+        try eraseSecret(key)
+        return .done(.changed)
+    }
+
+    /// Does not check whether the secret is in use.
+    func eraseSecret(_ key: ObjectKey) throws {
         try db.run("DELETE FROM secret_versions WHERE namespace = ? AND name = ?", [key.namespace, key.name])
+        guard db.changesCount > 0 else { return }
         try forgetSource(of: key)
         try deleteRecords(ownedBy: .secret(key))
-        return .done(.changed)
+    }
+
+    /// The files that `deleteSecret` and `deleteConfig` reject because a route, a backup or a coming job uses them.
+    func filesUsedOutsideApps(in namespace: String) throws -> Set<FileKey> {
+        let view = StateView(db: db)
+        var secrets: [String?] = []
+        for route in try view.webRoutes(namespace: namespace) { secrets += [route.spec.certificate, route.spec.users] }
+        for row in try view.volumeBackups() where row.volume.namespace == namespace {
+            if try !isSuspended(row) { secrets.append(row.rule.bucket?.credentials) }
+        }
+        var files: Set<FileKey> = []
+        for case let name? in secrets { files.insert(FileKey(.secret, name)) }
+        for job in try view.comingJobs(namespace: namespace, having: Self.fileFields) {
+            files.formUnion(job.spec.fileKeys)
+        }
+        return files
     }
 
     private func forgetSource(of secret: ObjectKey) throws {
@@ -138,11 +162,16 @@ extension Applier {
         guard spec.services.contains(where: { $0.secrets != nil || $0.configs != nil }) else { return nil }
         let level = try StateMachine.level(db)
         guard level >= .level5 else { return LevelGap(.level5, since: level, []).problem }
+        var chosen: [FileKey: UInt64] = [:]
+        var checked: [FileKey: Set<UInt64>] = [:]
         for index in spec.services.indices {
             for kind in FileKind.allCases {
-                for (place, file) in spec.services[index][kind].enumerated() {
+                var files: [FileSpec] = spec.services[index][kind]
+                for (place, file) in files.enumerated() {
+                    let id: FileKey = FileKey(kind, file.name)
                     let key = ObjectKey(namespace: spec.key.namespace, name: file.name)
                     if let version = file.version {
+                        guard checked[id, default: []].insert(version).inserted else { continue }
                         guard try exists(kind, key, version) else {
                             return Problem(
                                 .notFound,
@@ -154,10 +183,14 @@ extension Applier {
                         }
                         continue
                     }
-                    guard let newest = try newestVersion(kind, key) else { return try unknownFile(kind, key) }
-                    if kind == .config { try keepConfig(key) }
-                    spec.services[index][kind][place].version = newest
+                    if chosen[id] == nil {
+                        guard let newest = try newestVersion(kind, key) else { return try unknownFile(kind, key) }
+                        if kind == .config { try keepConfig(key) }
+                        chosen[id] = newest
+                    }
+                    files[place].version = chosen[id]
                 }
+                if !files.isEmpty { spec.services[index][kind] = files }
             }
         }
         return nil
@@ -219,13 +252,17 @@ extension Applier {
     /// - Parameter files: this command wrote them.
     func giveNewest(_ files: Set<FileKey>, in namespace: String, except skipped: Set<String> = []) throws {
         var users: Set<ObjectKey> = []
+        var kept: Set<String> = []
         for kind in FileKind.allCases where files.contains(where: { $0.kind == kind }) {
             for use in try FileUse.all(kind, namespace: namespace, db)
             where files.contains(FileKey(kind, use.name)) && !skipped.contains(use.app.name) {
                 users.insert(use.app)
-                if kind == .config { try keepConfig(ObjectKey(namespace: namespace, name: use.name)) }
+                if kind == .config, kept.insert(use.name).inserted {
+                    try keepConfig(ObjectKey(namespace: namespace, name: use.name))
+                }
             }
         }
+        var needs: FileNeeds = FileNeeds(owners: users.sorted())
         for app in users.sorted() {
             guard let row = try appRow(app), !row.deleting else { continue }
             // A job keeps the versions that it started with: its rollout would never end.
@@ -245,6 +282,7 @@ extension Applier {
             try touchApp(app, release: row.release + 1)
             try recordRelease(app, release: row.release + 1)
             touched.apps.insert(app)
+            needs.changedApps.append(app.name)
             // One that is stopped gets it when it starts.
             guard try StateView(db: db).stopTime(of: app) == nil else { continue }
             let previous = try currentRollout(app)
@@ -255,7 +293,7 @@ extension Applier {
                 previous: previous, id: "deploy-\(index)-\(app.name)")
             try carry(guide, to: id)
             try noteQuietGenerations(of: app, isWayBack: false)
-            try forgetUnusedFiles(of: app)
+            try forgetUnusedFiles(of: app, needs: &needs)
         }
     }
 

@@ -25,17 +25,17 @@ extension Applier {
         let wanted: [WebAddress: WebRouteSpec] = try view.declaredRoutes(of: key)
         let owned: Set<WebAddress> = Set(try view.ownedRoutes(of: key))
         var pending: [WebAddress] = []
+        var manual: [WebRouteRow] = []
         for address in owned.union(wanted.keys).sorted() {
             let known: WebRouteRow? = try view.webRoute(address)
-            if let known, known.app == key, !owned.contains(address) {
-                try adopt(known, for: wanted[address]?.service)
-            }
+            if let known, known.app == key, !owned.contains(address) { manual.append(known) }
             let isPending: Bool = known == nil || known?.app != key || known?.spec != wanted[address]
             if isPending { pending.append(address) }
             try db.run(
                 "INSERT OR REPLACE INTO declared_routes VALUES (?, ?, ?, ?, ?)",
                 [key.namespace, key.name, address.domain, address.storedPath, isPending])
         }
+        try adopt(manual, of: key, wanted: wanted)
         return pending
     }
 

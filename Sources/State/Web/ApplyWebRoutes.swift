@@ -16,8 +16,8 @@ extension Applier {
         for goal in change.spec.goals {
             let key = ObjectKey(namespace: change.namespace, name: goal.app)
             guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
-            guard let service = goal.service,
-                try !serviceRows(key).contains(where: { $0.name == service && !$0.removed })
+            let sql: String = "SELECT 1 FROM services WHERE namespace = ? AND app = ? AND name = ? AND removed = 0"
+            guard let service = goal.service, try db.row(sql, [key.namespace, key.name, service]) == nil
             else { continue }
             return .refused(
                 Problem(

@@ -36,20 +36,26 @@ extension Applier {
         return outcome
     }
 
-    /// Adds an existing route to the kept releases that ran with it, so that a rollback restores it instead of deleting it.
-    /// - Parameter service: the one that declares it now.
-    func adopt(_ route: WebRouteRow, for service: String?) throws {
-        var spec: WebRouteSpec = route.spec
-        spec.service = spec.service ?? service
-        let declared: DeclaredRoute = DeclaredRoute(address: route.address.description, spec: spec)
-        try editReleases(of: route.app) { services in
-            guard !services.contains(where: { $0.spec.routes?.contains { $0.address == declared.address } == true }),
-                let index = services.firstIndex(where: { $0.name == spec.service })
-                    ?? (services.count == 1 && route.spec.service == nil ? 0 : nil)
-            else { return }
-            var own: DeclaredRoute = declared
-            own.spec.service = services[index].name
-            services[index].spec.setRoutes((services[index].spec.routes ?? []) + [own])
+    /// Adds existing routes to the kept releases that ran with them, so that a rollback restores them instead of deleting them.
+    /// - Parameter wanted: the routes that the app declares now.
+    func adopt(_ routes: [WebRouteRow], of app: ObjectKey, wanted: [WebAddress: WebRouteSpec]) throws {
+        guard !routes.isEmpty else { return }
+        try editReleases(of: app) { services in
+            var all: [[DeclaredRoute]] = services.map { $0.spec.routes ?? [] }
+            var addresses: Set<String> = Set(all.joined().map { $0.address })
+            var changed: Set<Int> = []
+            for route in routes {
+                var own: DeclaredRoute = DeclaredRoute(address: route.address.description, spec: route.spec)
+                let name: String? = route.spec.service ?? wanted[route.address]?.service
+                let only: Int? = services.count == 1 && route.spec.service == nil ? 0 : nil
+                guard let index = services.firstIndex(where: { $0.name == name }) ?? only,
+                    addresses.insert(own.address).inserted
+                else { continue }
+                own.spec.service = services[index].name
+                all[index].append(own)
+                changed.insert(index)
+            }
+            for index in changed { services[index].spec.setRoutes(all[index]) }
         }
     }
 
