@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import importlib
 import io
+import itertools
 import json
 import os
 import shutil
@@ -125,8 +126,8 @@ def plan(setting: Setting, services: int, variables: int, length: int) -> Callab
 
 
 def plans(setting: Setting) -> Iterator[Work]:
-    """Plans of almost 4 MiB, and with 100,000 variables."""
-    yield [plan(setting, 4, 10, 100_000), plan(setting, 100, 1000, 1)] * 4 * CLIENTS
+    """Plans of almost 4 MiB, and with 65,000 variables."""
+    yield [plan(setting, 4, 10, 100_000), plan(setting, 100, 650, 1)] * 4 * CLIENTS
 
 
 def requests(setting: Setting) -> Iterator[Work]:
@@ -134,13 +135,45 @@ def requests(setting: Setting) -> Iterator[Work]:
     yield [plan(setting, 4, 1, 30_000)] * 8 * CLIENTS
 
 
+@contextlib.contextmanager
+def largest_apps(setting: Setting, name: str) -> Iterator[list[str]]:
+    """Four apps with 65,000 variables each, which is the limit of a namespace. No node can take their tasks."""
+    paths = [f"/v1/apps/{name}{number}" for number in range(4)]
+    for path in paths:
+        service = {"image": setting.image, "replicas": 0, "placement": {"constraints": ["node.labels.none==1"]}}
+        service["environment"] = {f"V{number}": path[-1] for number in range(650)}
+        setting.team.call("PUT", path, {"services": [{**service, "name": f"s{number}"} for number in range(100)]})
+    yield paths
+    for path in paths:
+        setting.team.node.api("DELETE", f"{path}?namespace=noisy")
+
+
 def specs(setting: Setting) -> Iterator[Work]:
-    """An app with 100,000 variables, which the clients read."""
-    service = {"image": setting.image, "replicas": 0, "environment": {f"V{number}": "a" for number in range(1000)}}
-    team, path = setting.team, "/v1/apps/stored"
-    team.call("PUT", path, {"services": [{**service, "name": f"s{number}"} for number in range(100)]})
-    yield [lambda: str(team.send("GET", path)[0])] * 4 * CLIENTS
-    team.call("DELETE", path)
+    def reader(path: str) -> Callable[[], str]:
+        return lambda: str(setting.team.send("GET", path)[0])
+
+    with largest_apps(setting, "stored") as paths:
+        yield [reader(path) for path in (*paths, "/v1/apps")] * 4
+
+
+def writes(setting: Setting) -> Iterator[Work]:
+    """Each small request makes every node store a large release again."""
+
+    def scaler(path: str, service: str) -> Callable[[], str]:
+        bodies = itertools.cycle({"service": service, "replicas": count} for count in (1, 0))
+        return lambda: setting.team.request("POST", f"{path}/scale", next(bodies))()
+
+    with largest_apps(setting, "scaled") as paths:
+        yield [scaler(path, f"s{number}") for path in paths for number in range(4)]
+
+
+def lists(setting: Setting) -> Iterator[Work]:
+    """Small specs that are rejected late: for more ports than the cluster can assign, and for thousands of faults."""
+    ports = [{"container_port": number} for number in range(1, 4097)]
+    faults = {"name": "a" * 100_000, "options": {"group_add": [""] * 20_000}}
+    variants: list[dict[str, Any]] = [{"ports": ports}, faults, {"working_directory": "/" * 1_000_000}]
+    bodies = [{"services": [{"name": "a", "image": setting.image, "replicas": 0, **fields}]} for fields in variants]
+    yield [setting.team.request("PUT", "/v1/apps/lists", body) for body in bodies] * 4
 
 
 def projects(setting: Setting) -> Iterator[Work]:
@@ -279,15 +312,15 @@ def schemas(setting: Setting) -> Iterator[Work]:
 
 
 def standbys(setting: Setting) -> Iterator[Work]:
-    """Volumes that share a service get their standbys together, so one request asks for 5,000 records."""
+    """Volumes that share a service get their standbys together, so one request asks for 2,900 records."""
 
     def service(first: int) -> dict[str, object]:
-        numbers = [0, *range(first, min(first + 99, 5000))]
+        numbers = [0, *range(first, min(first + 99, 2900))]
         mounts = [{"type": "volume", "source": f"v{number}", "target": f"/{number}"} for number in numbers]
         return {"name": f"s{first}", "image": setting.image, "replicas": 0, "mounts": mounts}
 
     team = setting.team
-    deploy = team.request("PUT", "/v1/apps/many", {"services": [service(first) for first in range(1, 5000, 99)]})
+    deploy = team.request("PUT", "/v1/apps/many", {"services": [service(first) for first in range(1, 2900, 99)]})
     standby = team.request("PUT", "/v1/volumes/v0/standby", {"every_seconds": 3600})
     yield [lambda: f"{deploy()} then {standby()}"] * 2
     team.send("DELETE", "/v1/volumes/v0/standby")
@@ -298,8 +331,8 @@ def standbys(setting: Setting) -> Iterator[Work]:
 INPUTS = {
     make.__name__: contextlib.contextmanager(make)
     for makers in (
-        (yaml, compose, sql, results, plans, requests, specs, projects, templates, docker, helm, archives),
-        (schemas, websockets, hooks, git, builds, standbys),
+        (yaml, compose, sql, results, plans, requests, specs, writes, lists, projects, templates, docker, helm),
+        (archives, schemas, websockets, hooks, git, builds, standbys),
     )
     for make in makers
 }
