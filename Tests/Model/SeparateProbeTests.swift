@@ -48,7 +48,7 @@ import Testing
 
     @Test func `only the named variables are expanded, once and by bytes`() {
         let references = VariableReferences(["IP", "KEY"], environment: ["IP=10.0.0.1", "KEY=a=$(IP)", "HOME=/"])
-        #expect(references.expand("$(IP):$(KEY) $(HOME) $(IP $()") == "10.0.0.1:a=$(IP) $(HOME) $(IP $()")
-        #expect(references.expand("\u{600}$(IP)\u{301}") == "\u{600}10.0.0.1\u{301}")
+        #expect(references.expand(["$(IP):$(KEY) $(HOME) $(IP $()"]) == ["10.0.0.1:a=$(IP) $(HOME) $(IP $()"])
+        #expect(references.expand(["\u{600}$(IP)\u{301}"]) == ["\u{600}10.0.0.1\u{301}"])
     }
 }

@@ -115,7 +115,7 @@ struct OCISpecTests {
     }
 
     @Test
-    func `a variable for the node has its name, not the path of its cgroup`() {
+    func `a variable for the node has its name, not the path of its cgroup`() throws {
         var options = ContainerOptions()
         options.facts = ["NODE": .node]
         var service = ServiceSpec(name: "web", image: "web:1")
@@ -126,7 +126,7 @@ struct OCISpecTests {
         let spec = OCISpec(
             container: container, image: ImageConfig(command: ["x"], environment: []), host: Self.host,
             filesDirectory: "", node: GroupPlace(node: "n1", dataDirectory: "/data").own)
-        #expect(spec.environment().contains("NODE=n1"))
+        #expect(try spec.environment().contains("NODE=n1"))
     }
 
     @Test

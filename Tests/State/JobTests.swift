@@ -33,6 +33,33 @@ import Testing
         try fixture.apply(.endJob(EndJob(job: key, state: state, exitCode: state == .completed ? 0 : 1)))
     }
 
+    @Test func `a cancelled job ends each of its followers once`() async throws {
+        let fixture = try fixture()
+        var keys: [ObjectKey] = []
+        // In this order of names, every path to a job was followed.
+        for name in ["f", "e", "d", "c", "b", "a"] {
+            keys.append(try run(name, fixture, Self.spec(after: keys.isEmpty ? nil : keys.map(\.name))))
+        }
+        try end(keys[0], .cancelled, fixture)
+        for key in keys { #expect(try job(key, fixture)?.state == .cancelled) }
+        let ends = try await fixture.state.query("SELECT 1 FROM timeline WHERE what = 'cancelled'").rows.count
+        #expect(ends == keys.count)
+    }
+
+    @Test func `a tenant's cron job with a large spec keeps few runs`() throws {
+        let fixture = try fixture()
+        try fixture.apply(.putQuota(PutQuota(namespace: "default", limits: NamespaceQuota(apps: 10))))
+        var spec = Self.spec()
+        spec.service.environment["LARGE"] = String(repeating: "a", count: 100_000)
+        try fixture.apply(
+            .putCron(
+                PutCron(
+                    cron: ObjectKey(name: "large"), schedule: "0 3 * * *", zone: "UTC", zoneRule: "UTC0",
+                    overlap: .skip, windowMilliseconds: nil, spec: spec, nextAt: Timestamp(milliseconds: 60_000))))
+        for _ in 0..<6 { try end(run("large", fixture, spec), .cancelled, fixture) }
+        #expect(try fixture.state.read { try $0.jobs().count } == 3)
+    }
+
     @Test func `a request that is repeated makes one job, and its turn comes once`() throws {
         let fixture = try fixture()
         let put = Change.putJob(PutJob(namespace: "default", name: "a", spec: Self.spec()))
@@ -203,9 +230,14 @@ import Testing
             #expect(problem.detail.hasSuffix("is used by \(isSchedule ? "schedule" : "job") `\(job.name)`"))
         }
         // What `system prune` goes by.
-        #expect(try fixture.state.read { try $0.keptSpecs().map(\.spec) } == [spec.service])
+        func kept(having words: (String, String)? = nil) throws -> [ServiceSpec] {
+            var specs: [ServiceSpec] = []
+            try fixture.state.read { view in try view.forEachKeptSpec(having: words) { specs.append($1) } }
+            return specs
+        }
+        #expect(try kept() == [spec.service])
         for (word, count) in [("\"data\"", 1), ("\"other\"", 0)] {
-            #expect(try fixture.state.read { try $0.keptSpecs(having: (word, "none")).count } == count, "\(word)")
+            #expect(try kept(having: (word, "none")).count == count, "\(word)")
         }
         if isSchedule {
             try fixture.apply(.deleteCron(CronChange(cron: job)))
@@ -213,7 +245,7 @@ import Testing
             try end(job, .cancelled, fixture)
         }
         for deletion in deletions { #expect(try fixture.apply(deletion).outcome == .done(.changed), "\(deletion)") }
-        #expect(try fixture.state.read { try $0.keptSpecs() }.isEmpty)
+        #expect(try kept().isEmpty)
     }
 
     private func fire(_ key: ObjectKey, _ minute: Int64, isLate: Bool = false, _ fixture: F) throws -> JobRow? {

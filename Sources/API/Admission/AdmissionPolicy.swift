@@ -128,10 +128,11 @@ package struct AdmissionPolicy: Hashable, Codable, Sendable {
 extension AdmissionPolicy.Patterns {
     /// Case is ignored, as model hubs ignore it.
     static func match(_ patterns: [String], _ names: [String]) -> Bool {
-        // Only invalid patterns throw, and a policy with one is never stored.
-        guard !patterns.isEmpty, let selection = try? FileSelection(include: patterns.map { $0.lowercased() }) else {
-            return false
+        // One by one, because a selection limits the total length of its patterns.
+        patterns.contains { pattern in
+            // Only an invalid pattern throws, and a policy with one is never stored.
+            guard let selection = try? FileSelection(include: [pattern.lowercased()]) else { return false }
+            return names.contains { selection.contains($0.lowercased()) }
         }
-        return names.contains { selection.contains($0.lowercased()) }
     }
 }

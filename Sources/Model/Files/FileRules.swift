@@ -111,7 +111,7 @@ extension Validation {
     static func checkPlaces(of spec: ServiceSpec, _ field: String, _ faults: inout SpecFaults) {
         let files = spec[.secret] + spec[.config]
         checkCopiedFiles(of: spec, field, &faults)
-        let targets = files.compactMap(\.target)
+        let targets = files.compactMap(\.target), directories = targets.map { "\($0)/" }
         var taken = Set(spec.mounts.map(\.target)), variables: Set<String> = []
         for target in targets {
             if ["/", "/proc", "/sys", "/dev"].contains(where: {
@@ -122,7 +122,7 @@ extension Validation {
             if !taken.insert(target).inserted {
                 faults.add(field, "two files or mounts have the target \(shown(target))")
             }
-            if let other = targets.first(where: { target.hasPrefix("\($0)/") }) {
+            if let other = zip(targets, directories).first(where: { target.hasPrefix($0.1) })?.0 {
                 faults.add(field, "\(shown(target)) is below \(shown(other)), which is a file")
             }
         }

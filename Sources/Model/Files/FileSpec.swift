@@ -131,9 +131,11 @@ extension ServiceSpec {
 
     public mutating func setVersions(_ choose: (FileKey, UInt64?) throws -> UInt64?) rethrows {
         for kind in FileKind.allCases {
-            for (place, file) in self[kind].enumerated() {
-                self[kind][place].version = try choose(FileKey(kind, file.name), file.version)
+            var files = self[kind]
+            for (place, file) in files.enumerated() {
+                files[place].version = try choose(FileKey(kind, file.name), file.version)
             }
+            if !files.isEmpty { self[kind] = files }
         }
     }
 

@@ -141,7 +141,9 @@ extension Validation {
         }
         var constraints: Set<String> = []
         for text in placement.constraints.prefix(constraintsMax) {
-            if let constraint = PlacementConstraint(text) {
+            if text.utf8.count > 1_000 {
+                faults.add("\(field).constraints", "\(shown(text)) is longer than 1000 bytes")
+            } else if let constraint = PlacementConstraint(text) {
                 constraints.insert(constraint.description)
             } else {
                 faults.add(

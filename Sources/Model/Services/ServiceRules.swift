@@ -85,7 +85,12 @@ extension Validation {
         checkNetwork(of: spec, field("ports"), &faults)
         spec.aliases = aliases(spec.aliases, field("aliases"), &faults)
         spec.discovery = discovery(spec.discovery, field("discovery"), &faults)
-        spec.dependsOn = spec.dependsOn?.map { dependency in
+        // Each other service can be named with each condition.
+        let dependenciesMax = 3 * servicesMax
+        if let count = spec.dependsOn?.count, count > dependenciesMax {
+            faults.add(field("depends_on"), "has \(count) entries, more than \(dependenciesMax)")
+        }
+        spec.dependsOn = spec.dependsOn?.prefix(dependenciesMax).map { dependency in
             ServiceDependency(
                 service: dependency.service, condition: dependency.condition,
                 restart: dependency.restart == true ? true : nil, required: dependency.required == false ? false : nil)
@@ -177,7 +182,7 @@ extension Validation {
     /// `path` without trailing slashes; a fault when it is not absolute or has `.`, `..` or empty parts.
     static func absolute(_ path: String, _ field: String, _ faults: inout SpecFaults) -> String {
         var clean = Substring(path)
-        while clean.count > 1, clean.hasSuffix("/") { clean.removeLast() }
+        while clean.utf8.count > 1, clean.hasSuffix("/") { clean.removeLast() }
         if !path.hasPrefix("/") {
             faults.add(field, "\(shown(path)) is not absolute", hint: "start the path with `/`")
         } else if path.utf8.count > 4000 || path.unicodeScalars.contains(where: isControl) {

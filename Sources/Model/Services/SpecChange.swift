@@ -27,8 +27,9 @@ public struct SpecChange: Hashable, Codable, Sendable {
     public static func between(_ old: [ServiceSpec], _ new: [ServiceSpec]) throws -> [SpecChange] {
         var changes: [SpecChange] = []
         for name in Set(old.map(\.name)).union(new.map(\.name)).sorted() {
-            let before = try old.first { $0.name == name }.map(SpecFields.of) ?? [:]
-            let after = try new.first { $0.name == name }.map(SpecFields.of) ?? [:]
+            let (first, second) = (old.first { $0.name == name }, new.first { $0.name == name })
+            guard first != second else { continue }
+            let before = try first.map(SpecFields.of) ?? [:], after = try second.map(SpecFields.of) ?? [:]
             for field in Set(before.keys).union(after.keys).sorted() where before[field] != after[field] {
                 changes.append(SpecChange(service: name, field: field, from: before[field], to: after[field]))
             }
@@ -84,7 +85,11 @@ private enum SpecFields {
 
     static func of(_ spec: ServiceSpec) throws -> [String: String] {
         var fields: [String: String] = [:]
-        guard case .object(var top) = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(spec)) else {
+        // These are listed below, so that the values of environment variables stay hidden. They can also be long.
+        var rest = spec
+        (rest.environment, rest.labels, rest.ports, rest.mounts) = ([:], [:], [], [])
+        rest.pod?.containers = nil
+        guard case .object(var top) = try JSONDecoder().decode(JSONValue.self, from: try JSON.encode(rest)) else {
             return fields
         }
         for key in ["name", "environment", "labels", "ports", "mounts", "automation", "routes"] { top[key] = nil }
@@ -103,11 +108,6 @@ private enum SpecFields {
             for (key, member) in members where key != "app" && key != "service" {
                 add(member, "\(field) \(key)", to: &fields)
             }
-        }
-        // Listed below, so that the values of their environment variables stay hidden.
-        if case .object(var pod)? = top["pod"] {
-            pod["containers"] = nil
-            top["pod"] = .object(pod)
         }
         add(.object(top), "", to: &fields)
         for (key, value) in spec.environment { fields[environment + key] = value }

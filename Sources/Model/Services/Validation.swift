@@ -81,13 +81,17 @@ public enum Validation {
         }
         var names: Set<String> = []
         var hostPorts: [String: [(service: String, port: PortSpec)]] = [:]
-        for service in spec.services {
+        for service in spec.services.prefix(servicesMax) {
             if !names.insert(service.name).inserted {
                 faults.add("services", "two services are named \(shown(service.name))")
             }
             for port in service.ports.prefix(portsMax) {
                 guard let hostPort = port.hostPort else { continue }
                 let text = "\(hostPort)/\(port.protocol.rawValue)"
+                guard hostPorts[text]?.count ?? 0 < 256 else {
+                    faults.add("services", "\(text) is published on more than 256 addresses")
+                    break
+                }
                 if let other = hostPorts[text]?.last(where: { $0.service != service.name && $0.port.overlaps(port) }) {
                     faults.add("services", "\(shown(other.service)) and \(shown(service.name)) both publish \(text)")
                 }
@@ -97,7 +101,12 @@ public enum Validation {
         var services: [ServiceSpec] = []
         // More than the limit is refused already; the rest need not be read.
         for service in spec.services.prefix(servicesMax) {
-            services.append(normalised(service, "services.\(service.name)", &faults))
+            // Each fault repeats the name, which may be invalid and long.
+            let name = String(decoding: service.name.utf8.prefix(200), as: UTF8.self)
+            services.append(normalised(service, "services.\(name)", &faults))
+        }
+        if services.contains(where: { $0.name.utf8.count > 200 }) {
+            try faults.throwIfAny(of: "app \(shown(spec.key.description))")
         }
         checkDependencies(of: services, &faults)
         checkRoutes(of: &services, app: spec.key.name, &faults)
@@ -155,18 +164,21 @@ public enum Validation {
 
 /// Faults of one spec in the order they were found; at most 20 are told.
 struct SpecFaults {
+    /// The first thousand.
     private(set) var all: [(field: String, fault: String)] = []
+    private(set) var count: Int = 0
     private var hint: String?
 
     mutating func add(_ field: String, _ fault: String, hint: String? = nil) {
-        all.append((field, fault))
+        count += 1
+        if count <= 1000 { all.append((field, fault)) }
         self.hint = self.hint ?? hint
     }
 
     func throwIfAny(of object: String) throws(Problem) {
         guard !all.isEmpty else { return }
         let told = all.prefix(20).map { "\($0.field): \($0.fault)" }.joined(separator: "; ")
-        let rest = all.count > 20 ? "; and \(all.count - 20) more" : ""
+        let rest = count > 20 ? "; and \(count - 20) more" : ""
         throw Problem(.invalidSpec, "\(object) is not valid: \(told)\(rest)", hint: hint)
             .at(all.prefix(20).map { Problem.Field(path: $0.field, detail: $0.fault) })
     }

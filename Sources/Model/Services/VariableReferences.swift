@@ -2,6 +2,9 @@
 
 /// Replaces `$(NAME)` on the node, for variables whose values are known only there: addresses, host names and secrets.
 public struct VariableReferences: Sendable {
+    /// Linux starts no program with more.
+    private static let bytesMax: Int = 6 << 20
+
     private var values: [[UInt8]: [UInt8]] = [:]
 
     /// - Parameters:
@@ -16,15 +19,23 @@ public struct VariableReferences: Sendable {
     }
 
     /// Makes one pass, so a value that contains a reference stays as it is.
-    public func expand(_ text: String) -> String {
+    /// - Returns: nil if the inserted values total more than 6 MiB.
+    public func expand(_ texts: [String]) -> [String]? {
+        var room = Self.bytesMax
+        let expanded = texts.map { expand($0, room: &room) }
+        return room < 0 ? nil : expanded
+    }
+
+    private func expand(_ text: String, room: inout Int) -> String {
         guard let longest = values.keys.map(\.count).max() else { return text }
         var result: [UInt8] = []
         var rest = Array(text.utf8)[...]
-        while let byte = rest.first {
+        while room >= 0, let byte = rest.first {
             if rest.starts(with: "$(".utf8), let end = rest.prefix(longest + 3).firstIndex(of: UInt8(ascii: ")")),
                 let value = values[Array(rest[(rest.startIndex + 2)..<end])]
             {
                 result += value
+                room -= value.count
                 rest = rest[(end + 1)...]
             } else {
                 result.append(byte)

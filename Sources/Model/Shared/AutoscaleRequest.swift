@@ -80,6 +80,7 @@ public struct AutoscaleRequest: Hashable, Codable, Sendable {
             return
         }
         if command.first?.isEmpty ?? true { faults.add("command", "is empty") }
+        if command.count > 256 { faults.add("command", "has more than 256 arguments") }
         if command.contains(where: { $0.utf8.contains(0) }) || command.reduce(0, { $0 + $1.utf8.count }) > 4_096 {
             faults.add("command", "has more than 4096 bytes or contains a NUL character")
         }

@@ -18,7 +18,7 @@ public enum ImageVolumes {
         var targets = service.mainContainer.mounts.map(\.target)
         return paths.sorted().compactMap { path in
             var clean = Substring(path)
-            while clean.count > 1, clean.hasSuffix("/") { clean.removeLast() }
+            while clean.utf8.count > 1, clean.hasSuffix("/") { clean.removeLast() }
             let target = String(clean)
             guard target.hasPrefix("/"), target != "/", !target.containsBytes("//"), !target.containsBytes("/."),
                 !targets.contains(where: { target == $0 || target.hasPrefix($0 + "/") })

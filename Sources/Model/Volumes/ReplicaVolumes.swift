@@ -10,7 +10,9 @@ public enum ReplicaVolumes {
     public static func numbers(of replicas: Int) -> Range<Int> { 1..<max(1, replicas + 1) }
 
     /// Whether each replica has its own of this name.
-    public static func isOwn(_ name: String) -> Bool { name.contains(placeholder) }
+    public static func isOwn(_ name: String) -> Bool {
+        name.utf8.contains(UInt8(ascii: "{")) && name.contains(placeholder)
+    }
 
     /// The volume that a replica has of this name; any other name is everybody's.
     public static func name(_ name: String, of replica: Int) -> String {
@@ -19,7 +21,7 @@ public enum ReplicaVolumes {
 
     /// The replica whose `volume` is, by this name; nil when it is none's.
     public static func replica(of volume: String, named name: String) -> Int? {
-        guard let range = name.firstRange(of: placeholder) else { return nil }
+        guard isOwn(name), let range = name.firstRange(of: placeholder) else { return nil }
         let before = name[..<range.lowerBound], after = name[range.upperBound...]
         guard volume.hasPrefix(before), volume.hasSuffix(after), volume.count > before.count + after.count,
             let number = Int(volume.dropFirst(before.count).dropLast(after.count)), number > 0,
@@ -50,8 +52,9 @@ public enum ReplicaVolumes {
 
     /// A volume that two replicas would have, each by another of these names; nil when there is none.
     public static func shared(among names: Set<String>) -> String? {
-        for own in names.filter(isOwn).sorted() {
-            for other in names.sorted() where other != own {
+        let sorted = names.sorted()
+        for own in sorted.filter(isOwn) {
+            for other in sorted where other != own {
                 guard isOwn(other) else {
                     if let number = replica(of: other, named: own), number <= Validation.replicasMax { return other }
                     continue

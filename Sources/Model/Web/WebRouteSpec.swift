@@ -134,6 +134,10 @@ extension WebRouteSpec {
         }
         if let headers {
             if headers.count > Self.headersMax { faults.add("headers", "has more than \(Self.headersMax) entries") }
+            // They are part of the proxy's configuration, which each change of any route writes again.
+            if headers.map({ $0.key.utf8.count + $0.value.utf8.count }).reduce(0, +) > 16_384 {
+                faults.add("headers", "have more than 16384 bytes together")
+            }
             for (name, value) in headers.sorted(by: { $0.key < $1.key }) {
                 let isName =
                     !name.isEmpty && name.utf8.count <= 100

@@ -56,7 +56,7 @@ extension WebRouteSpec {
         }
         if weight == nil { faults.add("weight", "is missing: specify the weight of the route's own app") }
         if shares.isEmpty || shares.count > Self.sharesMax {
-            faults.add(
+            return faults.add(
                 "shares", "has \(plural(shares.count, "entry", "entries")), but must have 1 to \(Self.sharesMax)")
         }
         for share in shares {

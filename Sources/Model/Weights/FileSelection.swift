@@ -11,7 +11,8 @@ public struct FileSelection: Hashable, Sendable {
     /// - Throws: `badRequest` for patterns that are too many, too long or empty.
     public init(include: [String] = [], exclude: [String] = []) throws(Problem) {
         let all = include + exclude
-        guard all.count <= Self.patternsMax, all.allSatisfy({ (1...WeightsFile.pathBytesMax).contains($0.utf8.count) })
+        guard all.count <= Self.patternsMax, all.filter({ $0.contains("*") }).joined().utf8.count <= 4_096,
+            all.allSatisfy({ (1...WeightsFile.pathBytesMax).contains($0.utf8.count) })
         else {
             throw Problem(
                 .badRequest,

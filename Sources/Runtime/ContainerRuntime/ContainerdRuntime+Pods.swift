@@ -8,7 +8,7 @@ extension ContainerdRuntime {
     func withPodMounts(_ given: ContainerSpec, image: ImageConfig) async throws -> ContainerSpec {
         let entries = given.service.mounts.filter { $0.emptyDirectory != nil || $0.hasSubPath }
         guard !entries.isEmpty else { return given }
-        let lines = OCISpec(
+        let lines = try OCISpec(
             container: given, image: image, host: host, filesDirectory: "", node: configuration.nodeName
         )
         .environment()

@@ -154,9 +154,14 @@ extension Applier {
         // One after the other: jobs may follow one another in a long row.
         var ending = [(change, name: job.name)]
         var names: Set<String> = []
+        // Earlier levels end a job once for each path that leads to it.
+        let endsOnce = try StateMachine.level(db) >= .level7
+        var lost: Set<String> = []
         while let (next, name) = ending.popLast() {
             try end(next)
-            ending += try settleFollowers(of: next.job, next.state)
+            let followers = try settleFollowers(of: next.job, next.state, except: lost)
+            if endsOnce { lost.formUnion(followers.map { $0.0.job.name }) }
+            ending += followers
             names.insert(name)
         }
         // They are all of one namespace.
@@ -221,13 +226,15 @@ extension Applier {
 
     /// What waited for it goes on.
     /// - Returns: those that will never start.
-    private func settleFollowers(of key: ObjectKey, _ state: JobState) throws -> [(EndJob, name: String)] {
+    private func settleFollowers(of key: ObjectKey, _ state: JobState, except known: Set<String>) throws -> [(
+        EndJob, name: String
+    )] {
         var lost: [(EndJob, name: String)] = []
         let rows = try db.rows(
             "SELECT job, needs_success FROM job_waits WHERE namespace = ? AND other = ? ORDER BY job",
             [key.namespace, key.name])
         try db.run("DELETE FROM job_waits WHERE namespace = ? AND other = ?", [key.namespace, key.name])
-        for row in rows {
+        for row in rows where !known.contains(row.text("job")) {
             let follower = ObjectKey(namespace: key.namespace, name: row.text("job"))
             guard let job = try jobRow(follower), job.state == .queued else { continue }
             if row.flag("needs_success"), state != .completed {
@@ -276,8 +283,18 @@ extension Applier {
         touched.jobs = true
     }
 
+    /// Each run stores its spec, and no quota rejects a scheduled run. So a tenant's large cron job keeps fewer runs.
+    private func jobsKept(named name: String, in namespace: String) throws -> Int {
+        let sql = "SELECT length(CAST(spec AS BLOB)) AS n FROM crons WHERE namespace = ? AND name = ?"
+        guard let bytes = try db.row(sql, [namespace, name])?.integer("n"), bytes > 16 << 10,
+            try StateView(db: db).hasStorageLimits(namespace)
+        else { return Self.newJobsKeptByName }
+        return max(3, (256 << 10) / bytes)
+    }
+
     private func forgetOldJobs(_ namespace: String, _ name: String) throws {
         let isShared: Bool = try StateMachine.level(db) >= .level7
+        let mostByName = isShared ? try jobsKept(named: name, in: namespace) : Self.newJobsKeptByName
         // By their ends, as one that took long is the news. Each part reads an index and no job: thousands wait beside them.
         let old = try db.rows(
             """
@@ -295,7 +312,7 @@ extension Applier {
             """,
             [
                 namespace, name, Self.jobsKeptByName, (now + -Self.newJobsMilliseconds).milliseconds,
-                Self.newJobsKeptByName, Self.jobsKept, isShared ? 0 : -1,
+                mostByName, Self.jobsKept, isShared ? 0 : -1,
             ])
         for row in old { try remove(ObjectKey(namespace: row.text("namespace"), name: row.text("id"))) }
         guard isShared else { return }

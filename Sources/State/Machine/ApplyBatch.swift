@@ -77,7 +77,7 @@ extension StateMachine {
             do {
                 applied = try database.write { db in
                     var batch = try ApplyBatch(db)
-                    try batch.apply(rest[..<end], &results, &touched)
+                    try batch.apply(rest[..<end], &results, &touched, meter: meter)
                     return batch.applied
                 }
             } catch let error as DatabaseError where error.isNoSpace {
@@ -129,7 +129,8 @@ private struct ApplyBatch {
     }
 
     mutating func apply(
-        _ inputs: ArraySlice<StateMachine.Input>, _ results: inout [Applied], _ touched: inout Touched
+        _ inputs: ArraySlice<StateMachine.Input>, _ results: inout [Applied], _ touched: inout Touched,
+        meter: StateMachine.ChangeMeter?
     ) throws {
         let before = applied
         for input in inputs where input.index > applied {
@@ -139,7 +140,12 @@ private struct ApplyBatch {
             switch input.content {
             case .none: break
             case .configuration(let membership): try adopt(membership, &touched)
-            case .command(let command): results.append(try apply(command, &touched))
+            case .command(let command):
+                if let meter {
+                    results.append(try meter(command.change) { try apply(command, &touched) })
+                } else {
+                    results.append(try apply(command, &touched))
+                }
             }
             if applied % Self.trimIndexes == 0 { try trim() }
         }

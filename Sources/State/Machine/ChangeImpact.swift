@@ -89,7 +89,7 @@ package struct ChangeImpact: Sendable {
     package func deployedServices(in view: StateView) throws -> [ServiceSpec] {
         switch deployment {
         case .services(let services): services
-        case .release(let number, let app): try view.releases(of: app).first { $0.number == number }?.services ?? []
+        case .release(let number, let app): try view.releases(of: app, number: number).first?.services ?? []
         case nil: []
         }
     }

@@ -98,6 +98,7 @@ enum Schema {
         (VolumeDataTable.statements, VolumeDataTable.tables),
         (ImportTables.statements, ImportTables.tables),
         (ObjectEditTable.statements, ObjectEditTable.tables),
+        ("CREATE INDEX IF NOT EXISTS job_waits_by_job ON job_waits (namespace, job, other, needs_success);", []),
     ]
 
     private static let level6Features: [(statements: String, tables: [(name: String, key: String)])] = [

@@ -14,6 +14,10 @@ public final class StateMachine: Sendable {
     public let path: String?
     /// Readers may use it at any time; only `apply` writes.
     let database: any DatabaseWriter
+    let meter: ChangeMeter?
+
+    /// Calls `apply` once and returns its result. It may measure the cost, which never affects the state.
+    public typealias ChangeMeter = @Sendable (Change, _ apply: () throws -> Applied) throws -> Applied
 
     /// A write cannot be taken because the disk or the file is at its end; says which file.
     public struct Failure: Error, Sendable, CustomStringConvertible {
@@ -30,8 +34,10 @@ public final class StateMachine: Sendable {
     /// - Parameter initialMembership: stands at index 0 of a cluster made new. A state that holds any entry or membership
     ///   keeps its own; a node that joins begins with none and learns it from the log.
     /// - Throws: `Failure` when the file is damaged or was written by a newer version.
-    public init(path: String?, initialMembership: Membership = Membership(voters: [])) throws {
+    public init(path: String?, initialMembership: Membership = Membership(voters: []), meter: ChangeMeter? = nil) throws
+    {
         self.path = path
+        self.meter = meter
         var configuration = Configuration()
         configuration.prepareDatabase { db in
             // Readers keep the upper pages of a few tables; the kernel has the rest. Each of them may fill its cache.

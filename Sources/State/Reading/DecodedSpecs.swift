@@ -6,12 +6,6 @@ internal import Synchronization
 /// Specs of services that were decoded lately, by their text: every look at the state reads the same ones, and decoding took most
 /// of its time.
 struct DecodedSpecs: ~Copyable {
-    /// The memory of each half, enough for about 2,000 usual specs. A full half drops the specs that were not read since it
-    /// filled the last time.
-    private static let halfBytesMax: Int = 3 << 20
-    /// A spec with long commands or variables is decoded each time.
-    private static let bytesMax: Int = 8 << 10
-
     /// Compared as bytes, because texts that Swift calls equal can differ in how an accent is written.
     private struct Text: Hashable {
         let bytes: [UInt8]
@@ -22,11 +16,13 @@ struct DecodedSpecs: ~Copyable {
     /// A spec is too large for the unused slots of a dictionary.
     private final class Entry: Sendable {
         let spec: ServiceSpec
+        let bytes: Int
 
-        init(_ spec: ServiceSpec) { self.spec = spec }
+        init(_ spec: ServiceSpec, bytes: Int) { (self.spec, self.bytes) = (spec, bytes) }
     }
 
     private struct Halves {
+        let bytesMax: Int
         var recent: [Text: Entry] = [:]
         var earlier: [Text: Entry] = [:]
         var recentBytes: Int = 0
@@ -34,13 +30,17 @@ struct DecodedSpecs: ~Copyable {
         mutating func dropUnused() { (earlier, recent, recentBytes) = (recent, [:], 0) }
 
         mutating func keep(_ entry: Entry, for text: Text) {
-            if recentBytes >= DecodedSpecs.halfBytesMax { dropUnused() }
+            if recentBytes >= bytesMax { dropUnused() }
             recent[text] = entry
-            recentBytes += text.bytes.count + MemoryLayout<ServiceSpec>.size
+            recentBytes += entry.bytes
         }
     }
 
-    private let halves: Mutex<Halves> = Mutex(Halves())
+    private let halves: Mutex<Halves>
+
+    /// - Parameter halfBytesMax: the memory of each half; by default enough for about 2,000 usual specs. A full half drops the
+    ///   specs that were not read since it filled the last time.
+    init(halfBytesMax: Int = 4 << 20) { halves = Mutex(Halves(bytesMax: halfBytesMax)) }
 
     func spec(of bytes: [UInt8], decode: (Data) throws -> ServiceSpec) rethrows -> ServiceSpec {
         let text: Text = Text(bytes: bytes)
@@ -52,7 +52,8 @@ struct DecodedSpecs: ~Copyable {
         }
         if let known { return known.spec }
         let spec: ServiceSpec = try decode(Data(bytes))
-        if bytes.count <= Self.bytesMax { halves.withLock { $0.keep(Entry(spec), for: text) } }
+        let entry = Entry(spec, bytes: max(SpecMemory.of(text: bytes), bytes.count + MemoryLayout<ServiceSpec>.size))
+        halves.withLock { $0.keep(entry, for: text) }
         return spec
     }
 
@@ -60,12 +61,20 @@ struct DecodedSpecs: ~Copyable {
 }
 
 private let decodedSpecs = DecodedSpecs()
+/// Separate, so that one app with thousands of variables does not push out all other specs.
+private let largeSpecs: DecodedSpecs = DecodedSpecs(halfBytesMax: 5 << 20)
 
 extension StateMachine {
     /// Drops the cached specs that were not read since the last call, such as those of deleted apps.
     public static func dropUnusedSpecs() { decodedSpecs.dropUnused() }
+
+    /// The same for specs above 8 KiB.
+    public static func dropUnusedLargeSpecs() { largeSpecs.dropUnused() }
 }
 
 func decodeSpec(_ text: String) throws -> ServiceSpec {
-    try decodedSpecs.spec(of: Array(text.utf8)) { try JSON.decode(ServiceSpec.self, from: $0) }
+    let bytes = Array(text.utf8)
+    func decode(_ data: Data) throws -> ServiceSpec { try JSON.decode(ServiceSpec.self, from: data) }
+    if bytes.count > 8 << 10 { return try largeSpecs.spec(of: bytes, decode: decode) }
+    return try decodedSpecs.spec(of: bytes, decode: decode)
 }

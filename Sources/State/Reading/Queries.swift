@@ -309,6 +309,13 @@ public struct StateView {
         return homes
     }
 
+    /// Counts all tasks without reading their specs.
+    public func taskTotals() throws -> [(node: NodeID, state: String, count: Int, ready: Int)] {
+        try db.rows("SELECT node, state, count(*) AS n, sum(ready) AS ready FROM tasks GROUP BY node, state").map {
+            (NodeID($0.text("node")), $0.text("state"), $0.integer("n"), $0.integer("ready"))
+        }
+    }
+
     /// How many tasks of each generation of each service every node has that have not ended.
     public func taskCounts() throws -> [TaskCountRow] {
         try db.rows(TaskCountRow.select(where: "")).map(TaskCountRow.init)

@@ -5,6 +5,8 @@ internal import GRDB
 public protocol ReaderShare: Sendable {
     /// Waits until the caller may have another reader.
     func use<Value: Sendable>(_ read: @Sendable () async throws -> Value) async throws -> Value
+    /// Runs on the reader's thread, and counts the CPU time of the read.
+    func measure<Value>(_ read: () throws -> Value) throws -> Value
 }
 
 extension StateMachine {
@@ -16,11 +18,10 @@ extension StateMachine {
 
     /// Reads on a reader's thread, for callers that must not block.
     public func read<Value: Sendable>(_ body: @escaping @Sendable (StateView) throws -> Value) async throws -> Value {
-        let read: @Sendable () async throws -> Value = { [database] in
-            try await database.read { db in try body(StateView(db: db)) }
+        guard let share = Self.readerShare else { return try await database.read { db in try body(StateView(db: db)) } }
+        return try await share.use { [database] in
+            try await database.read { db in try share.measure { try body(StateView(db: db)) } }
         }
-        guard let share = Self.readerShare else { return try await read() }
-        return try await share.use(read)
     }
 
     /// Reads the file of a state that another process may be using, and changes nothing in it.

@@ -97,7 +97,7 @@ extension Applier {
         guard level >= .level5 else { return .refused(LevelGap(.level5, since: level, []).problem) }
         let key = change.app
         guard let app = try appRow(key), !app.deleting else { return .refused(unknownApp(key)) }
-        guard let release = try StateView(db: db).releases(of: key).first(where: { $0.number == change.release }) else {
+        guard let release = try StateView(db: db).releases(of: key, number: change.release).first else {
             return .refused(
                 Problem(
                     .notFound, "app `\(key)` has no release \(change.release)",

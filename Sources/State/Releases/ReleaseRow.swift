@@ -30,7 +30,8 @@ extension StateView {
     }
 
     /// The newest first.
-    public func releases(of key: ObjectKey) throws -> [ReleaseRow] {
+    /// - Parameter number: only that one; nil for all.
+    public func releases(of key: ObjectKey, number: Int? = nil) throws -> [ReleaseRow] {
         let notes =
             try StateMachine.level(db) >= .level5
             ? "release_notes" : "(SELECT '' AS namespace, '' AS app, 0 AS release, 0 AS rollback_to, '' AS given_up)"
@@ -38,8 +39,8 @@ extension StateView {
             """
             SELECT r.release, r.services, r.created_at, n.rollback_to, n.given_up FROM releases r
             LEFT JOIN \(notes) n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
-            WHERE r.namespace = ? AND r.app = ? ORDER BY r.release DESC
-            """, [key.namespace, key.name])
+            WHERE r.namespace = ? AND r.app = ? AND r.release = coalesce(?, r.release) ORDER BY r.release DESC
+            """, [key.namespace, key.name, number])
         // A release that was stopped half way has several: what worked counts, then the last one.
         let rollouts = try db.rows(
             """

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import Glibc
+import Model
+import Store
 import TestSupport
 import Testing
 
@@ -21,6 +23,22 @@ import Testing
         #expect(budget.due == later + .seconds(1))
         budget.spend(.seconds(600), now: later)
         #expect(budget.due == later + .seconds(5))
+    }
+
+    private static func compute(for time: Duration) {
+        let end = CPUShare.threadTime() + time
+        while CPUShare.threadTime() < end {}
+    }
+
+    @Test func `a slow change delays the next write of its namespace`() async throws {
+        let change = Change.deleteApp(AppChange(app: ObjectKey(namespace: "slow-writer", name: "a")))
+        try await CPUShare.run(for: "slow-writer") {
+            let start = ContinuousClock.now
+            CPUShare.measure(change) { Self.compute(for: .milliseconds(605)) }
+            try await CPUShare.current?.takeWriteSlot().release()
+            // Eight times 0.6 s, less the 3 s that an idle share has saved.
+            #expect(ContinuousClock.now - start > .milliseconds(1_700))
+        }
     }
 
     @Test func `handlers that block delay only their own namespace`() async throws {

@@ -36,6 +36,35 @@ import Testing
         #expect(lines.map(\.text.utf8.count) == [1_000, 1_000] && lines.first?.bytes == nil)
     }
 
+    @Test func `the unread lines of a namespace have a share of memory`() async throws {
+        var long = Self.line(1)
+        long.text = String(repeating: "a", count: 1 << 20)
+        let source = LogSource(id: "long") { [long] in
+            AsyncThrowingStream { output in
+                output.yield([long])
+                output.finish()
+            }
+        }
+        func open(_ share: String) -> LogReader {
+            LogReader(LogMerger.merge(Array(repeating: source, count: 30), follow: false, share: share))
+        }
+        let first = open("loud")
+        #expect(try await first.next() != nil)
+        await #expect(throws: Problem.self) { _ = try await open("loud").next() }
+        #expect(try await open("quiet").next() != nil)
+        while try await first.next() != nil {}
+        #expect(try await open("loud").next() != nil)
+    }
+
+    @Test func `a long tail comes in small batches`() async throws {
+        var batches: [[AppLogLine]] = []
+        for try await lines in LastLines.last(2_500, of: Self.stream(Array(0..<6_000), by: 500), share: "tail") {
+            batches.append(lines)
+        }
+        #expect(batches.map(\.count) == [1_024, 1_024, 452])
+        #expect(batches.joined().map(\.text) == (3_500..<6_000).map { "\($0)" })
+    }
+
     @Test func `sources are merged by time, each opened once`() async throws {
         let sources = [[1, 4, 6], [2, 3, 7], [], [5]].enumerated().map { index, numbers in
             LogSource(id: "\(index)") { Self.stream(numbers) }

@@ -68,6 +68,9 @@ extension PutAppRequest {
                 }
                 throw Problem(.notFound, "app `\(app)` has no service \(Validation.shown(name))", hint: hint)
             }
+            guard !patched.contains(where: { $0.name == name }) else {
+                throw Problem(.invalidSpec, "two patches change service `\(name)`", hint: "combine them into one")
+            }
             patched.append(try patch.applied(to: old))
         }
         let named: Set<String> = Set((services + patched).map(\.name)), kept: Set<String> = Set(keep ?? [])

@@ -31,9 +31,12 @@ struct BuildRun: Sendable {
     private func attempt(on node: NodeID?, _ work: @escaping @Sendable (BuildSteps) async throws -> Void) async throws
         -> Bool
     {
-        let spec: JobSpec = try await admittedSpec(on: node)
+        var spec: JobSpec = try await admittedSpec(on: node)
+        if try await backend.state.read({ try $0.meta().level >= .level7 }) {
+            spec.service.options?.cpuShares = BuildJob.cpuShares
+        }
         // A task of its own is not cancelled with the build, so the job is known and can be ended.
-        let key: ObjectKey = try await Task {
+        let key: ObjectKey = try await Task { [spec] in
             try await backend.runOwnJob(spec, named: BuildJob.name, in: request.namespace)
         }.value
         var steps: BuildSteps?

@@ -5,6 +5,7 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Model
 internal import Programs
+internal import Store
 
 /// Assembles the image with Buildah from this node's files. Other nodes fetch it like any imported image.
 actor BuilderImage {
@@ -74,7 +75,9 @@ actor BuilderImage {
         if let digest, try await backend.effects.runtime.held(image: Self.name)?.digest == digest { return digest }
         if let running { return try await running.value }
         // Concurrent builds share one run, which a cancelled build does not interrupt.
-        let task: Task<String, any Error> = Task { try await Self.assemble(backend, try BuildDirectory(configuration)) }
+        let task: Task<String, any Error> = StateMachine.$readerShare.withValue(nil) {
+            Task { try await Self.assemble(backend, try BuildDirectory(configuration)) }
+        }
         running = task
         defer { running = nil }
         let assembled: String = try await task.value

@@ -151,6 +151,7 @@ package final class NodeBackend: Sendable {
         _ change: Change, key: String?, auditing context: RequestContext?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
         let authority = try Authority.required()
+        let admittedAt = appliedIndex
         let grants: [ChangeRecords.Item] = try await admit(change)
         if let run = DryRun.current { throw try await tried(change, run) }
         // Work without a grant has all permissions, so grants come first. `GrantSweeper` deletes those of a rejected change.
@@ -160,6 +161,12 @@ package final class NodeBackend: Sendable {
         if act != nil, try await !acts.isCarried() { act = nil }
         var edit: ObjectEdit? = context?.edit
         if edit != nil, try await state.read({ try $0.meta().level < .level7 }) { edit = nil }
+        let isLimited = try RequestContext.required()?.caller.namespace != nil
+        // Without a leader, the write fails soon and with that reason.
+        let slot = isLimited && leaderlessMilliseconds == nil ? try await CPUShare.current?.takeWriteSlot() : nil
+        defer { slot?.release() }
+        // The writes before this one may have changed what the caller may do.
+        if slot != nil, appliedIndex != admittedAt { try await permit(change) }
         do {
             let result = try await core.propose(
                 guarded: change, as: authority, request: key, act: act, edit: edit, deadline: Self.writeDeadline)

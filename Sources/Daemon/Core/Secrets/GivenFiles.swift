@@ -10,8 +10,8 @@ internal import Synchronization
 /// Opened when the first container of a task starts, and in this node's memory for as long as the task is here: so it starts
 /// again with what it had, whoever answers. After the daemon has started anew they are opened anew.
 package final class GivenFiles: Sendable {
-    private struct Key: Hashable {
-        var name: String
+    private struct Key: Hashable, Sendable {
+        var name: ObjectKey
         var version: UInt64
     }
 
@@ -25,6 +25,8 @@ package final class GivenFiles: Sendable {
     private let state: StateMachine
     private let seal: ClusterSeal
     private let held = Mutex<[TaskID: [Key: SecretBytes]]>([:])
+    /// Replicas that start together, and the mounts of one container, share the bytes of a config.
+    private let configs: SharedAnswers<Key, SecretBytes> = SharedAnswers(countMax: 10_000)
 
     package init(seal: ClusterSeal, identities: TaskIdentities) {
         self.identities = identities
@@ -53,7 +55,10 @@ package final class GivenFiles: Sendable {
             }
         }
         // A task that stays over many versions holds only those it has.
-        let used = Set(request.service[.secret].map { Key(name: $0.name, version: $0.version ?? 0) })
+        let used = Set(
+            request.service[.secret].map {
+                Key(name: ObjectKey(namespace: request.app.namespace, name: $0.name), version: $0.version ?? 0)
+            })
         held.withLock { held in
             let kept = held[request.task]?.filter { used.contains($0.key) }
             held[request.task] = kept
@@ -74,14 +79,16 @@ package final class GivenFiles: Sendable {
     package func forget(_ task: TaskID) { held.withLock { $0[task] = nil } }
 
     private func config(_ name: ObjectKey, _ version: UInt64) async throws -> SecretBytes {
-        guard let text = try await state.read({ try $0.config(name, version: version) }) else {
-            throw Self.gone("config", name, version)
+        try await configs.answer(to: Key(name: name, version: version)) { [state] in
+            guard let text = try await state.read({ try $0.config(name, version: version) }) else {
+                throw Self.gone("config", name, version)
+            }
+            return SecretBytes(Array(text.utf8))
         }
-        return SecretBytes(Array(text.utf8))
     }
 
     private func secret(_ name: ObjectKey, _ version: UInt64, of task: TaskID) async throws -> SecretBytes {
-        let key = Key(name: name.name, version: version)
+        let key = Key(name: name, version: version)
         if let known = held.withLock({ $0[task]?[key] }) { return known }
         guard let row = try await state.read({ try $0.secret(name, version: version) }) else {
             throw Self.gone("secret", name, version)
@@ -100,8 +107,12 @@ package final class GivenFiles: Sendable {
                     hint: "this is retried automatically; run `hivemind node ls` to check that the voters are "
                         + "reachable", cause: .secretUnusable, subject: name.name))
         }
-        held.withLock { $0[task, default: [:]][key] = bytes }
-        return bytes
+        return held.withLock { held in
+            // Replicas share one copy.
+            let shared = held.values.compactMap { $0[key] }.first { $0 == bytes } ?? bytes
+            held[task, default: [:]][key] = shared
+            return shared
+        }
     }
 
     private static func gone(_ kind: String, _ name: ObjectKey, _ version: UInt64) -> AgentError {

@@ -2,6 +2,7 @@
 internal import Dispatch
 internal import Glibc
 internal import Model
+package import Store
 internal import Synchronization
 
 /// Decides how long a share must wait after it has used CPU time. Times are those of a monotonic clock.
@@ -15,8 +16,11 @@ struct CPUBudget: Sendable {
     private(set) var due: ContinuousClock.Instant
 
     /// A share gets a sixth of the CPUs, but at least a third of one and at most a whole one.
-    init(cpus: Int, now: ContinuousClock.Instant) {
-        factor = 6 / Double(min(max(cpus, 2), 6))
+    init(cpus: Int, now: ContinuousClock.Instant) { self.init(factor: 6 / Double(min(max(cpus, 2), 6)), now: now) }
+
+    /// - Parameter factor: 8 gives an eighth of one CPU.
+    init(factor: Double, now: ContinuousClock.Instant) {
+        self.factor = factor
         due = now - Self.savedMax
     }
 
@@ -27,18 +31,23 @@ struct CPUBudget: Sendable {
 
 /// Runs the requests of one namespace on a thread of their own, so that they block no event loop, and limits their CPU time.
 ///
-/// It delays only the start of work. A pause in the middle could hold an actor that other namespaces need.
+/// It delays only the start of a request, a read or a write. Any other pause could hold an actor that other namespaces need.
 package final class CPUShare: TaskExecutor {
-    @TaskLocal private static var current: CPUShare?
+    @TaskLocal package static var current: CPUShare?
     private static let all: Mutex<[String: CPUShare]> = Mutex([:])
     private static let patience: Duration = .seconds(30)
+    /// The slots for writes keep changes fair that take less.
+    private static let usualChange: Duration = .milliseconds(5)
 
     private let queue: DispatchQueue = DispatchQueue(label: "hivemind.share")
     private let budget: Mutex<CPUBudget> = Mutex(CPUBudget(cpus: sysconf(Int32(_SC_NPROCESSORS_ONLN)), now: .now))
     /// Requests start in order and one by one, so that each sees the cost of those before it. The limits on connections
     /// bound the queue.
-    private let starts: FairSlots = FairSlots(
-        of: "requests", limits: FairQueue.Limits(slots: 1, slotsPerShare: 1, waitingPerShare: .max, waiting: .max))
+    private let starts: FairSlots = CPUShare.slots(1)
+    private let reads: FairSlots = CPUShare.slots(2)
+    /// One thread applies the changes of all namespaces, however many CPUs the node has.
+    private let writeBudget: Mutex<CPUBudget> = Mutex(CPUBudget(factor: 8, now: .now))
+    private let writes: FairSlots = CPUShare.slots(2)
 
     /// - Parameter name: nil for a caller without a share.
     /// - Throws: `busy` if the share's earlier requests take too long.
@@ -47,7 +56,7 @@ package final class CPUShare: TaskExecutor {
         guard let name else { return try await body() }
         let share = named(name)
         // A request that another one makes is in the middle of that work.
-        let turn = current == nil ? try await share.takeTurn() : nil
+        let turn = current == nil ? try await share.takeTurn(of: share.starts) : nil
         defer { turn?.release() }
         return try await $current.withValue(share) {
             try await withTaskExecutorPreference(share) {
@@ -70,13 +79,51 @@ package final class CPUShare: TaskExecutor {
         return await withCheckedContinuation { continuation in share.submit { continuation.resume(returning: make()) } }
     }
 
+    /// Waits until the running request may read the state.
+    package func takeReadSlot() async throws -> FairSlots.Slot {
+        let slot = try await reads.take(for: "", within: nil)
+        try await Self.waitForBudget()
+        return slot
+    }
+
+    /// Waits until the running request may propose a change. Hold the slot until the change is applied.
+    /// - Throws: `busy`.
+    package func takeWriteSlot() async throws -> FairSlots.Slot {
+        let slot = try await takeTurn(of: writes)
+        let due = writeBudget.withLock { $0.due }
+        if due > .now { try await Task.sleep(until: due) }
+        return slot
+    }
+
+    /// Counts the CPU time of a slow change against the writes of its namespace.
+    package static func measure<Value>(_ change: Change, apply: () throws -> Value) rethrows -> Value {
+        let before = threadTime()
+        defer {
+            let excess = threadTime() - before - usualChange
+            if excess > .zero, let name = change.impact.namespace, let share = all.withLock({ $0[name] }) {
+                share.writeBudget.withLock { $0.spend(excess, now: .now) }
+            }
+        }
+        return try apply()
+    }
+
+    /// Counts the CPU time that `work` takes on the calling thread.
+    package func measure<Value>(_ work: () throws -> Value) rethrows -> Value {
+        let before = Self.threadTime()
+        defer {
+            let time = Self.threadTime() - before
+            budget.withLock { $0.spend(time, now: .now) }
+        }
+        return try work()
+    }
+
     package func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
     }
 
-    private func takeTurn() async throws -> FairSlots.Slot {
-        do { return try await starts.take(for: "", within: Self.patience) } catch is Problem {
+    private func takeTurn(of slots: FairSlots) async throws -> FairSlots.Slot {
+        do { return try await slots.take(for: "", within: Self.patience) } catch is Problem {
             throw Problem(
                 .busy, "the requests of your namespace or token have used up their share of this node's CPU time",
                 hint: "send fewer large requests at the same time, or use another node")
@@ -84,12 +131,13 @@ package final class CPUShare: TaskExecutor {
     }
 
     private func submit(_ work: @escaping @Sendable () -> Void) {
-        queue.async {
-            let before = Self.threadTime()
-            work()
-            let time = Self.threadTime() - before
-            self.budget.withLock { $0.spend(time, now: .now) }
-        }
+        queue.async { self.measure(work) }
+    }
+
+    private static func slots(_ count: Int) -> FairSlots {
+        FairSlots(
+            of: "requests",
+            limits: FairQueue.Limits(slots: count, slotsPerShare: count, waitingPerShare: .max, waiting: .max))
     }
 
     private static func named(_ name: String) -> CPUShare {
@@ -103,7 +151,7 @@ package final class CPUShare: TaskExecutor {
         }
     }
 
-    private static func threadTime() -> Duration {
+    static func threadTime() -> Duration {
         var time = timespec()
         clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
         return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)

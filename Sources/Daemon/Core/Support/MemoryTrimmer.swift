@@ -54,7 +54,7 @@ struct TrimSchedule: Hashable, Sendable {
 package struct MemoryTrimmer: Service {
     /// Between two looks.
     package static let interval = Duration.seconds(5)
-    /// A decoded spec stays in memory for at least this long after it was read.
+    /// A decoded spec of usual size stays in memory for at least this long after it was read.
     private static let specMilliseconds: Int64 = 600_000
 
     private let state: StateMachine
@@ -73,6 +73,7 @@ package struct MemoryTrimmer: Service {
             while !Task.isCancelled {
                 guard await Clock.tick(every: Self.interval) else { return }
                 let (now, usedNow) = (Clock.monotonic(), Self.processorMilliseconds())
+                StateMachine.dropUnusedLargeSpecs()
                 if now - specsDroppedAt >= Self.specMilliseconds {
                     StateMachine.dropUnusedSpecs()
                     specsDroppedAt = now

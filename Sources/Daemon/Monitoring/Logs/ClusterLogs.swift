@@ -33,7 +33,8 @@ package struct ClusterLogs: Sendable {
         var rest = selection
         rest.tail = nil
         let later: @Sendable () async throws -> [LogSource]? = { [rest] in try await sources(rest, isLater: true) }
-        return LogMerger.merge(now, follow: selection.follow, later: later)
+        let share = try await LogMemory.share(of: selection, in: state)
+        return LogMerger.merge(now, follow: selection.follow, share: share, later: later)
     }
 
     /// What was asked of the web proxies of all nodes.
@@ -50,9 +51,10 @@ package struct ClusterLogs: Sendable {
         var rest = selection
         rest.tail = nil
         let later: @Sendable () async throws -> [LogSource]? = { [rest] in try await sources(rest) }
-        var lines = LogMerger.merge(try await sources(selection), follow: selection.follow, later: later)
+        let share = try await LogMemory.share(of: selection, in: state)
+        var lines = LogMerger.merge(try await sources(selection), follow: selection.follow, share: share, later: later)
         // Each node gave so many.
-        if let tail = selection.tail { lines = LastLines.last(tail, of: lines) }
+        if let tail = selection.tail { lines = LastLines.last(tail, of: lines, share: share) }
         let names = Dictionary(
             try await state.read { try $0.nodes() }.map { ($0.id.raw, $0.name) }, uniquingKeysWith: { $1 })
         let reader = LogReader(lines)

@@ -6,28 +6,46 @@ internal import Model
 actor LastLines {
     private let reader: LogReader
     private let count: Int
+    private let memory: LogMemory?
     private var isPast = false
+    private var unsent: ArraySlice<AppLogLine> = []
 
-    private init(_ count: Int, _ lines: LogLines) {
+    private init(_ count: Int, _ lines: LogLines, share: String?) {
+        memory = LogMemory(of: share)
         self.count = count
         reader = LogReader(lines)
     }
 
     /// - Parameter lines: by time.
-    static func last(_ count: Int, of lines: LogLines) -> LogLines {
-        let last = LastLines(count, lines)
+    static func last(_ count: Int, of lines: LogLines, share: String?) -> LogLines {
+        let last = LastLines(count, lines, share: share)
         return AsyncThrowingStream { try await last.next() }
     }
 
     private func next() async throws -> [AppLogLine]? {
-        if isPast { return try await reader.next() }
+        if !isPast {
+            unsent = try await stored()[...]
+            isPast = true
+        } else if unsent.isEmpty {
+            unsent = []
+            memory?.release()
+            return try await reader.next()
+        }
+        defer { unsent = unsent.dropFirst(1_024) }
+        return Array(unsent.prefix(1_024))
+    }
+
+    private func stored() async throws -> [AppLogLine] {
         var notices: [AppLogLine] = [], held: [AppLogLine] = []
         while let batch = try await reader.next(), !batch.isEmpty {
             notices += batch.filter { $0.notice != nil }
             held += batch.filter { $0.notice == nil }
-            if held.count > 2 * count { held.removeFirst(held.count - count) }
+            try memory?.add(batch)
+            guard held.count > 2 * count else { continue }
+            held.removeFirst(held.count - count)
+            memory?.release()
+            try memory?.add(held)
         }
-        isPast = true
         return notices + held.suffix(count)
     }
 }

@@ -30,8 +30,9 @@ package struct LocalLogs: Sendable {
         let later: @Sendable () async throws -> [LogSource]? = { [rest] in
             try await state.read { try rest.choicesToCome(in: $0) }.map { sources($0, rest, resume: resume) }
         }
+        let share = try await LogMemory.share(of: selection, in: state)
         return LogMerger.merge(
-            sources(now, selection, resume: resume), follow: selection.follow, later: later)
+            sources(now, selection, resume: resume), follow: selection.follow, share: share, later: later)
     }
 
     /// Of this node's web proxy, as they are stored: whoever shows them makes more of them.

@@ -33,12 +33,20 @@ package struct LogSource: Sendable {
 /// One stream of lines, read by one task after the other.
 actor LogReader {
     private var iterator: LogLines.AsyncIterator
+    private let memory: LogMemory?
 
-    init(_ lines: LogLines) { iterator = lines.makeAsyncIterator() }
+    /// - Parameter share: the namespace for which the latest batch counts, until the next one is requested.
+    init(_ lines: LogLines, share: String? = nil) {
+        iterator = lines.makeAsyncIterator()
+        memory = LogMemory(of: share)
+    }
 
     func next() async throws -> [AppLogLine]? {
         var current = iterator
         defer { iterator = current }
-        return try await current.next(isolation: self)
+        memory?.release()
+        let lines = try await current.next(isolation: self)
+        try memory?.add(lines ?? [])
+        return lines
     }
 }

@@ -9,23 +9,25 @@ enum LogMerger {
 
     /// Stored lines come in order of time over all sources; when following, new lines come as they arrive.
     ///
-    /// Reads at most one batch ahead per source, so that a slow reader holds back the files, not memory.
+    /// Reads at most one batch ahead per source, so that a slow reader holds back the files, not memory. `share` is from `LogMemory`.
     /// - Parameter later: asked twice a second while following: what there is to follow by then, nil when nothing will
     ///   be added any more.
     static func merge(
-        _ sources: [LogSource], follow: Bool, later: (@Sendable () async throws -> [LogSource]?)? = nil
+        _ sources: [LogSource], follow: Bool, share: String? = nil,
+        later: (@Sendable () async throws -> [LogSource]?)? = nil
     ) -> LogLines {
-        if follow { return following(sources, later: later) }
-        if sources.count == 1 { return sources[0].open() }
-        let merge = Merge(sources)
+        if follow { return following(sources, share: share, later: later) }
+        if sources.count == 1, share == nil { return sources[0].open() }
+        let merge = Merge(sources, share: share)
         return AsyncThrowingStream { try await merge.next() }
     }
 
     private static func following(
-        _ sources: [LogSource], later: (@Sendable () async throws -> [LogSource]?)?
+        _ sources: [LogSource], share: String?, later: (@Sendable () async throws -> [LogSource]?)?
     ) -> LogLines {
         let (stream, output) = AsyncThrowingStream.makeStream(
-            of: [AppLogLine].self, throwing: (any Error).self, bufferingPolicy: .bufferingOldest(batchesMax))
+            of: [AppLogLine].self, throwing: (any Error).self,
+            bufferingPolicy: .bufferingOldest(share == nil ? batchesMax : 2))
         // A slow reader holds the files back: nothing is dropped and memory stays bounded.
         @Sendable func give(_ lines: [AppLogLine]) async throws {
             while case .dropped = output.yield(lines) { try await Task.sleep(for: .milliseconds(20)) }
@@ -41,7 +43,7 @@ enum LogMerger {
             }
         }
         let work = Task {
-            let stored = Merge(sources)
+            let stored = Merge(sources, share: share)
             do {
                 while let lines = try await stored.next() { try await give(lines) }
                 try await give([])
@@ -62,7 +64,7 @@ enum LogMerger {
                             break
                         }
                         for source in now where !known.contains(source.id) {
-                            group.addTask { await follow(LogReader(source.open())) }
+                            group.addTask { await follow(LogReader(source.open(), share: share)) }
                         }
                         known = Set(now.map(\.id))
                     }
@@ -92,9 +94,9 @@ enum LogMerger {
         /// Those that have given all that is stored, and go on.
         private(set) var current: [LogReader] = []
 
-        init(_ sources: [LogSource]) {
+        init(_ sources: [LogSource], share: String?) {
             // All are opened before the first is waited for, so that other nodes are asked at the same time.
-            self.sources = sources.map { Source(reader: LogReader($0.open())) }
+            self.sources = sources.map { Source(reader: LogReader($0.open(), share: share)) }
         }
 
         func next() async throws -> [AppLogLine]? {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import ContainerRuntime
 package import Model
+package import Store
 
 /// Which images and volumes apps need: for what they are, and for every release they can go back to; and jobs that are to
 /// come. Pure.
@@ -15,14 +16,22 @@ package struct Needs: Sendable {
     /// - Parameter models: volumes with models, which are installed to stay; `hivemind model prune` is for them.
     package init(_ specs: [(app: ObjectKey, spec: ServiceSpec)], models: [ObjectKey] = []) {
         self.models = Set(models)
-        for (app, spec) in specs {
-            for container in spec.containers {
-                references.insert(Self.full(container.storedImage))
-                if let digest = container.imageDigest { digests.insert(digest) }
-            }
-            for mount in spec.mounts {
-                if case .volume(let name) = mount.source { volumes[app.namespace, default: []].insert(name) }
-            }
+        for (app, spec) in specs { add(spec, of: app) }
+    }
+
+    /// The needs of all kept specs, or of those that have one of `words`.
+    package init(in view: StateView, having words: (String, String)? = nil, models: [ObjectKey] = []) throws {
+        self.models = Set(models)
+        try view.forEachKeptSpec(having: words) { add($1, of: $0) }
+    }
+
+    package mutating func add(_ spec: ServiceSpec, of app: ObjectKey) {
+        for container in spec.containers {
+            references.insert(Self.full(container.storedImage))
+            if let digest = container.imageDigest { digests.insert(digest) }
+        }
+        for mount in spec.mounts {
+            if case .volume(let name) = mount.source { volumes[app.namespace, default: []].insert(name) }
         }
     }
 
@@ -33,7 +42,7 @@ package struct Needs: Sendable {
 
     /// Also that of a replica which does not run at the moment: it finds its data again.
     package func contains(volume key: ObjectKey) -> Bool {
-        models.contains(key)
+        models.contains(key) || volumes[key.namespace]?.contains(key.name) == true
             || volumes[key.namespace]?.contains { ReplicaVolumes.stands($0, for: key.name) } ?? false
     }
 

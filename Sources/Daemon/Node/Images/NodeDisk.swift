@@ -80,8 +80,8 @@ package struct NodeDisk: Sendable {
         var removed: [LeftoverView] = []
         for image in try await runtime.images() where names.contains(image.name) && !needs.contains(image) {
             // An app may have come meanwhile.
-            let rest = try await state.read { try $0.keptSpecs(having: Needs.words(for: image)) }
-            guard !Needs(rest).contains(image) else { continue }
+            let rest = try await state.read { try Needs(in: $0, having: Needs.words(for: image)) }
+            guard !rest.contains(image) else { continue }
             var leftover = LeftoverView(.image, name: image.name, node: node, sizeBytes: image.sizeBytes)
             do { try await runtime.removeImage(image.name) } catch {
                 let reason = reason(for: error)
@@ -100,7 +100,7 @@ package struct NodeDisk: Sendable {
             (
                 try $0.node(own)?.name ?? own.raw,
                 // An old copy may hold the only recent data: it is deleted by name, never by a prune.
-                Needs(try $0.keptSpecs(), models: try $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume)),
+                try Needs(in: $0, models: $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume)),
                 try $0.volumes(), try $0.nodes().count < 2
             )
         }

@@ -63,6 +63,7 @@ package final class WebCertificates: Sendable {
         let shown = table.certificates
         good.withLock { $0 = shown }
         var files: [WebPlan.Source: PasswordFile] = [:]
+        var lists: [WebPlan.Source: SecretBytes] = [:]
         var budgets: [String: Int] = [:]
         for route in plan.routes {
             var target = route.target
@@ -90,7 +91,8 @@ package final class WebCertificates: Sendable {
                         WebObstacle(
                             domain: target.address.domain, reason: Reason(.secretUnfit, message, hint: fault.hint)))
                 }
-                target.users = file.content
+                target.users = lists[source] ?? file.content
+                lists[source] = target.users
             }
             if table.certificates[target.address.domain] == nil { target.isSecured = false }
             table.targets.append(target)

@@ -13,9 +13,17 @@ private struct CallerReaders: ReaderShare {
             slots: StateMachine.readersMax - 2, slotsPerShare: 2, waitingPerShare: .max, waiting: .max))
 
     let share: String
+    let cpu: CPUShare? = CPUShare.current
+
+    func measure<Value>(_ read: () throws -> Value) throws -> Value {
+        guard let cpu else { return try read() }
+        return try cpu.measure(read)
+    }
 
     func use<Value: Sendable>(_ read: @Sendable () async throws -> Value) async throws -> Value {
-        try await Self.slots.withSlot(for: share, within: nil) { try await read() }
+        let own = try await cpu?.takeReadSlot()
+        defer { own?.release() }
+        return try await Self.slots.withSlot(for: share, within: nil) { try await read() }
     }
 }
 

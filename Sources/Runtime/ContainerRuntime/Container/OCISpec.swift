@@ -39,7 +39,7 @@ struct OCISpec {
                 terminal: service.attach?.hasTerminal == true,
                 user: user,
                 args: try firstProgram() + arguments(),
-                env: environment(),
+                env: try environment(),
                 cwd: try workingDirectory(),
                 capabilities: .init(bounding: capabilities, effective: capabilities, permitted: capabilities),
                 rlimits: limits(),
@@ -96,7 +96,18 @@ struct OCISpec {
                 hint: "specify a command after `--`")
         }
         guard let names = service.options?.expand else { return arguments }
-        return arguments.map(VariableReferences(names, environment: environment()).expand)
+        return try Self.expand(arguments, names, in: environment())
+    }
+
+    /// Replaces the references to the variables `names`.
+    static func expand(_ texts: [String], _ names: [String], in environment: [String]) throws(RuntimeError) -> [String]
+    {
+        guard let expanded = VariableReferences(names, environment: environment).expand(texts) else {
+            throw RuntimeError(
+                .commandNotExecutable, "the references to variables expand to more than the Linux limit of 6 MiB",
+                hint: "pass long values as files")
+        }
+        return expanded
     }
 
     /// Among the devices, where nothing of the image is.
@@ -114,7 +125,7 @@ struct OCISpec {
     }
 
     /// PATH and HOSTNAME, then the image's, then the service's and its secrets; the last of a name wins, its first position stays.
-    func environment() -> [String] {
+    func environment() throws(RuntimeError) -> [String] {
         var names: [String] = []
         var lines: [String: String] = [:]
         func set(_ line: String) {
@@ -154,10 +165,9 @@ struct OCISpec {
             set("\(variable)=\(String(decoding: file.content.bytes, as: UTF8.self))")
         }
         if let wanted = container.service.options?.expand {
-            let references = VariableReferences(wanted, environment: Array(lines.values))
-            for (name, value) in container.service.environment where lines[name] == "\(name)=\(value)" {
-                lines[name] = "\(name)=\(references.expand(value))"
-            }
+            let own = container.service.environment.filter { lines[$0.key] == "\($0.key)=\($0.value)" }
+            let values = try Self.expand(Array(own.values), wanted, in: Array(lines.values))
+            for (name, value) in zip(own.keys, values) { lines[name] = "\(name)=\(value)" }
         }
         return names.compactMap { lines[$0] }
     }

@@ -161,7 +161,7 @@ struct ProgramCheck: Hashable, Sendable {
 extension OCISpec {
     /// What its container begins with.
     func program() throws(RuntimeError) -> ProgramCheck {
-        let path = environment().first { $0.hasPrefix("PATH=") }?.dropFirst(5) ?? ""
+        let path = try environment().first { $0.hasPrefix("PATH=") }?.dropFirst(5) ?? ""
         return ProgramCheck(
             program: try arguments()[0], path: String(path), workingDirectory: try workingDirectory(),
             mounts: (container.mounts.map(\.target) + container.files.compactMap(\.spec.target))

@@ -38,7 +38,7 @@ extension ContainerdRuntime {
             add: service.options?.privileged == true ? ["ALL"] : service.capabilitiesAdd,
             drop: service.capabilitiesDrop, available: host.capabilities)
         task.variables =
-            spec.environment().filter { !$0.hasByteSuffix("=") }.map { String($0.prefix { $0 != "=" }) }
+            try spec.environment().filter { !$0.hasByteSuffix("=") }.map { String($0.prefix { $0 != "=" }) }
             + FileKind.allCases.flatMap { service[$0] }.compactMap(\.variable)
 
         let read: @Sendable () -> UsageSample? = { [groups] in

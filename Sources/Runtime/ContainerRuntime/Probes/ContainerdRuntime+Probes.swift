@@ -111,7 +111,7 @@ extension ContainerdRuntime {
         let document = try JSONDecoder().decode(ProcessOf.self, from: record.spec.value)
         var process = document.process
         let names = (document.annotations?[ContainerLabel.expand] ?? "").split(separator: "\n").map(String.init)
-        process.args = words.map(VariableReferences(names, environment: process.env).expand)
+        process.args = try OCISpec.expand(words, names, in: process.env)
         process.terminal = false
         return try await run(process, in: container, timeoutMilliseconds: timeoutMilliseconds)
     }

@@ -9,6 +9,7 @@ extension NodeBackend {
     /// Checks a change of the current request against the workloads that it affects. Every write passes here.
     func permit(_ change: Change) async throws {
         guard let caller = try RequestContext.required()?.caller, caller.isRestricted else { return }
+        if case .changeTenantPolicy(let policy) = change { try await state.read { try SizeGuard.check(policy, $0) } }
         let impact = change.impact
         guard let access = impact.access, let namespace = impact.namespace else { return }
         // A node that is behind may not know yet that an app has become privileged.
@@ -16,6 +17,7 @@ extension NodeBackend {
         let ports = webObstacles.ports
         try await state.read { view in
             let deployed = try impact.deployedServices(in: view)
+            if caller.namespace != nil { try SizeGuard.check(deployed, access, in: namespace, view) }
             try Authorization.judge(caller, portsOf: deployed, web: ports)
             try Workloads(view, namespace: namespace, caller: caller).judge(access, deployed: deployed)
         }
@@ -37,7 +39,7 @@ extension NodeBackend {
         try await permit(caller, toUseContentOf: volume)
         guard caller.isRestricted else { return }
         try await state.read { view in
-            let workloads: Workloads = try Workloads(view, namespace: volume.namespace, caller: caller)
+            let workloads: Workloads = try Workloads(view, namespace: volume.namespace, caller: caller).privilegedOnly
             for name in group {
                 try workloads.judge(volume: name, "use volume `\(name)`, which is in one group with `\(volume)`")
             }
@@ -109,7 +111,7 @@ struct Workloads: Sendable {
     }
 
     var caller: Caller
-    let items: [Item]
+    private(set) var items: [Item]
     /// A copy that a returning node kept holds the data of its original.
     private let oldCopies: [OldCopyRow]
     /// The apps that have an autoscaling command.
@@ -139,7 +141,8 @@ struct Workloads: Sendable {
             if let host = deployed.first(where: { $0.standalone != nil })?.options?.networkOf {
                 try judge("share the network of task `\(host)`") { $0.spec.standalone?.task.raw == host }
             }
-            for file in files { try judge(writing: file.kind, file.name) }
+            let privileged = privilegedOnly
+            for file in files { try privileged.judge(writing: file.kind, file.name) }
         case .rollBackApp(let app):
             try judge(changing: app)
             // A rollback makes the old content of its files the newest, which the next run of a schedule gets.
@@ -164,18 +167,29 @@ struct Workloads: Sendable {
             for name in [volume.name, newName] { try judge(volume: name, "rename volume `\(volume)`") }
         case .deleteVolume(let volume): try judge(volume: volume.name, "delete volume `\(volume)`")
         case .moveVolumes(let volumes):
-            for volume in volumes { try judge(volume: volume, "move volume `\(volume)`") }
+            let privileged = privilegedOnly
+            for volume in volumes { try privileged.judge(volume: volume, "move volume `\(volume)`") }
         case .changeBackups(let volume):
             try Authorization.require(.secret, of: caller, to: "change the backups of volumes")
             try judge(volume: volume.name, "change the backups of volume `\(volume)`")
         case .installModel(let volumes):
             for volume in volumes { try judge(volume: volume, "install a model into `\(volume)`") }
         }
-        for name in deployed.flatMap(\.volumeNames) { try judge(volume: name, "mount volume `\(name)`") }
+        let volumes = deployed.flatMap(\.volumeNames), schedules = deployed.flatMap { $0.automation?.schedules ?? [] }
+        guard !volumes.isEmpty || !schedules.isEmpty else { return }
+        let privileged = privilegedOnly
+        for name in volumes { try privileged.judge(volume: name, "mount volume `\(name)`") }
         // A declaration replaces a schedule of the same name.
-        for name in deployed.flatMap({ $0.automation?.schedules ?? [] }).map(\.name) {
-            try judge("replace schedule `\(name)`") { $0.isSchedule && $0.key.name == name }
+        for name in schedules.map(\.name) {
+            try privileged.judge("replace schedule `\(name)`") { $0.isSchedule && $0.key.name == name }
         }
+    }
+
+    /// For many checks in a row. Only these workloads can deny one, and the caller cannot add to them.
+    var privilegedOnly: Workloads {
+        var rest = self
+        rest.items = items.filter { (try? Authorization.judge(caller, to: "", affecting: "", [$0.spec])) == nil }
+        return rest
     }
 
     func judge(writing kind: FileKind, _ name: String) throws(Problem) {
@@ -203,7 +217,10 @@ struct Workloads: Sendable {
             return try Authorization.judge(caller, to: "forward a port", affecting: "app `\(app.name)`", onNode)
         }
         try Authorization.judge(caller, to: "access the task", affecting: "app `\(app.name)`", group)
-        for name in spec.volumeNames { try judge(volume: name, "access a task that mounts volume `\(name)`") }
+        let privileged = privilegedOnly
+        for name in spec.volumeNames {
+            try privileged.judge(volume: name, "access a task that mounts volume `\(name)`")
+        }
     }
 
     func judge(_ action: String, where isAffected: (Item) -> Bool) throws(Problem) {
@@ -232,7 +249,7 @@ struct Workloads: Sendable {
 }
 
 extension ServiceSpec {
-    fileprivate var volumeNames: [String] {
+    var volumeNames: [String] {
         mounts.compactMap { if case .volume(let name) = $0.source { name } else { nil } }
     }
 }

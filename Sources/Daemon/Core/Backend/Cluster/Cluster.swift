@@ -19,7 +19,7 @@ extension NodeBackend {
                 let silent = NodeRow.silent(try state.nodes())
                 return SharedReads.Counts(
                     apps: try state.apps().count - (try state.jobKeys().count { try state.app($0) != nil }),
-                    tasks: try state.tasks().count { $0.status.ready && silent[$0.node] == nil },
+                    tasks: try state.taskTotals().filter { silent[$0.node] == nil }.map(\.ready).reduce(0, +),
                     index: try state.meta().appliedIndex)
             }
         }

@@ -37,9 +37,9 @@ extension NodeBackend {
             let key = ObjectKey(namespace: volume.namespace ?? ObjectKey.defaultNamespace, name: volume.name)
             do {
                 let needs = try await state.read {
-                    Needs(
-                        try $0.keptSpecs(having: Needs.words(forVolume: key.name)),
-                        models: try $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
+                    try Needs(
+                        in: $0, having: Needs.words(forVolume: key.name),
+                        models: $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
                 }
                 guard !needs.contains(volume: key) else { continue }
                 removed.index = try await deleteVolume(key)

@@ -14,13 +14,11 @@ extension NodeBackend {
         let own = identity.id
         let leader = leaderName(core.status)
         return try await list { state in
-            let tasks: [NodeID: [TaskRow]] = Dictionary(
-                grouping: try state.tasks().filter { !$0.status.state.isTerminal }, by: \.node)
             let index = try state.meta().appliedIndex
             let devices = try state.devices(), held = try state.heldDevices()
             let keys = try state.nodeKeys()
             return try state.nodes().map { node in
-                let mine: [TaskRow] = tasks[node.id] ?? []
+                let mine: [TaskRow] = try state.livingTasks(node: node.id)
                 var view = NodeView(
                     id: node.id, name: node.name, address: node.address, state: node.state, role: node.role.rawValue,
                     leader: node.name == leader, subnet: node.subnet, labels: node.labels,

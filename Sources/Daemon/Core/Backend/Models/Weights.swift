@@ -60,7 +60,7 @@ extension NodeBackend {
     ) async throws -> [WeightsView] {
         guard !rows.isEmpty else { return [] }
         let (nodes, volumes, needs) = try await state.read { view in
-            (try view.nodes(), try view.volumes(), Needs(try view.keptSpecs()))
+            (try view.nodes(), try view.volumes(), try Needs(in: view))
         }
         let now: Timestamp = Clock.now()
         let uses: [ObjectKey: Timestamp] = try await state.read { try WeightsUse.times(of: rows, in: $0, now: now) }

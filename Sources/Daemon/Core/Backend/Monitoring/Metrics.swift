@@ -16,7 +16,7 @@ extension NodeBackend {
     package func metrics() async -> String {
         let status = core.status
         let counts = try? await state.read { state in
-            Dictionary(grouping: try state.tasks(), by: \.status.state.rawValue).mapValues(\.count)
+            [String: Int](try state.taskTotals().map { ($0.state, $0.count) }, uniquingKeysWith: +)
         }
         var text = ""
         func metric(_ name: String, _ kind: String, _ help: String, _ samples: [(labels: String, value: String)]) {

@@ -28,10 +28,6 @@ extension AppSpec {
 
 extension ServiceSpec {
     fileprivate var isOfComposeFile: Bool { standalone == nil && labels["com.docker.compose.project"] != nil }
-
-    fileprivate var volumeNames: [String] {
-        mounts.compactMap { mount in if case .volume(let name) = mount.source { name } else { nil } }
-    }
 }
 
 extension StateView {

@@ -36,12 +36,14 @@ extension Rollout {
             guard task.generation != service.generation, !task.status.state.isTerminal,
                 !picture.down.contains(task.node)
             else { return false }
-            return task.ownSpec.volumes(of: [Int]()).contains { name in
-                service.spec.mounts.contains { mount in
-                    guard case .volume(let own) = mount.source,
-                        let number = ReplicaVolumes.replica(of: name, named: own)
-                    else { return false }
-                    return number != task.replica
+            let own = Set(service.spec.mounts.map(\.source))
+            // No digit stands beside the placeholder, so a replica's number is a whole run of digits.
+            return task.ownSpec.volumes(of: [Int]()).contains { (name: String) -> Bool in
+                name.split(whereSeparator: { !$0.isNumber }).contains { (digits: Substring) -> Bool in
+                    guard digits.first != "0", let number = Int(digits), number != task.replica else { return false }
+                    let pattern =
+                        "\(name[..<digits.startIndex])\(ReplicaVolumes.placeholder)\(name[digits.endIndex...])"
+                    return own.contains(.volume(pattern))
                 }
             }
         }

@@ -24,14 +24,16 @@ struct LocalImages: Sendable {
 
     init(_ backend: NodeBackend, deadline: Duration = .seconds(20)) async throws {
         typealias Specs = [(app: ObjectKey, spec: ServiceSpec)]
-        let (current, earlier, nodes): (Specs, Specs, [NodeRow]) = try await backend.state.read { view in
+        let (current, all, nodes): (Specs, Needs, [NodeRow]) = try await backend.state.read { view in
             let services: Specs = try view.services().filter { !$0.removed }.map { ($0.app, $0.spec) }
-            let earlier: Specs = try view.apps().flatMap { app -> Specs in
-                try view.releases(of: app.key).flatMap(\.inForce).map { (app.key, $0) }
+            let workloads: Specs = services + (try view.comingJobs().map { ($0.key, $0.spec) })
+            var found = Needs(workloads)
+            for app in try view.apps() {
+                for spec in try view.releases(of: app.key).flatMap(\.inForce) { found.add(spec, of: app.key) }
             }
-            return (services + (try view.comingJobs().map { ($0.key, $0.spec) }), earlier, try view.nodes())
+            return (workloads, found, try view.nodes())
         }
-        needs = Needs(current + earlier)
+        needs = all
         silent = nodes.filter { $0.liveness == .down }
         var holders: [ClusterBackupImage: [NodeRow]] = [:]
         for (node, answer) in await backend.calls.answers(

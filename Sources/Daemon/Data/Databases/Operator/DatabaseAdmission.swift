@@ -156,7 +156,7 @@ struct DatabaseAdmission: ServiceOperator {
     // MARK: - Deploys
 
     private static func spec(of app: ObjectKey, release: Int, _ view: StateView) throws -> AppSpec {
-        AppSpec(key: app, services: try view.releases(of: app).first { $0.number == release }?.services ?? [])
+        AppSpec(key: app, services: try view.releases(of: app, number: release).first?.services ?? [])
     }
 
     /// Checks that a deploy makes the operator do nothing for a caller that the caller may not do itself.

@@ -3,6 +3,7 @@ internal import Backend
 internal import BaseText
 internal import ContainerRuntime
 internal import DaemonSupport
+internal import HTTPAPI
 internal import Model
 internal import Replication
 internal import Synchronization
@@ -30,6 +31,7 @@ struct ContainerList {
         if !filters["expose"].isEmpty { chosen.removeAll { !isExposed(document($0, images).exposedPorts) } }
         if !filters["label"].isEmpty { chosen.removeAll { !filters.allows(labels: document($0, images).labels) } }
         if limit > 0 { chosen = Array(chosen.prefix(limit)) }
+        if request.caller.namespace != nil { try checkSize(of: chosen, images) }
         let sizes: [TaskID: ContainerSize] = request.flag("size") ? try await catalog.sizes(of: chosen) : [:]
         return DockerReply(200, type: "application/json", bytes: json(chosen, images, sizes))
     }
@@ -50,12 +52,23 @@ struct ContainerList {
         return writer.bytes
     }
 
+    /// Each replica repeats the labels and the command of its service.
+    private func checkSize(of chosen: [DockerContainer], _ images: [String: JSONValue]) throws {
+        var bytes = 0
+        for container in chosen {
+            bytes += constantMembers(of: container, images).utf8.count
+            guard bytes <= 16 << 20 else { throw DockerError(400, "the list exceeds 16 MiB; use a filter or `--last`") }
+        }
+    }
+
     /// Includes the closing brace.
     private func constantMembers(of container: DockerContainer, _ images: [String: JSONValue]) -> String {
         if let known = container.summaries.texts.withLock({ $0[request.isRedacted] }) { return known }
         let document: ContainerDocument = document(container, images)
         let text: String = String(document.summary.jsonText.dropFirst())
-        if document.image != nil { container.summaries.texts.withLock { $0[request.isRedacted] = text } }
+        if document.image != nil, text.utf8.count <= 16 << 10 {
+            container.summaries.texts.withLock { $0[request.isRedacted] = text }
+        }
         return text
     }
 

@@ -23,9 +23,20 @@ package struct DockerEvent: Sendable {
 
     package init(_ action: String, _ container: DockerContainer, _ extra: [String: String] = [:]) {
         self.init(type: "container", action: action, id: container.id, namespace: container.namespace)
-        attributes = container.labels.merging(extra) { $1 }
+        attributes = Self.limited(container.labels).merging(extra) { $1 }
         attributes["name"] = container.name
         attributes["image"] = container.image
+    }
+
+    /// The node keeps thousands of events, so each has only the shortest labels that fit into 16 KiB.
+    static func limited(_ labels: [String: String]) -> [String: String] {
+        var (kept, room): ([String: String], Int) = ([:], 16 << 10)
+        let sizes: [(Int, String)] = labels.map { ($0.key.utf8.count + $0.value.utf8.count + 64, $0.key) }
+        for (size, name) in sizes.sorted(by: <) where size <= room {
+            room -= size
+            kept[name] = labels[name]
+        }
+        return kept
     }
 
     static func between(_ old: ContainerSnapshot, _ new: ContainerSnapshot) -> [DockerEvent] {

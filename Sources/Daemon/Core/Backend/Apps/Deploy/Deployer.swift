@@ -103,7 +103,7 @@ package struct Deployer: Sendable {
         guard let id = written.operation, !written.created else { return written }
         // The state adjusts a release, and the app may have a newer one by now.
         let release: [ServiceSpec]? = try await backend.state.read { view in
-            try view.releases(of: key).first { $0.rollout?.id == id }?.services
+            try view.releases(of: key, number: view.rollout(id: id)?.release).first { $0.rollout?.id == id }?.services
         }
         written.value.losses = try await losses(of: deploy, release: release ?? deploy.command.spec.services)
         return written

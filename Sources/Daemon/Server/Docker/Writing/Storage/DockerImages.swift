@@ -103,8 +103,10 @@ package struct DockerImages: Sendable {
         let keepsTagged: Bool = try filters.flag("dangling") ?? true
         // A rollback needs the images of earlier releases.
         let needed: Set<String> = try await catalog.backend.state.read { view in
-            let services: [ServiceSpec] = try view.apps().flatMap { try view.releases(of: $0.key).flatMap(\.services) }
-            return Set(services.flatMap(\.containers).compactMap(\.imageDigest))
+            let digests: [String] = try view.apps().flatMap { app -> [String] in
+                try view.releases(of: app.key).flatMap(\.services).flatMap(\.containers).compactMap(\.imageDigest)
+            }
+            return Set(digests)
         }
         var removed: [JSONValue] = []
         var bytes: Int64 = 0
