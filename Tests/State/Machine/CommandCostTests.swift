@@ -20,9 +20,10 @@ import Testing
             let statements = Mutex<[String]>([])
             fixture.state.database.writeWithoutTransaction { db in
                 db.trace { event in
-                    guard case .statement(let statement) = event else { return }
-                    let sql: String = statement.sql
-                    statements.withLock { $0.append(sql) }
+                    if case .statement(let statement) = event {
+                        let sql: String = statement.sql
+                        statements.withLock { $0.append(sql) }
+                    }
                 }
             }
             #expect(try fixture.refusal(change) == nil)

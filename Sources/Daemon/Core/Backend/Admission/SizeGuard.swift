@@ -39,7 +39,9 @@ enum SizeGuard {
         switch access {
         case .deployApp(let key, _), .rollBackApp(let key): app = key
         case .putSchedule(let key): cron = key
-        default: break
+        case .changeApp, .runCommand, .replaceAutoscaler, .runJob, .delete, .writeFile, .renameVolume, .deleteVolume,
+            .moveVolumes, .changeBackups, .installModel:
+            break
         }
         for count in counts {
             let amount = try deployed.map(count.amount).reduce(0, +)
@@ -87,7 +89,7 @@ enum SizeGuard {
             (policy, app, peers) = (key, spec.from.app, spec.to.count)
             stored = try view.egressPolicies(namespace: key.namespace).filter { $0.spec.from.app == spec.from.app }
                 .map { ($0.key, $0.spec.to.count) }
-        default: return
+        case .setIngressDefault, .setEgressDefault, .remove: return
         }
         let total = stored.filter { $0.key != policy }.map(\.peers).reduce(peers, +)
         guard total > peersMax, total > stored.map(\.peers).reduce(0, +) else { return }
