@@ -16,6 +16,7 @@ import tarfile
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 # One entry for each client. It returns what the cluster answered, for the table.
@@ -53,6 +54,9 @@ class Team:
     def request(self, method: str, path: str, body: object) -> Callable[[], str]:
         data = json.dumps(body).encode()
         return lambda: str(self.send(method, path, data)[0])
+
+    def read(self, path: str) -> Callable[[], str]:
+        return lambda: str(self.send("GET", path)[0])
 
     def upload(self, method: str, path: str, archive: bytes) -> Callable[[], str]:
         return lambda: str(self.send(method, path, archive, TAR)[0])
@@ -126,8 +130,8 @@ def plan(setting: Setting, services: int, variables: int, length: int) -> Callab
 
 
 def plans(setting: Setting) -> Iterator[Work]:
-    """Plans of almost 4 MiB, and with 65,000 variables."""
-    yield [plan(setting, 4, 10, 100_000), plan(setting, 100, 650, 1)] * 4 * CLIENTS
+    """Plans of almost 2 MiB, and with 32,000 variables."""
+    yield [plan(setting, 2, 10, 100_000), plan(setting, 50, 650, 1)] * 4 * CLIENTS
 
 
 def requests(setting: Setting) -> Iterator[Work]:
@@ -137,23 +141,20 @@ def requests(setting: Setting) -> Iterator[Work]:
 
 @contextlib.contextmanager
 def largest_apps(setting: Setting, name: str) -> Iterator[list[str]]:
-    """Four apps with 65,000 variables each, which is the limit of a namespace. No node can take their tasks."""
-    paths = [f"/v1/apps/{name}{number}" for number in range(4)]
+    """Eight apps with 32,000 variables each, which is the limit of a namespace. No node can take their tasks."""
+    paths = [f"/v1/apps/{name}{number}" for number in range(8)]
     for path in paths:
         service = {"image": setting.image, "replicas": 0, "placement": {"constraints": ["node.labels.none==1"]}}
         service["environment"] = {f"V{number}": path[-1] for number in range(650)}
-        setting.team.call("PUT", path, {"services": [{**service, "name": f"s{number}"} for number in range(100)]})
+        setting.team.call("PUT", path, {"services": [{**service, "name": f"s{number}"} for number in range(50)]})
     yield paths
     for path in paths:
         setting.team.node.api("DELETE", f"{path}?namespace=noisy")
 
 
 def specs(setting: Setting) -> Iterator[Work]:
-    def reader(path: str) -> Callable[[], str]:
-        return lambda: str(setting.team.send("GET", path)[0])
-
     with largest_apps(setting, "stored") as paths:
-        yield [reader(path) for path in (*paths, "/v1/apps")] * 4
+        yield [setting.team.read(path) for path in (*paths, "/v1/apps")] * 2
 
 
 def writes(setting: Setting) -> Iterator[Work]:
@@ -164,7 +165,40 @@ def writes(setting: Setting) -> Iterator[Work]:
         return lambda: setting.team.request("POST", f"{path}/scale", next(bodies))()
 
     with largest_apps(setting, "scaled") as paths:
-        yield [scaler(path, f"s{number}") for path in paths for number in range(4)]
+        yield [scaler(path, f"s{number}") for path in paths for number in range(2)]
+
+
+def labelled(setting: Setting, letter: str) -> dict[str, object]:
+    """A service of almost 2 MiB that no node can take."""
+    labels = {f"l{number}": letter * 4000 for number in range(500)}
+    return {"name": "a", "image": setting.image, "labels": labels, "placement": {"constraints": ["node.labels.none==1"]}}
+
+
+def releases(setting: Setting) -> Iterator[Work]:
+    path = "/v1/apps/released"
+    for letter in "abcdefghij":
+        setting.team.call("PUT", path, {"services": [{**labelled(setting, letter), "replicas": 0}]})
+    yield [setting.team.read(f"{path}/releases{query}") for query in ("", "?specs=true")] * CLIENTS
+    setting.team.call("DELETE", path)
+
+
+def events(setting: Setting) -> Iterator[Work]:
+    """Clients replay the events of large apps, and do not read them."""
+    team, paths = setting.team, [f"/v1/apps/watched{number}" for number in range(8)]
+    head = f"GET /v1/events?after={team.call('GET', '/v1/apps')['index']} HTTP/1.1\r\nHost: node\r\n"
+    for path in paths:
+        team.call("PUT", path, {"services": [{**labelled(setting, path[-1]), "replicas": 0}]})
+
+    def stall() -> str:
+        with team.connect() as connection:
+            connection.sendall(f"{head}Authorization: Bearer {team.token}\r\n\r\n".encode())
+            status = connection.recv(4096).split()[1].decode()
+            time.sleep(8)
+            return status
+
+    yield [stall] * 12 * CLIENTS
+    for path in paths:
+        team.call("DELETE", path)
 
 
 def lists(setting: Setting) -> Iterator[Work]:
@@ -249,13 +283,29 @@ def git(setting: Setting) -> Iterator[Work]:
     yield from sources(setting, repository, 7)
 
 
+@contextlib.contextmanager
+def weights_of_builds(leader: Any) -> Iterator[None]:
+    """A cgroup's weight counts only among its siblings. So a build on another node, which has its own CPUs in a real
+    cluster, would take more from the leader than one on the leader. This gives those nodes the weight of a build."""
+    root = Path("/sys/fs/cgroup")
+    tree, file, weight = (root / "cpu", "cpu.shares", 128) if (root / "cpu").exists() else (root, "cpu.weight", 5)
+    with contextlib.ExitStack() as stack:
+        for name in {node["name"] for node in leader.api("GET", "/v1/nodes")["items"]} - {leader.name}:
+            path = tree / "hivemind" / name / file
+            path.parent.mkdir(exist_ok=True)
+            stack.callback(path.write_text, path.read_text())
+            path.write_text(str(weight))
+        yield
+
+
 def builds(setting: Setting) -> Iterator[Work]:
     repository = setting.repository()
     shutil.copy(shutil.which("busybox") or "/bin/busybox", repository.work / "busybox")
     step = ["/busybox", "sh", "-c", "for n in 1 2 3 4 5 6 7 8; do while :; do :; done & done; wait"]
     dockerfile = f"FROM scratch\nCOPY busybox /busybox\nRUN {json.dumps(step)}\n"
     repository.push({"compose.yaml": json.dumps({"services": {"web": {"build": "."}}}), "Dockerfile": dockerfile})
-    yield from sources(setting, repository, 4)
+    with weights_of_builds(setting.team.node):
+        yield from sources(setting, repository, 4)
 
 
 def hooks(setting: Setting) -> Iterator[Work]:
@@ -331,8 +381,8 @@ def standbys(setting: Setting) -> Iterator[Work]:
 INPUTS = {
     make.__name__: contextlib.contextmanager(make)
     for makers in (
-        (yaml, compose, sql, results, plans, requests, specs, writes, lists, projects, templates, docker, helm),
-        (archives, schemas, websockets, hooks, git, builds, standbys),
+        (yaml, compose, sql, results, plans, requests, specs, writes, releases, events, lists, projects),
+        (templates, docker, helm, archives, schemas, websockets, hooks, git, builds, standbys),
     )
     for make in makers
 }

@@ -44,6 +44,11 @@ import Testing
         }
     }
 
+    @Test func `a long schedule that an earlier version stored still runs`() throws {
+        let stored = try Schedule(String(repeating: "1,", count: 600) + "1 * * * *")
+        #expect(stored.next(after: Timestamp(milliseconds: 0), in: .utc)?.milliseconds == 60_000)
+    }
+
     @Test func `dependencies and the addresses of a port have limits`() throws {
         let dependency = ServiceDependency(service: "db", condition: .completed)
         #expect(try rejection { $0.dependsOn = Array(repeating: dependency, count: 301) }.contains("more than 300"))

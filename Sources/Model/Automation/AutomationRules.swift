@@ -148,6 +148,10 @@ extension Validation {
     }
 
     public static func cronExpression(_ text: String) throws(Problem) -> String {
+        // Not in `Schedule`, because a longer one that an earlier version stored must keep running.
+        guard text.utf8.count <= 1_000 else {
+            throw Problem(.invalidSpec, "the schedule is longer than 1000 bytes", hint: "use ranges such as 1-5")
+        }
         let schedule: Schedule
         do throws(Schedule.Fault) { schedule = try Schedule(text) } catch {
             throw Problem(.invalidSpec, "the schedule \(error.message)", hint: error.hint)

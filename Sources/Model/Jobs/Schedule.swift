@@ -46,9 +46,6 @@ public struct Schedule: Hashable, Sendable, CustomStringConvertible {
     }
 
     public init(_ text: String) throws(Fault) {
-        guard text.utf8.count <= 1_000 else {
-            throw Fault(message: "is longer than 1000 bytes", hint: "use ranges such as 1-5")
-        }
         let written = text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
         let fields = (Self.words[written.lowercased()] ?? written).split(separator: " ").map(String.init)
         guard fields.count == 5 else {

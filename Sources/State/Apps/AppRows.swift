@@ -243,12 +243,12 @@ extension TaskRow {
     ///   - devices: whether any task has some: else looking for them, task by task, is for nothing.
     ///   - quiet: whether any runs beside another release.
     static func select(at level: FeatureLevel, devices: Bool = true, quiet: Bool = true) -> String {
-        guard level >= .level5 else { return "\(columns), NULL, 0, NULL, 0, NULL \(origin)" }
+        guard level >= .level5 else { return "\(columns), NULL, 0, NULL, 0, NULL FROM tasks t" }
         return """
             \(columns), r.replica, p.task IS NOT NULL AND t.goal = 'run', \(devices ? ownDevices : "NULL"),
                 \(quiet ? "q.service IS NOT NULL" : "0"),
                 l.asked_index, l.asked_at, l.restarts, l.was_ready, l.done_at
-                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "") \(origin)
+                \(level >= .level7 ? ", t.reason_cause, t.reason_subject" : "") FROM tasks t
                 LEFT JOIN task_reloads l ON l.task = t.id
                 LEFT JOIN task_replicas r ON r.task = t.id LEFT JOIN paused_tasks p ON p.task = t.id
                 \(quiet ? quietOnes : "")
@@ -271,16 +271,8 @@ extension TaskRow {
     private static let columns = """
         SELECT t.id, t.namespace, t.app, t.service, t.generation, t.goal, t.state, t.ready, t.container_id, t.pid,
             t.restarts, t.exit_code, t.reason_code, t.reason_message, t.reason_hint, t.started_at, t.release, t.node,
-            t.address, t.image, t.created_at, t.ended_at, t.sequence, t.version, g.spec, t.moving
+            t.address, t.image, t.created_at, t.ended_at, t.sequence, t.version, t.moving
         """
-    private static let origin = """
-        FROM tasks t JOIN specs g
-            ON g.namespace = t.namespace AND g.app = t.app AND g.service = t.service AND g.generation = t.generation
-        """
-
-    init(row: Row) throws { try self.init(row: row, spec: try Self.spec(row)) }
-
-    static func spec(_ row: Row) throws -> SharedSpec { SharedSpec(try decodeSpec(row[24])) }
 
     init(row: Row, spec: SharedSpec) throws {
         let head = try TaskHead(row: row)
@@ -291,13 +283,13 @@ extension TaskRow {
             createdAt: Timestamp(milliseconds: row[20]),
             endedAt: (row[21] as Int64?).map(Timestamp.init(milliseconds:)),
             sequence: UInt64(bitPattern: row[22] as Int64), version: UInt64(bitPattern: row[23] as Int64),
-            isMoving: (row[25] as Int) != 0, replica: row[26],
-            isPaused: (row[27] as Int) != 0,
-            devices: (row[28] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
-            isQuiet: (row[29] as Int) != 0, reload: TaskReload(row: row), sharedSpec: spec)
-        if status.reason != nil, row.count > 36 {
-            status.reason?.cause = (row[35] as String?).map(Problem.Cause.init(rawValue:))
-            status.reason?.subject = row[36]
+            isMoving: (row[24] as Int) != 0, replica: row[25],
+            isPaused: (row[26] as Int) != 0,
+            devices: (row[27] as String?)?.split(separator: " ").map(String.init).sorted() ?? [],
+            isQuiet: (row[28] as Int) != 0, reload: TaskReload(row: row), sharedSpec: spec)
+        if status.reason != nil, row.count > 35 {
+            status.reason?.cause = (row[34] as String?).map(Problem.Cause.init(rawValue:))
+            status.reason?.subject = row[35]
         }
     }
 }

@@ -231,11 +231,7 @@ extension Applier {
         let specs: [Row] = try db.rows(
             """
             SELECT g.app, g.spec FROM specs g
-            WHERE \(scope) AND (instr(g.spec, ?3) > 0 OR instr(g.spec, ?4) > 0) AND (
-                EXISTS (SELECT 1 FROM services s WHERE s.namespace = g.namespace AND s.app = g.app
-                    AND s.name = g.service AND s.generation = g.generation AND s.removed = 0)
-                OR EXISTS (SELECT 1 FROM tasks t WHERE t.namespace = g.namespace AND t.app = g.app
-                    AND t.service = g.service AND t.generation = g.generation AND t.state NOT IN ('stopped', 'failed')))
+            WHERE \(scope) AND (instr(g.spec, ?3) > 0 OR instr(g.spec, ?4) > 0) AND \(FileUse.isSpecInUse)
             """, [namespace, app, Self.fileFields.0, Self.fileFields.1])
         for row in specs { needs.add(try decodeSpec(row.text("spec")), of: row.text("app")) }
     }

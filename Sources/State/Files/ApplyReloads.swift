@@ -37,10 +37,10 @@ public struct TaskReload: Hashable, Sendable {
 extension TaskReload {
     /// From the last columns of `TaskRow.select`.
     init?(row: Row) {
-        guard let asked = row[30] as Int64? else { return nil }
+        guard let asked = row[29] as Int64? else { return nil }
         self.init(
-            index: UInt64(bitPattern: asked), askedAt: Timestamp(milliseconds: row[31]), restarts: row[32],
-            wasReady: (row[33] as Int) != 0, doneAt: (row[34] as Int64?).map(Timestamp.init(milliseconds:)))
+            index: UInt64(bitPattern: asked), askedAt: Timestamp(milliseconds: row[30]), restarts: row[31],
+            wasReady: (row[32] as Int) != 0, doneAt: (row[33] as Int64?).map(Timestamp.init(milliseconds:)))
     }
 }
 

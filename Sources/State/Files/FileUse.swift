@@ -10,6 +10,14 @@ public struct FileUse: Hashable, Sendable {
 }
 
 extension FileUse {
+    /// SQL: a service or a task that has not ended uses the spec `g`.
+    static let isSpecInUse: String = """
+        (EXISTS (SELECT 1 FROM services s WHERE s.namespace = g.namespace AND s.app = g.app
+            AND s.name = g.service AND s.generation = g.generation AND s.removed = 0)
+        OR EXISTS (SELECT 1 FROM tasks t WHERE t.namespace = g.namespace AND t.app = g.app
+            AND t.service = g.service AND t.generation = g.generation AND t.state NOT IN ('stopped', 'failed')))
+        """
+
     /// By services as they are, tasks that have not ended, and releases that a rollout may go back to. Sorted by app.
     /// - Complexity: reads the specs of the namespace that have such files.
     static func all(_ kind: FileKind, namespace: String?, _ db: Database) throws -> [FileUse] {
@@ -23,11 +31,7 @@ extension FileUse {
         let specs = try db.rows(
             """
             SELECT g.namespace, g.app, g.spec FROM specs g
-            WHERE g.namespace = coalesce(?, g.namespace) AND instr(g.spec, ?) > 0 AND (
-                EXISTS (SELECT 1 FROM services s WHERE s.namespace = g.namespace AND s.app = g.app
-                    AND s.name = g.service AND s.generation = g.generation AND s.removed = 0)
-                OR EXISTS (SELECT 1 FROM tasks t WHERE t.namespace = g.namespace AND t.app = g.app
-                    AND t.service = g.service AND t.generation = g.generation AND t.state NOT IN ('stopped', 'failed')))
+            WHERE g.namespace = coalesce(?, g.namespace) AND instr(g.spec, ?) > 0 AND \(isSpecInUse)
             """, [namespace, key])
         for row in specs { add(try decodeSpec(row.text("spec")), row) }
         let releases = try db.rows(

@@ -166,6 +166,7 @@ extension Applier {
         }
         // They are all of one namespace.
         for name in names.sorted() { try forgetOldJobs(job.key.namespace, name) }
+        if endsOnce { try trimJobHistory() }
         return .done(.changed)
     }
 
@@ -315,7 +316,9 @@ extension Applier {
                 mostByName, Self.jobsKept, isShared ? 0 : -1,
             ])
         for row in old { try remove(ObjectKey(namespace: row.text("namespace"), name: row.text("id"))) }
-        guard isShared else { return }
+    }
+
+    private func trimJobHistory() throws {
         let history = SharedHistory(
             rows: "jobs WHERE ended_at IS NOT NULL", order: ("ended_at", "sequence"), columns: ["id"],
             kept: Self.jobsKept)

@@ -41,11 +41,28 @@ public struct JobRow: Hashable, Sendable {
     }
 
     init(row: Row) throws {
+        try self.init(row: row, spec: try JSON.decode(JobSpec.self, from: Data(row.text("spec").utf8)))
+    }
+
+    /// Runs with an equal spec share it in memory.
+    fileprivate static func all(_ db: Database, _ sql: String, _ arguments: StatementArguments) throws -> [JobRow] {
+        let rows = try RowCursor(db, sql, arguments)
+        var jobs: [JobRow] = []
+        var specs: [[UInt8]: JobSpec] = [:]
+        while let row = try rows.next() {
+            let text = Array(row.text("spec").utf8)
+            let spec = try specs[text] ?? JSON.decode(JobSpec.self, from: Data(text))
+            specs[text] = spec
+            jobs.append(try JobRow(row: row, spec: spec))
+        }
+        return jobs
+    }
+
+    private init(row: Row, spec: JobSpec) throws {
         guard let state = JobState(rawValue: row.text("state")) else { throw CorruptRow("jobs", row.text("id")) }
         self.init(
             key: ObjectKey(namespace: row.text("namespace"), name: row.text("id")), name: row.text("name"),
-            state: state, spec: try JSON.decode(JobSpec.self, from: Data(row.text("spec").utf8)),
-            waitsFor: row.integer("waits_for"), cron: row.optionalText("cron"),
+            state: state, spec: spec, waitsFor: row.integer("waits_for"), cron: row.optionalText("cron"),
             scheduledAt: row.optionalTime("scheduled_at"), exitCode: row.optionalInteger("exit_code"),
             reason: row.reason, createdAt: row.time("created_at"), startedAt: row.optionalTime("started_at"),
             endedAt: row.optionalTime("ended_at"), version: row.index("version"))
@@ -119,18 +136,19 @@ extension StateView {
         if let namespace, let name, state == nil {
             return try jobs(namespace: namespace, name: name, limit: limit)
         }
-        return try db.rows(
+        return try JobRow.all(
+            db,
             """
             SELECT * FROM jobs WHERE namespace = coalesce(?1, namespace) AND (?2 IS NULL OR name = ?2 OR cron = ?2)
                 AND state = coalesce(?3, state)
             ORDER BY sequence DESC LIMIT ?4
-            """, [namespace, name, state?.rawValue, limit]
-        ).map(JobRow.init)
+            """, [namespace, name, state?.rawValue, limit])
     }
 
     /// By its indexes: people name a job while thousands wait.
     private func jobs(namespace: String, name: String, limit: Int) throws -> [JobRow] {
-        try db.rows(
+        try JobRow.all(
+            db,
             """
             SELECT * FROM jobs WHERE namespace = ?1 AND id IN (
                 SELECT id FROM (
@@ -138,8 +156,7 @@ extension StateView {
                 UNION SELECT id FROM (
                     SELECT id FROM jobs WHERE namespace = ?1 AND cron = ?2 ORDER BY sequence DESC LIMIT ?3))
             ORDER BY sequence DESC LIMIT ?3
-            """, [namespace, name, limit]
-        ).map(JobRow.init)
+            """, [namespace, name, limit])
     }
 
     public func job(_ key: ObjectKey) throws -> JobRow? {

@@ -28,14 +28,15 @@ extension StateView {
         }
         let rows = try db.rows(
             """
-            SELECT t.app, t.service, g.spec, count(*) AS n, sum(t.goal = 'stop') AS stopping,
+            SELECT t.app, t.service, g.spec, t.n, t.stopping,
                 t.generation IS NOT s.generation AND NOT EXISTS (SELECT 1 FROM quiet_generations q
                     WHERE q.namespace = t.namespace AND q.app = t.app AND q.service = t.service) AS is_old
-            FROM tasks t JOIN specs g ON g.namespace = t.namespace AND g.app = t.app AND g.service = t.service
+            FROM (SELECT namespace, app, service, generation, count(*) AS n, sum(goal = 'stop') AS stopping
+                    FROM tasks t WHERE namespace = ? AND \(Self.isLive) GROUP BY app, service, generation) t
+                CROSS JOIN specs g ON g.namespace = t.namespace AND g.app = t.app AND g.service = t.service
                     AND g.generation = t.generation
                 LEFT JOIN services s ON s.namespace = t.namespace AND s.app = t.app AND s.name = t.service
-            WHERE t.namespace = ? AND \(Self.isLive)
-            GROUP BY t.app, t.service, t.generation ORDER BY t.app, t.service, t.generation
+            ORDER BY t.app, t.service, t.generation
             """, [namespace])
         for row in rows {
             let group = NamespaceUse.Group(tasks: row.integer("n"), of: try decodeSpec(row.text("spec")))

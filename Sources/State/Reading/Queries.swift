@@ -154,7 +154,7 @@ public struct StateView {
     }
 
     public func task(_ id: TaskID) throws -> TaskRow? {
-        try db.row("\(try taskSelect()) WHERE t.id = ?", [id.raw]).map(TaskRow.init)
+        try taskRows("\(try taskSelect()) WHERE t.id = ?", [id.raw]).first
     }
 
     /// Those that are to move and have not ended, oldest first.
@@ -361,6 +361,7 @@ public struct StateView {
     private func taskSelect() throws -> String { TaskRow.select(at: try StateMachine.level(db)) }
 
     /// Replicas share their spec: it is read and decoded once for each generation of a service, not once per task.
+    /// A join would copy its text for each task, and SQLite would sort all the copies.
     private func taskRows(_ sql: String, _ arguments: StatementArguments) throws -> [TaskRow] {
         struct Generation: Hashable {
             var namespace: String, app: String, service: String
@@ -371,8 +372,13 @@ public struct StateView {
         var tasks: [TaskRow] = []
         while let row = try rows.next() {
             let generation = Generation(namespace: row[1], app: row[2], service: row[3], number: row[4])
-            let spec = try specs[generation] ?? TaskRow.spec(row)
-            specs[generation] = spec
+            if specs[generation] == nil {
+                specs[generation] = try db.row(
+                    "SELECT spec FROM specs WHERE namespace = ? AND app = ? AND service = ? AND generation = ?",
+                    [generation.namespace, generation.app, generation.service, generation.number]
+                ).map { SharedSpec(try decodeSpec($0[0])) }
+            }
+            guard let spec = specs[generation] else { continue }
             tasks.append(try TaskRow(row: row, spec: spec))
         }
         return tasks

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import FoundationEssentials
 internal import GRDB
 public import Model
 
@@ -35,7 +34,8 @@ extension StateView {
         let notes =
             try StateMachine.level(db) >= .level5
             ? "release_notes" : "(SELECT '' AS namespace, '' AS app, 0 AS release, 0 AS rollback_to, '' AS given_up)"
-        let rows = try db.rows(
+        let rows = try RowCursor(
+            db,
             """
             SELECT r.release, r.services, r.created_at, n.rollback_to, n.given_up FROM releases r
             LEFT JOIN \(notes) n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
@@ -48,20 +48,21 @@ extension StateView {
             """, [key.namespace, key.name]
         ).map(RolloutRow.init)
         let authors = try authors(ofReleasesOf: key)
-        return try rows.map { row in
-            let inForce = try JSON.decode([ReleaseService].self, from: Data(row.text("services").utf8))
-            let asked = try row.optionalText("given_up").map {
-                try JSON.decode([ReleaseService].self, from: Data($0.utf8))
-            }
+        var releases: [ReleaseRow] = []
+        while let row = try rows.next() {
+            let inForce = try ReleaseService.all(row.text("services"))
+            let asked = try row.optionalText("given_up").map(ReleaseService.all)
             let number = row.integer("release")
-            return ReleaseRow(
+            let release = ReleaseRow(
                 number: number, createdAt: row.time("created_at"), services: (asked ?? inForce).map(\.deployed),
                 inForce: inForce.map(\.deployed),
                 generations: Dictionary(
                     (asked ?? inForce).map { ($0.name, $0.generation) }, uniquingKeysWith: { first, _ in first }),
                 rollbackTo: row.optionalInteger("rollback_to"), rollout: rollouts.first { $0.release == number },
                 author: authors[number])
+            releases.append(release)
         }
+        return releases
     }
 
     /// Whether a kept release of the app has this word in the JSON of its services. Much cheaper than decoding them.

@@ -188,7 +188,10 @@ extension Applier {
             task.goal == .run && !task.isCompletedByItself
                 && !volumes.isDisjoint(with: task.ownSpec.volumes(of: [Int]()))
         }.map(\.id)
-        let names = move.volumes.map { "`\($0)`" }.joined(separator: ", ")
+        // Every task stores the reason.
+        let shown = try StateMachine.level(db) >= .level7 ? 10 : move.volumes.count
+        var names = move.volumes.prefix(shown).map { "`\($0)`" }.joined(separator: ", ")
+        if move.volumes.count > shown { names += " and \(move.volumes.count - shown) more" }
         _ = try stopTasks(
             StopTasks(
                 tasks: tasks,

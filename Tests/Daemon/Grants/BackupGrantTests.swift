@@ -150,7 +150,11 @@ import Testing
             }
             _ = try await Self.request(by: Self.team) { try await scene.backend.write(try store(dueIn: 86_400_000)) }
             #expect(try await scene.grant("backup", "data").state == .active)
-            try await scene.deploy(WorkScene.web(onNode: true), by: scene.admin)
+            for onNode in [false, true] {
+                let answer = try await scene.admin.deploy(WorkScene.web(onNode: onNode), query: "?namespace=team")
+                #expect((answer.headers["hivemind-warning"] ?? "").contains("pauses backup `data`") == onNode)
+                try await scene.settle("web")
+            }
 
             // A duty stores no grant, so this only makes the backup due.
             try await scene.server.node.write(try store(dueIn: 0))

@@ -26,15 +26,30 @@ import Testing
 
     @Test func `the specs of an app and of a namespace cannot grow beyond their limits`() async throws {
         try await WorkScene.run { scene in
-            let app = try await Self.put("a", Self.large(5), by: scene.team)
-            #expect(app.status == 409 && app.text.contains("the limit is 4 MiB"), "\(app.text)")
-            #expect(try await Self.put("a", Self.large(15), by: scene.admin).status < 300)
-            let all = try await Self.put("b", Self.large(4), by: scene.team)
+            let app = try await Self.put("a", Self.large(3), by: scene.team)
+            #expect(app.status == 409 && app.text.contains("the limit is 2 MiB"), "\(app.text)")
+            #expect(try await Self.put("a", Self.large(17), by: scene.admin).status < 300)
+            let all = try await Self.put("b", Self.large(2), by: scene.team)
             #expect(all.status == 409 && all.text.contains("quota set team --spec-size 72Mi"), "\(all.text)")
             // What is above a limit can still shrink.
-            #expect(try await Self.put("a", Self.large(14), by: scene.team).status < 300)
+            #expect(try await Self.put("a", Self.large(16), by: scene.team).status < 300)
             try await scene.send(scene.admin, "PUT", "/v1/quotas/team", #"{"spec_bytes":\#(72 << 20)}"#)
-            #expect(try await Self.put("b", Self.large(4), by: scene.team).status < 300)
+            #expect(try await Self.put("b", Self.large(2), by: scene.team).status < 300)
+        }
+    }
+
+    @Test func `a large spec cannot get many replicas`() async throws {
+        try await WorkScene.run { scene in
+            var services = Self.large(1)
+            #expect(try await Self.put("a", services, by: scene.team).status < 300)
+            services[0].replicas = 40
+            for answer in [
+                try await Self.put("a", services, by: scene.team),
+                try await scene.team.send("POST", "/v1/apps/a/scale", #"{"replicas":40}"#),
+                try await scene.team.send("PUT", "/v1/apps/a/autoscale", #"{"min":1,"max":40,"cpu_percent":50}"#),
+            ] {
+                #expect(answer.status == 409 && answer.text.contains("of all their replicas"), "\(answer.text)")
+            }
         }
     }
 

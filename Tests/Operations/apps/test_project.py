@@ -193,8 +193,9 @@ class Declarations(NodeTest):
         self.assertEqual(grant(), ("ci", "paused"))
         command = "auth grant take schedule/news-tidy"
         self.assertIn(command, self.one.cli("cron", "trigger", "news-tidy", code=5).stderr)
-        for words in (["cron", "ls"], ["cron", "info", "news-tidy"]):
+        for words in (["cron", "ls"], ["cron", "info", "news-tidy"], ["cron", "resume", "news-tidy"]):
             self.assertIn(command, self.one.cli(*words).stderr)
+        self.assertIn("schedule `news-tidy` is paused", news.up().stderr)
         self.assertIn(command, str(self.one.json("why", "news")))
         eventually(lambda: any(command in item.get("hint", "") for item in self.one.api("GET", "/v1/alerts")["items"]))
         self.one.cli(*command.split())

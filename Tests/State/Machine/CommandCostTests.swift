@@ -61,6 +61,20 @@ import Testing
         }
     }
 
+    @Test func `the history is not trimmed for each dependent job that is cancelled`() throws {
+        try expectConstant(["SELECT ended_at, sequence FROM jobs"]) { fixture, size in
+            var service = F.service("work")
+            service.restart = .no
+            let put = PutJob(namespace: "default", name: "a", spec: JobSpec(service: service))
+            let first = "a-\(try fixture.apply(.putJob(put)).version)"
+            for number in 0..<size {
+                let spec = JobSpec(service: service, after: [first])
+                try fixture.apply(.putJob(PutJob(namespace: "default", name: "b\(number)", spec: spec)))
+            }
+            return .endJob(EndJob(job: ObjectKey(name: first), state: .cancelled))
+        }
+    }
+
     @Test func `specs are not read for each route`() throws {
         try expectConstant(["FROM services s JOIN specs"]) { _, size in Self.routes(size) }
     }

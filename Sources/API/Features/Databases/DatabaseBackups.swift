@@ -124,8 +124,9 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
         try setSchedule(of: &rule)
         rule.testSchedule = testSchedule ?? rule.testSchedule
         if let testSchedule, testSchedule != DatabaseBackupRule.noTests {
-            do throws(Schedule.Fault) { _ = try Schedule(testSchedule) } catch {
-                throw Problem(.badRequest, "the test schedule \(error.message)", hint: error.hint).at("test_schedule")
+            do throws(Problem) { _ = try Validation.cronExpression(testSchedule) } catch {
+                throw Problem(.badRequest, "invalid test schedule: \(error.detail)", hint: error.hint).at(
+                    "test_schedule")
             }
         }
         guard (60...31_622_400).contains(rule.everySeconds), (1...1_000).contains(rule.keep) else {
@@ -150,8 +151,8 @@ package struct DatabaseBackupRequest: Hashable, Codable, Sendable {
                 .at("schedule")
         }
         let text: String
-        do throws(Schedule.Fault) { text = try Schedule(schedule).description } catch {
-            throw Problem(.badRequest, "invalid schedule: \(error.message)", hint: error.hint).at("schedule")
+        do throws(Problem) { text = try Validation.cronExpression(schedule) } catch {
+            throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
         }
         let timed = DatabaseBackupRule(
             repository: rule.repository, schedule: text, zone: zone ?? rule.zone, keep: rule.keep)

@@ -127,12 +127,17 @@ struct HelmManifest: Sendable {
     }
 
     /// Tells the user that a stored revision has fewer permissions than they have.
-    func announceLimits(of revision: HelmRelease.Revision, yes: Bool) async throws {
+    func announceLimits(of revision: HelmRelease.Revision, isInstalled: Bool = true, yes: Bool) async throws {
         let author: String = revision.updatedBy.printable
         if content.limits != nil {
+            // A take-over covers only the installed revision.
+            let remedy =
+                isInstalled
+                ? cluster.takeOverCommand
+                : "review its chart and values, then use them in `hivemind helm upgrade --reset-values`"
             cluster.output.note(
                 "note: revision \(revision.revision) has only the permissions of the caller that stored it (\(author)); "
-                    + "to give it yours: \(cluster.takeOverCommand)")
+                    + "to give it yours: \(remedy)")
         } else if try await isUnguarded(revision) {
             try cluster.terminal.confirm(
                 "use revision \(revision.revision), which a limited token (\(author)) stored, with your permissions",

@@ -43,7 +43,9 @@ struct HelmRollback: AsyncParsableCommand {
         }
         func load(_ revision: HelmRelease.Revision) async throws -> HelmManifest {
             let manifest: HelmManifest = try await HelmManifest(stored: revision, cluster)
-            try await manifest.announceLimits(of: revision, yes: options.yes || options.dryRun)
+            try await manifest.announceLimits(
+                of: revision, isInstalled: revision.revision == release.deployed?.revision,
+                yes: options.yes || options.dryRun)
             return manifest
         }
         let target: HelmManifest = try await load(try cluster.revision(number, of: release))

@@ -41,7 +41,7 @@ actor LastLines {
             notices += batch.filter { $0.notice != nil }
             held += batch.filter { $0.notice == nil }
             try memory?.add(batch)
-            guard held.count > 2 * count else { continue }
+            guard held.count > count + max(1_024, count / 8) else { continue }
             held.removeFirst(held.count - count)
             memory?.release()
             try memory?.add(held)

@@ -7,6 +7,8 @@ internal import Synchronization
 /// Counts the lines that one part of a log stream holds against its namespace's share of this node's memory.
 final class LogMemory: Sendable {
     private static let bytesMax: Int = 48 << 20
+    /// A stream that follows a quiet container does not end because of another stream.
+    private static let smallBytes: Int = 2 << 10
     private static let totals: Mutex<[String: Int]> = Mutex([:])
 
     private let namespace: String
@@ -30,8 +32,8 @@ final class LogMemory: Sendable {
     func add(_ lines: [AppLogLine]) throws {
         var bytes = lines.count * MemoryLayout<AppLogLine>.stride
         for line in lines { bytes += line.text.utf8.count + (line.bytes?.utf8.count ?? 0) }
-        held.add(bytes, ordering: .relaxed)
-        guard changeTotal(by: bytes) > Self.bytesMax else { return }
+        let own = held.add(bytes, ordering: .relaxed).newValue
+        guard changeTotal(by: bytes) > Self.bytesMax, own > Self.smallBytes else { return }
         throw Problem(
             .busy, "the log streams of namespace `\(namespace)` have reached their share of this node's memory",
             hint: "close unused streams, or select fewer tasks or lines")

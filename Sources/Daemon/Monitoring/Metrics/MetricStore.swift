@@ -250,7 +250,7 @@ package final class MetricStore: Sendable {
     ) async throws -> [MetricSeries] {
         let read: @Sendable () async throws -> [MetricSeries] = { [self] in
             let node = try await name()
-            return try await Thread.value { [self] in
+            return try await CPUShare.value { [self] in
                 Result { () throws(Problem) in try self.series(query, node: node) }
             }.get()
         }

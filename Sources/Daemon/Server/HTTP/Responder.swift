@@ -285,7 +285,7 @@ struct Responder: Sendable {
         if isBodyRead { request.body = RequestBody(buffer: ByteBuffer()) }
         do {
             let stream = BodyStream(
-                source: source, isWebSocket: acceptance != nil, limits: limits,
+                source: source, caller: caller, isWebSocket: acceptance != nil, limits: limits,
                 mayGoOn: authentication.watch(request.headers, node, channel))
             try await caller.withShare { try await stream.send(to: bodyWriter, of: request, on: channel) }
         } catch {

@@ -22,6 +22,20 @@ import Testing
         try ground.apply(.recordTasks(RecordTasks(reports: reports)))
     }
 
+    @Test func `the alert of a grant follows its cause`() throws {
+        var (plan, ground) = (AlertPlan(), try Ground(nodes: 1))
+        try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+        for (minute, message) in ["continues", "is paused"].enumerated() {
+            let alert = Alert(
+                rule: "grant_ended", kind: "grant", namespace: "a", name: "backup/data", message: message,
+                hint: "take it")
+            let known = try ground.state.read { try $0.alerts() }
+            let change = plan.next([alert], known: known, nodes: [], now: ground.now + Int64(minute) * 60_000)
+            #expect(change?.present.map(\.message) == [message])
+            try ground.apply(.changeAlerts(try #require(change)))
+        }
+    }
+
     @Test func `apps that are short, crash or run out of memory are found, and those that people stopped are not`()
         throws
     {

@@ -118,11 +118,13 @@ package final class DeclarationController: Controller {
 
     /// Keeps the operation of a deploy running until the app's declarations are written or have failed.
     package static func registerReleaseCheck(with backend: NodeBackend) {
-        backend.registerReleaseCheck { [state = backend.state] app in
+        backend.registerReleaseCheck { [state = backend.state, grants = backend.grants] app in
             try await state.read { view in
                 guard try AutomationPlan.mayDeclare(app, view) else { return ReleaseStatus() }
-                return try DeclarationStatus(view, namespace: app.namespace, now: Clock.now())
-                    .releaseStatus(of: app.name, nodeCount: try view.nodes().count)
+                let status = try DeclarationStatus(view, namespace: app.namespace, now: Clock.now())
+                let active = status.items.map(\.view).filter { $0.app == app.name && $0.state == .active }
+                let paused = try grants.paused(Set(active.map(\.name)), in: app.namespace, view)
+                return status.releaseStatus(of: app.name, nodeCount: try view.nodes().count, paused: paused)
             }
         }
     }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import APIModel
 internal import AutomationPlan
 internal import Backend
 internal import FeatureAPI
@@ -40,7 +41,7 @@ struct DeclarationStatus: Sendable {
         resolved = failures.keys.sorted { $0.recordName < $1.recordName }
     }
 
-    func releaseStatus(of app: String, nodeCount: Int) -> ReleaseStatus {
+    func releaseStatus(of app: String, nodeCount: Int, paused: [GrantView]) -> ReleaseStatus {
         var status: ReleaseStatus = ReleaseStatus()
         // An object that is being removed no longer names its app.
         for view in items.map(\.view) where view.app == app || view.state == .removing {
@@ -56,7 +57,15 @@ struct DeclarationStatus: Sendable {
                     Reason(
                         .waiting, "\(view.id) has no copy, because there is no other node",
                         hint: "the copy starts when a second node joins; until then, only a backup protects the data"))
-            case .active: status.notes.append("\(view.id) is active")
+            case .active:
+                let grant = paused.first {
+                    $0.kind == view.kind.rawValue && $0.name == view.name && $0.part == view.part
+                }
+                if let reason = grant?.reason {
+                    status.warnings.append(reason)
+                } else {
+                    status.notes.append("\(view.id) is active")
+                }
             case .waiting:
                 if let reason = view.reason {
                     status.warnings.append(reason)

@@ -21,6 +21,11 @@ enum SizeGuard {
             service.automation = nil
             return try schedules.count * SpecMemory.of([service]) / 1024
         },
+        // Several changes read the spec once for each task.
+        Count(noun: "KiB in the specs of all their replicas", most: 32_768) { spec in
+            let replicas = min(max(spec.replicas, spec.automation?.autoscale?.max ?? 0), Validation.replicasMax)
+            return try replicas > 1 ? replicas * SpecMemory.of([spec]) / 1024 : 0
+        },
         Count(noun: "ports", most: 8_192) { $0.ports.count },
         // Scaling multiplies these later.
         Count(noun: "volume names with `{replica}`", most: 100) {
@@ -43,6 +48,27 @@ enum SizeGuard {
             .moveVolumes, .changeBackups, .installModel:
             break
         }
+        try checkCounts(of: deployed, app: app, view)
+        let quota = max(try view.quota(of: namespace)?.limits.specBytes ?? 0, StoredKind.specBytes.defaultLimit)
+        let bytes = try SpecMemory.of(deployed)
+        let (total, replaced) = try view.specMemory(in: namespace, app: app?.name, cron: cron?.name)
+        guard bytes > replaced else { return }
+        try check(bytes, of: "the spec", within: quota, divisor: 32, namespace)
+        try check(
+            total - replaced + bytes, of: "the apps, jobs and cron jobs of namespace `\(namespace)`", within: quota,
+            divisor: 4, namespace)
+    }
+
+    /// For scaling, and for the maximum of an autoscaling rule.
+    static func check(replicas: Int, of service: String, in app: ObjectKey, _ view: StateView) throws {
+        guard replicas > 1, try view.meta().level >= .level6 else { return }
+        var services = try view.services(of: app).filter { !$0.removed }.map(\.spec)
+        guard let index = services.firstIndex(where: { $0.name == service }) else { return }
+        services[index].replicas = min(replicas, Validation.replicasMax)
+        try checkCounts(of: services, app: app, view)
+    }
+
+    private static func checkCounts(of deployed: [ServiceSpec], app: ObjectKey?, _ view: StateView) throws {
         for count in counts {
             let amount = try deployed.map(count.amount).reduce(0, +)
             guard amount > count.most else { continue }
@@ -53,14 +79,6 @@ enum SizeGuard {
                 "the services have \(amount) \(count.noun), but a token for one namespace may deploy at most \(count.most) together",
                 hint: "split the app, or ask an operator who is not limited to a namespace to deploy it")
         }
-        let quota = max(try view.quota(of: namespace)?.limits.specBytes ?? 0, StoredKind.specBytes.defaultLimit)
-        let bytes = try SpecMemory.of(deployed)
-        let (total, replaced) = try view.specMemory(in: namespace, app: app?.name, cron: cron?.name)
-        guard bytes > replaced else { return }
-        try check(bytes, of: "the spec", within: quota, divisor: 16, namespace)
-        try check(
-            total - replaced + bytes, of: "the apps, jobs and cron jobs of namespace `\(namespace)`", within: quota,
-            divisor: 4, namespace)
     }
 
     private static func check(_ bytes: Int, of subject: String, within quota: Int64, divisor: Int, _ namespace: String)

@@ -10,6 +10,11 @@ extension NodeBackend {
     func permit(_ change: Change) async throws {
         guard let caller = try RequestContext.required()?.caller, caller.isRestricted else { return }
         if case .changeTenantPolicy(let policy) = change { try await state.read { try SizeGuard.check(policy, $0) } }
+        if caller.namespace != nil, case .scaleService(let body) = change {
+            try await state.read { try SizeGuard.check(replicas: body.replicas, of: body.service, in: body.app, $0) }
+        } else if caller.namespace != nil, case .putAutoscaler(let body) = change, let rule = body.rule {
+            try await state.read { try SizeGuard.check(replicas: rule.max, of: body.service, in: body.app, $0) }
+        }
         let impact = change.impact
         guard let access = impact.access, let namespace = impact.namespace else { return }
         // A node that is behind may not know yet that an app has become privileged.

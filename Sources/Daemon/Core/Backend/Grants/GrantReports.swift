@@ -86,6 +86,14 @@ extension NodeBackend {
 }
 
 extension Grants {
+    /// The paused ones among the schedules, backups and autoscaling commands of these objects.
+    package func paused(_ names: Set<String>, in namespace: String, _ view: StateView) throws -> [GrantView] {
+        guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }
+        let cache = WorkloadCache(view)
+        return try CoreWork.existing(in: view, namespace: namespace).filter { names.contains($0.key.name) }
+            .map { try report(on: try $0.item(in: view, cache), in: view) }.filter { $0.state == .paused }
+    }
+
     /// Like `work`, without the hooks and declarations of services, which raise no alert and would need all apps decoded.
     fileprivate func alertingWork(in view: StateView) throws -> [WorkItem] {
         let features = try kinds.filter { WorkKind(rawValue: $0) == nil }
@@ -127,7 +135,7 @@ extension Grants {
             guard let old = item.work.grant, old.exceeds(grant) else { continue }
             throw Problem(
                 .forbidden, "\(caller) has fewer permissions than `\(old.name)`, who stored \(item.work.text)",
-                hint: "ask an operator whose token has no limits")
+                hint: "ask an operator who has at least those permissions")
         }
         let writes: [ChangeRecords.Item] = try items.flatMap { try $0.assign(grant) }
         // Parts may share a record. Its last write has the changes of all of them.

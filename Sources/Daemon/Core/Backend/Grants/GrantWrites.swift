@@ -18,6 +18,9 @@ extension NodeBackend {
             }
             return []
         }
+        if case .deployment(let app) = impact.work, impact.mayMountVolumes {
+            try await state.read { [grants] in try grants.warnOfPausedBackups(impact, of: app, context, in: $0) }
+        }
         guard try await !reader.read({ try impact.storedWork(in: $0).isEmpty }) else { return [] }
         try await catchUp()
         return try await state.read { [grants] in try grants.records(for: impact, by: context, in: $0) }
@@ -94,6 +97,28 @@ extension Grants {
         return try found.sorted { $0.key.recordName < $1.key.recordName }.map { try StoredGrant.records.put($0, $1) }
     }
 
+    /// A backup pauses while its volume is in a service that the backup's author could not deploy.
+    fileprivate func warnOfPausedBackups(
+        _ impact: ChangeImpact, of app: ObjectKey, _ context: RequestContext, in view: StateView
+    ) throws {
+        guard try view.meta().level >= .level7 else { return }
+        let (services, declared) = (try impact.deployedServices(in: view), try impact.storedWork(in: view))
+        for row in try view.volumeBackups() where row.volume.namespace == app.namespace && !row.rule.isOfCluster {
+            let backup = CoreWork(row.volume, .backup(row.rule))
+            let users = services.filter { $0.volumeNames.contains { ReplicaVolumes.stands($0, for: row.volume.name) } }
+            guard !users.isEmpty, row.rule.declared != true || declared.contains(where: backup.isSameBackup(as:)) else {
+                continue
+            }
+            let work = try backup.item(in: view, WorkloadCache(view)).work
+            guard let holder = try caller(for: work, in: view), holder.isRestricted,
+                (try? Authorization.judge(holder, to: "", affecting: "", users)) == nil
+            else { continue }
+            context.warn(
+                "this release pauses \(work.text), because `\(holder.label)` stored it and could not deploy the release; \(work.takeOverHint)"
+            )
+        }
+    }
+
     private func keep(_ grant: StoredGrant, for item: WorkItem, _ context: RequestContext, in view: StateView) throws {
         let fact = "\(item.work.text) keeps the permissions of `\(grant.name)`, who stored it"
         let holder = try resolve(grant, in: view, now: Clock.now()).caller
@@ -145,6 +170,11 @@ extension StateView {
 }
 
 extension ChangeImpact {
+    fileprivate var mayMountVolumes: Bool {
+        guard case .services(let services) = deployment else { return true }
+        return services.contains { !$0.volumeNames.isEmpty }
+    }
+
     fileprivate func storedWork(in view: StateView) throws -> [CoreWork] {
         switch work {
         case .deployment(let app): try deployedServices(in: view).flatMap { CoreWork.all(of: $0, in: app) }

@@ -27,19 +27,24 @@ extension NodeBackend {
             lastState: last?.state, createdAt: row.createdAt, version: row.version, spec: row.spec)
     }
 
-    package func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
-        let schedule: Schedule
-        do throws(Schedule.Fault) { schedule = try Schedule(request.schedule) } catch {
-            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint).at("schedule")
+    /// Checks the fields `schedule` and `zone` of a request.
+    static func schedule(_ text: String, zone: String) throws -> (Schedule, ZoneRule, next: Timestamp) {
+        do throws(Problem) { _ = try Validation.cronExpression(text) } catch {
+            throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
         }
-        let zone = request.zone ?? "UTC"
-        let rule = try Problem.at("zone", ZoneFile.rule(of: zone))
+        let (schedule, rule) = (try Schedule(text), try Problem.at("zone", ZoneFile.rule(of: zone)))
         guard let next = schedule.next(after: Clock.now(), in: rule) else {
             throw Problem(
-                .badRequest, "the schedule \(Validation.shown(request.schedule)) never matches a date",
+                .badRequest, "the schedule \(Validation.shown(text)) never matches a date",
                 hint: "use a day that exists in the selected months"
             ).at("schedule")
         }
+        return (schedule, rule, next)
+    }
+
+    package func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
+        let zone = request.zone ?? "UTC"
+        let (schedule, rule, next) = try Self.schedule(request.schedule, zone: zone)
         var spec = request.spec
         // Nothing would check that a digest from a tenant belongs to the name beside it.
         if RequestContext.current?.caller.namespace != nil { spec.service.forgetImageDigests() }
@@ -68,6 +73,14 @@ extension NodeBackend {
             next = schedule.next(after: Clock.now(), in: rule)
         }
         let (index, _) = try await write(.setCron(SetCron(cron: key, paused: paused, nextAt: next)))
+        if !paused,
+            let reason = try await state.read({ [grants] in
+                try grants.paused([key.name], in: key.namespace, $0).first { $0.kind == WorkKind.schedule.rawValue }?
+                    .reason
+            })
+        {
+            RequestContext.current?.warn("\(reason.message); \(reason.hint ?? "")")
+        }
         return Written(value: try await cron(key), created: false, index: index)
     }
 

@@ -73,7 +73,8 @@ extension NodeBackend {
         return try await sharedReads.objects.answer(to: question) { [self] in try await readObject(of: event) }
     }
 
-    private func readObject(of event: EventView) async throws -> EventView.Object? {
+    /// Like `object(of:)`, but for one reader, against whose share it counts.
+    package func readObject(of event: EventView) async throws -> EventView.Object? {
         guard event.change != .deleted, let kind = StateEvent.Kind(rawValue: event.kind) else { return nil }
         let stored = StateEvent(
             index: event.index, sub: event.sub, kind: kind, namespace: event.namespace ?? "", name: event.name,

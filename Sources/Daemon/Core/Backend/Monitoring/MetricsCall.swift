@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Model
 package import NodeMetrics
 internal import Raft
@@ -23,7 +24,10 @@ extension MetricsCall {
     package static func register(with calls: NodeCalls, store: MetricStore) {
         calls.register(Self.self) { [own = calls.own, state = calls.state] call, _ in
             switch call {
-            case .metrics(let query): Answer(metrics: try await store.series(query, of: own, state))
+            case .metrics(let query):
+                try await CPUShare.run(for: query.showsNodes ? nil : query.namespace) {
+                    Answer(metrics: try await store.series(query, of: own, state))
+                }
             }
         }
     }

@@ -126,17 +126,7 @@ extension NodeBackend {
     package func putVolumeBackups(
         _ key: ObjectKey, _ rule: VolumeBackupRule, isFirstNow: Bool
     ) async throws -> Written<VolumeBackupsView> {
-        let schedule: Schedule
-        do throws(Schedule.Fault) { schedule = try Schedule(rule.schedule) } catch {
-            throw Problem(.badRequest, "the schedule \(error.message)", hint: error.hint).at("schedule")
-        }
-        let zone = try Problem.at("zone", ZoneFile.rule(of: rule.zone ?? "UTC"))
-        guard let next = schedule.next(after: Clock.now(), in: zone) else {
-            throw Problem(
-                .badRequest, "the schedule \(Validation.shown(rule.schedule)) never matches a date",
-                hint: "use a day that exists in the selected months"
-            ).at("schedule")
-        }
+        let (schedule, zone, next) = try Self.schedule(rule.schedule, zone: rule.zone ?? "UTC")
         var rule = rule
         rule.schedule = schedule.description
         try await catchUp()

@@ -27,6 +27,7 @@ public struct AlertPlan: Sendable {
     static let ageRefreshMilliseconds: Int64 = 60_000
     private static let changingRules: Set<String> = [
         "volume_lost", "standby_stale", "app_short", "crash_loop", "out_of_memory", "route_errors", "schedule_failed",
+        "grant_ended",
     ]
 
     private var agesRefreshedAt: Timestamp?

@@ -118,8 +118,9 @@ struct ContainerDocument {
     }
 
     var config: JSONValue {
+        let environment = spec.environment.merging(container.ownVariables) { $1 }
         let inherited: [String] = (image?["Env"]?.textList ?? []).filter {
-            spec.environment[String($0.prefix { $0 != "=" })] == nil
+            environment[String($0.prefix { $0 != "=" })] == nil
         }
         var config: Members = ["AttachStdin": false, "StdinOnce": false, "OnBuild": .null]
         for key in ["AttachStdout", "AttachStderr"] { config[key] = .bool(!container.isStandalone) }
@@ -130,7 +131,7 @@ struct ContainerDocument {
         config["Tty"] = .bool(container.isTerminal)
         config["OpenStdin"] = .bool(spec.attach != nil)
         let unset: [String] = SentSettings(spec).unsetVariables
-        config["Env"] = .texts(spec.environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited + unset)
+        config["Env"] = .texts(environment.map { "\($0.key)=\($0.value)" }.sorted() + inherited + unset)
         config["Cmd"] = command.isEmpty ? .null : .texts(command)
         config["Entrypoint"] = entrypoint.isEmpty ? .null : .texts(entrypoint)
         config["Image"] = .text(container.image)

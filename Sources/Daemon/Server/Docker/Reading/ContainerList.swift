@@ -14,6 +14,8 @@ struct ContainerList {
         "ancestor", "before", "exited", "expose", "health", "id", "is-task", "label", "name", "network", "publish",
         "isolation", "since", "status", "volume",
     ]
+    private static let bytesMax: Int = 16 << 20
+    private static let entryBytesMax: Int = 16 << 10
 
     let catalog: ContainerCatalog
     let snapshot: ContainerSnapshot
@@ -39,6 +41,7 @@ struct ContainerList {
     func json(_ chosen: [DockerContainer], _ images: [String: JSONValue], _ sizes: [TaskID: ContainerSize]) -> [UInt8] {
         let now: Timestamp = Clock.now()
         var writer: JSONWriter = JSONWriter(reserving: chosen.count * 1500)
+        var largeBytes: [String: Int] = [:]
         writer.put(array: chosen) { writer, container in
             writer.put("{\"Names\":[")
             writer.put(quoted: "/" + request.shownName(container.name, in: container.namespace))
@@ -46,7 +49,11 @@ struct ContainerList {
             if let size = container.task.flatMap({ sizes[$0] }) {
                 writer.put("\"SizeRw\":\(size.written),\"SizeRootFs\":\(size.total),")
             }
-            writer.put(constantMembers(of: container, images))
+            // An error would let one namespace break the list of a proxy that serves all.
+            let isFull = largeBytes[container.namespace] ?? 0 > Self.bytesMax
+            let text = isFull ? shortMembers(of: container) : constantMembers(of: container, images)
+            if text.utf8.count > Self.entryBytesMax { largeBytes[container.namespace, default: 0] += text.utf8.count }
+            writer.put(text)
         }
         writer.put("\n")
         return writer.bytes
@@ -57,7 +64,9 @@ struct ContainerList {
         var bytes = 0
         for container in chosen {
             bytes += constantMembers(of: container, images).utf8.count
-            guard bytes <= 16 << 20 else { throw DockerError(400, "the list exceeds 16 MiB; use a filter or `--last`") }
+            guard bytes <= Self.bytesMax else {
+                throw DockerError(400, "the list exceeds 16 MiB; use a filter or `--last`")
+            }
         }
     }
 
@@ -66,10 +75,19 @@ struct ContainerList {
         if let known = container.summaries.texts.withLock({ $0[request.isRedacted] }) { return known }
         let document: ContainerDocument = document(container, images)
         let text: String = String(document.summary.jsonText.dropFirst())
-        if document.image != nil, text.utf8.count <= 16 << 10 {
+        if document.image != nil, text.utf8.count <= Self.entryBytesMax {
             container.summaries.texts.withLock { $0[request.isRedacted] = text }
         }
         return text
+    }
+
+    /// An entry without the labels, command, mounts and ports of its spec, unless it is known to be small.
+    private func shortMembers(of container: DockerContainer) -> String {
+        if let known = container.summaries.texts.withLock({ $0[request.isRedacted] }) { return known }
+        var short = container
+        let spec = container.spec
+        (short.spec, short.ports) = (ServiceSpec(name: spec.name, image: spec.image, imageDigest: spec.imageDigest), [])
+        return String(document(short, [:]).summary.jsonText.dropFirst())
     }
 
     private func document(_ container: DockerContainer, _ images: [String: JSONValue]) -> ContainerDocument {

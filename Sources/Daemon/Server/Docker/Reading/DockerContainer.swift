@@ -27,7 +27,9 @@ package struct DockerContainer: Sendable {
     package var app: ObjectKey
     package var node: NodeID
     package var spec: ServiceSpec
-    package var labels: [String: String]
+    /// The labels and environment variables that it has beyond `spec`. All replicas share those of the spec in memory.
+    var ownLabels: [String: String] = [:]
+    var ownVariables: [String: String] = [:]
     package var createdAt: Timestamp
     /// The current or last task; nil if there is none yet.
     package var task: TaskID?
@@ -64,11 +66,11 @@ package struct DockerContainer: Sendable {
         self.node = node
         self.spec = spec
         self.createdAt = createdAt
-        labels = spec.labels
         ports = spec.ports
         isTerminal = spec.attach?.hasTerminal == true
     }
 
+    package var labels: [String: String] { spec.labels.merging(ownLabels) { $1 } }
     package var namespace: String { app.namespace }
     /// It was created through Docker's API, and is not a replica of a deployed app.
     package var isStandalone: Bool { spec.standalone != nil }

@@ -120,7 +120,10 @@ struct TaskContainers {
             node: row.node,
             spec: row.ownSpec.mainContainer, createdAt: row.createdAt)
         apply(row, to: &container)
-        let labels: [String: String] = [
+        let common = row.spec.environment
+        container.ownVariables = container.spec.environment.filter { common[$0.key] != $0.value }
+        container.spec.environment = common
+        container.ownLabels = [
             "com.docker.compose.project": project, "com.docker.compose.service": service,
             "com.docker.compose.container-number": String(number), "com.docker.compose.project.config_files": "",
             "com.docker.compose.oneoff": isOneOff ? "True" : "False",
@@ -128,7 +131,6 @@ struct TaskContainers {
             "hivemind.app": row.app.name, "hivemind.task": row.id.raw,
             "hivemind.node": nodes[row.node]?.name ?? row.node.raw,
         ]
-        container.labels.merge(labels) { $1 }
         container.ports = current.ports
         let networks: [String] =
             row.spec.options?.network.map { [$0.rawValue] } ?? current.networks ?? ["\(project)_default"]

@@ -77,7 +77,18 @@ package enum KubernetesRoutes {
         let tasks: TaskListView = try await backend.tasks(namespace: namespace, app: nil, all: false)
         let rows: [TaskRow] = try await backend.state.read { try $0.tasks(namespace: namespace) }
         let specs: [TaskID: ServiceSpec] = Dictionary(rows.map { ($0.id, $0.spec) }, uniquingKeysWith: { $1 })
-        return (tasks.items.compactMap { task in specs[task.id].map { KubernetesObjects.pod(task, $0) } }, tasks.index)
+        var largeBytes: [String: Int] = [:]
+        let pods = tasks.items.compactMap { task -> JSONValue? in
+            guard var spec = specs[task.id] else { return nil }
+            // Each pod repeats them, and an error would let one namespace break the list of all.
+            let bytes = spec.labels.reduce(spec.ports.count * 256) { $0 + $1.key.utf8.count + $1.value.utf8.count + 64 }
+            if bytes > 16 << 10 {
+                if largeBytes[task.namespace] ?? 0 > 16 << 20 { (spec.labels, spec.ports) = ([:], []) }
+                largeBytes[task.namespace, default: 0] += bytes
+            }
+            return KubernetesObjects.pod(task, spec)
+        }
+        return (pods, tasks.index)
     }
 
     /// A namespace is no object of its own: it exists while something is in it.

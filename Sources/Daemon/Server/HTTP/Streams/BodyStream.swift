@@ -29,6 +29,7 @@ extension BodySource {
 /// Sends the body of one source until it ends, the client goes away, may not have it any more, or shutdown begins.
 struct BodyStream: Sendable {
     let source: any BodySource
+    let caller: Caller
     /// Events go as messages.
     let isWebSocket: Bool
     let limits: RequestLimits
@@ -39,7 +40,8 @@ struct BodyStream: Sendable {
     /// - Throws: what the source threw. The body is left unfinished then, which tells the client that something is missing.
     func send(to writer: any ResponseBodyWriter, of request: Request, on channel: any Channel) async throws {
         let writer = BodyStreamWriter(
-            writer, channel, stall: source.resumes ? limits.stall : nil, isWebSocket: isWebSocket)
+            writer, channel, stall: source.resumes ? limits.stall : nil, isWebSocket: isWebSocket,
+            caller: source.isEndless ? caller : nil)
         if source.isEndless {
             // That the client is gone is only seen on its side of the connection.
             try await request.body.consumeWithCancellationOnInboundClose { _ in try await sendUntilShutdown(writer) }
@@ -125,8 +127,14 @@ package final class BodyStreamWriter: @unchecked Sendable {
     /// A write that takes longer ends the connection.
     private let stall: TimeAmount?
     private let isWebSocket: Bool
+    /// A large write counts against its share until the client has read it.
+    private let caller: Caller?
 
-    init(_ writer: any ResponseBodyWriter, _ channel: (any Channel)?, stall: Duration?, isWebSocket: Bool) {
+    init(
+        _ writer: any ResponseBodyWriter, _ channel: (any Channel)?, stall: Duration?, isWebSocket: Bool,
+        caller: Caller? = nil
+    ) {
+        self.caller = caller
         self.isWebSocket = isWebSocket
         self.writer = writer
         self.channel = channel
@@ -164,7 +172,10 @@ package final class BodyStreamWriter: @unchecked Sendable {
         var timer: Scheduled<Void>?
         if let stall, let channel { timer = channel.eventLoop.scheduleTask(in: stall) { channel.close(promise: nil) } }
         defer { timer?.cancel() }
+        let size = parts.reduce(0) { $0 + $1.readableBytes }
+        let unread = try caller.flatMap { try UnreadReply.counting(size: size, for: $0) }
         try await writer.write(contentsOf: parts)
+        if let unread, let channel { try await unread.waitUntilSent(on: channel) }
     }
 
     private func takeTurn() async {

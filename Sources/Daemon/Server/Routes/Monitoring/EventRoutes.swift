@@ -45,7 +45,9 @@ package enum EventRoutes {
                 OverviewStream(backend: backend, news: news, audience: audience, start: start, first: first))
         } else {
             reply.body = .stream(
-                EventStream(backend: backend, filter: filter, start: start, first: first, isForManagers: isForManagers))
+                EventStream(
+                    backend: backend, caller: request.caller, filter: filter, start: start, first: first,
+                    isForManagers: isForManagers))
         }
         return reply
     }

@@ -30,6 +30,7 @@ struct EventFilter: Hashable, Sendable {
 /// WHATWG HTML, 9.2 (server-sent events).
 struct EventStream: BodySource {
     let backend: NodeBackend
+    let caller: Caller
     let filter: EventFilter
     /// Where the client resumes.
     let start: EventPosition
@@ -95,22 +96,19 @@ struct EventStream: BodySource {
         var buffer = ByteBuffer()
         var hasSent = false
         for (index, event) in page.events.enumerated() where filter.matches(event) {
-            var event = event
-            if event.change != .deleted { event.object = try await backend.object(of: event) }
-            let id = page.position(after: index)
-            if isLive, let last = progress.last(before: event) {
-                buffer.writeImmutableBuffer(try Self.frame(event: last.kind, id: nil, data: last))
-            }
-            let told = News(id: id, name: isForManagers && event.data != nil ? event.type : event.kind, event: event)
-            let frame = try await Self.news.answer(to: told) {
-                try Self.frame(event: told.name, id: told.id, data: told.event)
-            }
-            buffer.writeImmutableBuffer(frame)
-            hasSent = true
-            if buffer.readableBytes >= Self.writeBytesMax {
-                try await writer.write(buffer)
+            let name = isForManagers && event.data != nil ? event.type : event.kind
+            let news = News(id: page.position(after: index), name: name, event: event)
+            for frame in isLive ? try await liveFrames(news, &progress) : [try await replayedFrame(news)] {
+                // All streams share a large frame, so it is not copied.
+                if buffer.readableBytes + frame.readableBytes < Self.writeBytesMax {
+                    buffer.writeImmutableBuffer(frame)
+                    continue
+                }
+                if buffer.readableBytes > 0 { try await writer.write(buffer) }
                 buffer.clear()
+                try await writer.write(frame)
             }
+            hasSent = true
         }
         // What was is told; from here on it is news.
         if !isLive, !page.hasMore {
@@ -119,6 +117,26 @@ struct EventStream: BodySource {
         }
         if buffer.readableBytes > 0 { try await writer.write(buffer) }
         return hasSent
+    }
+
+    private func liveFrames(_ news: News, _ progress: inout ToldProgress) async throws -> [ByteBuffer] {
+        var event = news.event
+        if event.change != .deleted { event.object = try await backend.object(of: event) }
+        let last = try progress.last(before: event).map { try Self.frame(event: $0.kind, id: nil, data: $0) }
+        let told = News(id: news.id, name: news.name, event: event)
+        let frame = try await Self.news.answer(to: told) {
+            try Self.frame(event: told.name, id: told.id, data: told.event)
+        }
+        return [last, frame].compactMap(\.self)
+    }
+
+    /// A client can request a replay at any time, so the work counts against its share.
+    private func replayedFrame(_ news: News) async throws -> ByteBuffer {
+        try await caller.serve {
+            var event = news.event
+            if event.change != .deleted { event.object = try await backend.readObject(of: event) }
+            return try Self.frame(event: news.name, id: news.id, data: event)
+        }
     }
 
     /// What running jobs say of how far they are. It is no entry of the log: its frames have no id, and do not come again.
@@ -130,10 +148,12 @@ struct EventStream: BodySource {
         if let last = progress.lookedAt, now - last < interval { return }
         progress.lookedAt = now
         var buffer = ByteBuffer()
-        for job in try await backend.progressedJobs(since: progress.jobs, namespace: filter.namespace) {
-            progress.jobs[ObjectKey(namespace: job.namespace, name: job.id)] = JobProgress(job)
-            let event = EventView(progressOf: job, index: position.index)
-            buffer.writeImmutableBuffer(try Self.frame(event: event.kind, id: nil, data: event))
+        try await caller.serve {
+            for job in try await backend.progressedJobs(since: progress.jobs, namespace: filter.namespace) {
+                progress.jobs[ObjectKey(namespace: job.namespace, name: job.id)] = JobProgress(job)
+                let event = EventView(progressOf: job, index: position.index)
+                buffer.writeImmutableBuffer(try Self.frame(event: event.kind, id: nil, data: event))
+            }
         }
         if buffer.readableBytes > 0 { try await writer.write(buffer) }
     }
