@@ -24,6 +24,11 @@ import Testing
         #expect(!web.isReadOnly)
     }
 
+    @Test func `a tag inside deeply nested lists is removed without hanging`() throws {
+        let nested = String(repeating: "[", count: 40) + "!override 1" + String(repeating: "]", count: 40)
+        #expect(try merged("user: a\nx-deep: \(nested)", "user: b").user == "b")
+    }
+
     @Test func `maps merge by name, in either form`() throws {
         let web = try merged(
             """

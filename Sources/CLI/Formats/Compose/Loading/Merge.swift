@@ -78,7 +78,9 @@ extension Value {
                 }
                 changed = entries.map { .map(Mapping($0)) }
             case .list(let list):
-                if list.contains(where: { $0.changedBySettling != nil }) { changed = .list(list.map(\.settled)) }
+                // Once for each element: a second visit would double the time at each level.
+                let settled = list.map { $0.changedBySettling }
+                if settled.contains(where: { $0 != nil }) { changed = .list(zip(settled, list).map { $0 ?? $1 }) }
             default: break
             }
             return changed == nil && tag == .none ? nil : Value(changed ?? content, at: place)
