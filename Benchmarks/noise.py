@@ -169,17 +169,20 @@ def writes(setting: Setting) -> Iterator[Work]:
 
 
 def labelled(setting: Setting, letter: str) -> dict[str, object]:
-    """A service of almost 2 MiB that no node can take."""
+    """A service of almost 2 MiB."""
     labels = {f"l{number}": letter * 4000 for number in range(500)}
-    return {"name": "a", "image": setting.image, "labels": labels, "placement": {"constraints": ["node.labels.none==1"]}}
+    return {"name": "a", "image": setting.image, "labels": labels, "replicas": 0}
 
 
 def releases(setting: Setting) -> Iterator[Work]:
-    path = "/v1/apps/released"
-    for letter in "abcdefghij":
-        setting.team.call("PUT", path, {"services": [{**labelled(setting, letter), "replicas": 0}]})
-    yield [setting.team.read(f"{path}/releases{query}") for query in ("", "?specs=true")] * CLIENTS
-    setting.team.call("DELETE", path)
+    """The longest history, and the longest whose specs the team may list."""
+    histories = {"/v1/apps/long": "abcdefghij", "/v1/apps/short": "abcde"}
+    for path, letters in histories.items():
+        for letter in letters:
+            setting.team.call("PUT", path, {"services": [labelled(setting, letter)]})
+    yield [setting.team.read(f"{path}/releases?specs=true") for path in histories] * CLIENTS
+    for path in histories:
+        setting.team.node.api("DELETE", f"{path}?namespace=noisy")
 
 
 def events(setting: Setting) -> Iterator[Work]:
@@ -187,7 +190,7 @@ def events(setting: Setting) -> Iterator[Work]:
     team, paths = setting.team, [f"/v1/apps/watched{number}" for number in range(8)]
     head = f"GET /v1/events?after={team.call('GET', '/v1/apps')['index']} HTTP/1.1\r\nHost: node\r\n"
     for path in paths:
-        team.call("PUT", path, {"services": [{**labelled(setting, path[-1]), "replicas": 0}]})
+        team.call("PUT", path, {"services": [labelled(setting, path[-1])]})
 
     def stall() -> str:
         with team.connect() as connection:
@@ -198,7 +201,7 @@ def events(setting: Setting) -> Iterator[Work]:
 
     yield [stall] * 12 * CLIENTS
     for path in paths:
-        team.call("DELETE", path)
+        team.node.api("DELETE", f"{path}?namespace=noisy")
 
 
 def lists(setting: Setting) -> Iterator[Work]:

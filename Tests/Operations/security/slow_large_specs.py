@@ -56,6 +56,13 @@ class LargeSpecs(NodeTest):
             self.assertEqual([sum(key in each for each in labels) for key in ("proxy", "l0")], [1, 17])
         self.assertEqual(len(pods), 151)
 
+    def test_idle_connections_keep_no_copy_of_their_replies(self):
+        for letter in "abcd":
+            self.deploy(letter, {**labelled(500, letter), "replicas": 0})
+        for _ in range(25):
+            apps = json.load(self.send("GET", "/v1/apps"))["items"]
+            self.assertEqual(apps[3]["services"][0]["spec"]["labels"], labelled(500, "d")["labels"])
+
     def test_unread_events_count_against_the_share(self):
         index = self.one.api("GET", "/v1/apps")["index"]
         for letter in "abcdefgh":

@@ -28,6 +28,9 @@ private struct CallerReaders: ReaderShare {
 }
 
 extension Caller {
+    private static let turns: FairSlots = FairSlots(
+        of: "requests", limits: FairQueue.Limits(slots: 512, slotsPerShare: 1, waitingPerShare: .max, waiting: .max))
+
     /// The caller's namespace, or the caller itself if it is bound to none. Nil for an admin, who has no share.
     package var shareName: String? {
         guard case .user(let group, _) = poolClient else { return nil }
@@ -38,6 +41,14 @@ extension Caller {
     /// - Throws: `busy`, or the error of `handler`.
     package func serve<Value: Sendable>(_ handler: () async throws -> Value) async throws -> Value {
         try await CPUShare.run(for: kind == .anybody ? nil : shareName) { try await withShare(handler) }
+    }
+
+    /// Runs one such `body` of the share at a time. Use it for work that holds many specs while it waits for further reads.
+    package func oneAtATime<Value>(_ body: () async throws -> Value) async throws -> Value {
+        guard let share = shareName else { return try await body() }
+        let slot = try await Self.turns.take(for: share, within: nil)
+        defer { slot.release() }
+        return try await body()
     }
 
     /// Counts the reads of the state and the outgoing HTTP requests of `body` against the caller's share.

@@ -83,7 +83,8 @@ private struct TLSConnection: ServerChildChannel {
     func setup(channel: any Channel, logger: Logger) -> EventLoopFuture<HTTP1Channel.Value> {
         channel.eventLoop.makeCompletedFuture {
             try PeerSocket.keepAlive(channel)
-            try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: certificates.current.api))
+            try channel.pipeline.syncOperations.addHandlers(
+                NIOSSLServerHandler(context: certificates.current.api), SmallFlushes())
         }.flatMap { base.setup(channel: channel, logger: logger) }
     }
 

@@ -4,7 +4,6 @@ internal import HummingbirdCore
 internal import Model
 internal import NIOCore
 internal import NIOHTTP1
-internal import NIOSSL
 internal import NIOWebSocket
 
 /// Server-sent events as messages of a WebSocket (RFC 6455), for clients that speak nothing else: every route that answers with
@@ -66,7 +65,7 @@ enum WebSocket {
     static func begin(on channel: any Channel, inbox: ClientInbox?) async throws {
         try await channel.eventLoop.submit {
             let pipeline = channel.pipeline.syncOperations
-            let tls = try? pipeline.handler(type: NIOSSLServerHandler.self)
+            let tls = try? pipeline.handler(type: SmallFlushes.self)
             try pipeline.addHandler(ServerFrames(inbox: inbox), position: tls.map { .after($0) } ?? .first)
         }.get()
     }
@@ -76,16 +75,24 @@ enum WebSocket {
     ///
     /// - Parameter events: whole ones, whose data is JSON.
     static func messages(of events: ByteBuffer) -> [ByteBuffer] {
-        String(buffer: events).split(separator: "\n\n").map { event in
-            var fields: [String] = []
-            for line in event.split(separator: "\n") {
-                if line.hasPrefix("event: ") { fields.append("\"event\":\"\(line.dropFirst(7))\"") }
-                if line.hasPrefix("id: ") { fields.append("\"id\":\"\(line.dropFirst(4))\"") }
-                if line.hasPrefix("data: ") { fields.append("\"data\":\(line.dropFirst(6))") }
-                if line.hasPrefix(": ") { fields.append("\"event\":\"bookmark\"") }
+        var (messages, fields): ([ByteBuffer], [String]) = ([], [])
+        var rest = events.readableBytesView
+        // By bytes, because splitting the characters of a large event would block the event loop.
+        while !rest.isEmpty {
+            let line = rest[..<(rest.firstIndex(of: UInt8(ascii: "\n")) ?? rest.endIndex)]
+            rest = rest.dropFirst(line.count + 1)
+            func text(after prefix: String) -> String? {
+                line.starts(with: prefix.utf8) ? String(buffer: ByteBuffer(line.dropFirst(prefix.utf8.count))) : nil
             }
-            return part(.text, "{\(fields.joined(separator: ","))}".utf8)
+            if let name = text(after: "event: ") { fields.append("\"event\":\"\(name)\"") }
+            if let id = text(after: "id: ") { fields.append("\"id\":\"\(id)\"") }
+            if let data = text(after: "data: ") { fields.append("\"data\":\(data)") }
+            if text(after: ": ") != nil { fields.append("\"event\":\"bookmark\"") }
+            guard line.isEmpty || rest.isEmpty, !fields.isEmpty else { continue }
+            messages.append(part(.text, "{\(fields.joined(separator: ","))}".utf8))
+            fields = []
         }
+        return messages
     }
 
     private static func part(_ opcode: WebSocketOpcode, _ payload: some Sequence<UInt8>) -> ByteBuffer {

@@ -4,6 +4,7 @@ package import Backend
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 
 package enum AppRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
@@ -97,8 +98,17 @@ package enum AppRoutes {
                 return try accepted(written, .ok)
             },
             Route(AppAPI.releases, reads: .linearizable) { request in
-                let list = try await backend.releases(
-                    try request.key("app"), withSpecs: try request.flag("specs"))
+                let list = try await request.caller.oneAtATime {
+                    try await backend.releases(try request.key("app"), withSpecs: try request.flag("specs"))
+                }
+                if request.caller.namespace != nil,
+                    try SpecMemory.of(list.items.flatMap { $0.services ?? [] }) > 10 << 20
+                {
+                    throw Problem(
+                        .conflict,
+                        "the specs of these releases have more than 10 MiB, the limit of a token for one namespace",
+                        hint: "list them without specs, or ask an operator who is not limited to a namespace")
+                }
                 return try .json(list, index: list.index)
             },
             Route(AppAPI.rollback, dryRun: .supported) { request in

@@ -132,10 +132,12 @@ struct EventStream: BodySource {
 
     /// A client can request a replay at any time, so the work counts against its share.
     private func replayedFrame(_ news: News) async throws -> ByteBuffer {
-        try await caller.serve {
-            var event = news.event
-            if event.change != .deleted { event.object = try await backend.readObject(of: event) }
-            return try Self.frame(event: news.name, id: news.id, data: event)
+        try await caller.oneAtATime {
+            try await caller.serve {
+                var event = news.event
+                if event.change != .deleted { event.object = try await backend.readObject(of: event) }
+                return try Self.frame(event: news.name, id: news.id, data: event)
+            }
         }
     }
 
