@@ -259,8 +259,8 @@ def helm(setting: Setting) -> Iterator[Work]:
 
 
 def archives(setting: Setting) -> Iterator[Work]:
-    """Almost 32 MiB of names. The node reads them all before it finds that the archive has no image."""
-    archive = tar({f"{'d' * 250}/{'e' * 250}/{number:0175}": b"" for number in range(49_000)})
+    """Almost 8 MiB of names. The node reads them all before it finds that the archive has no image."""
+    archive = tar({f"{'d' * 250}/{'e' * 250}/{number:0175}": b"" for number in range(12_000)})
     yield [setting.team.upload("POST", "/v1/images/import", archive)] * 4
 
 

@@ -29,7 +29,7 @@ final class TarArchive: Sendable {
     }
 
     static let entriesMax = 100_000
-    private static let nameBytesMax: Int = 32 << 20
+    private static let nameBytesMax: Int = 8 << 20
     private static let leftOutListBytesMax: Int64 = 1 << 20
 
     /// By normalised name: no leading `./` or `/`, no trailing `/`.

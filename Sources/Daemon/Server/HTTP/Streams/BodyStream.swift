@@ -172,7 +172,8 @@ package final class BodyStreamWriter: @unchecked Sendable {
         var timer: Scheduled<Void>?
         if let stall, let channel { timer = channel.eventLoop.scheduleTask(in: stall) { channel.close(promise: nil) } }
         defer { timer?.cancel() }
-        let size = parts.reduce(0) { $0 + $1.readableBytes }
+        // The source still has its own copy, and TLS makes another.
+        let size = 3 * parts.reduce(0) { $0 + $1.readableBytes }
         let unread = try caller.flatMap { try UnreadReply.counting(size: size, for: $0) }
         try await writer.write(contentsOf: parts)
         if let unread, let channel { try await unread.waitUntilSent(on: channel) }
