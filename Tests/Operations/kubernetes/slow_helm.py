@@ -455,6 +455,11 @@ class HooksAndFailures(RealNode):
         self.assertEqual((self.names("configs"), self.states()[-2:]), (["old.key"], ["failed", "deployed"]))
         self.assertEqual(self.running_jobs(), [])
 
+        third = self.start("upgrade", "shop", self.path, "--set", "slow=true")
+        eventually(self.running_jobs, "the hook")
+        third.kill()
+        self.assertIn("waiting for cancelled job `slow", self.helm("uninstall", "shop").stderr)
+
     def test_repeating_a_killed_rollback_finishes_it(self):
         script = "{{ if .Values.slow }}sleep 600{{ end }}"
         chart(

@@ -66,6 +66,7 @@ package struct KubeJobRuns: Sendable {
             {
                 continue
             }
+            terminal.note("waiting for cancelled job `\(job.id)` to stop")
             _ = try await RolloutWatch(
                 client: client, app: job.id, terminal: terminal, timeout: .seconds(120), started: terminal.elapsed()
             ).job(job.id)
