@@ -225,6 +225,18 @@ class Declarations(NodeTest):
         self.assertEqual(mall.up().stderr.splitlines()[:2], losses)
         mall.cli("down")
 
+    def test_a_denied_dry_run_shows_no_scale_down_of_an_autoscaled_service(self):
+        made = self.one.json("auth", "token", "create", "--role", "operator", "--without", "exec")
+        server = f"https://127.0.0.1:{self.one.api_port}"
+        no_exec = ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
+        busy = Project(self.one, "busy", restart="always", deploy={"replicas": 3})
+        busy.up()
+        self.addCleanup(busy.cli, "down")
+        del busy.web["deploy"]
+        busy.extra["autoscale"] = {"max": 4, "command": "echo 1", "per_replica": 1}
+        self.assertNotRegex(busy.up("--dry-run").stdout, r"scales down|web +replicas")
+        self.assertNotRegex(busy.up("--dry-run", *no_exec, code=5).stdout, r"scales down|web +replicas")
+
     def test_a_rejected_declaration_deploys_nothing(self):
         def token(*flags):
             made = self.one.json("auth", "token", "create", "--role", "operator", *flags)

@@ -110,7 +110,9 @@ package struct UpCommand: AsyncParsableCommand {
         let (losses, changes) = try deploy.outcome(of: checked?.plan)
         refusal = refusal ?? Self.refusal(of: changes, besideStopped: deploy)
         if dryRun {
-            try show(Report(app: made.app, findings: made.findings, losses: losses, changes: changes), output)
+            // A rejected deploy has no plan that shows whether an autoscaler keeps the replicas.
+            let known: [DeployLoss] = checked == nil ? losses.filter { $0.kind != .replicas } : losses
+            try show(Report(app: made.app, findings: made.findings, losses: known, changes: changes), output)
         } else if refusal == nil {
             terminal.warn(of: losses.filter(\.isGrave))
         }

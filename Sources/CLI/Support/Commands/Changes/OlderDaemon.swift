@@ -53,13 +53,16 @@ package struct DeployEstimate: Sendable {
             var spec: ServiceSpec = ServiceChange.normalised(given)
             guard let old = present.first(where: { $0.name == spec.name }) else { return spec }
             spec.routes = spec.routes ?? old.routes
+            if let rule: AutoscaleRequest = spec.automation?.autoscale {
+                spec.replicas = min(max(old.replicas, rule.min, 1), rule.max)
+            }
             // Its image probably declares the same volumes as before.
             let made: [MountSpec] = old.mounts.filter { current?.isOfImage($0, old.name) == true }
             spec.mounts += ImageVolumes.mounts(made.map(\.target), for: spec, of: app, kept: made)
             return spec
         }
         let planned: [SpecChange]? = plan?.services.flatMap(\.changes)
-        // Only the daemon knows whether autoscaling keeps the replicas.
+        // Only the daemon knows whether an undeclared autoscaler keeps the replicas.
         losses = DeployLoss.between(present, wanted).filter { loss in
             loss.kind != .replicas
                 || planned?.contains { $0.service == loss.service && ["replicas", "mode"].contains($0.field) } ?? true
