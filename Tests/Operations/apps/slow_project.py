@@ -61,6 +61,7 @@ class Projects(NodeTest):
         shop.web["post_start"] = [shell("touch /out/started; sleep 1000")]
         shop.up("--no-wait")
         eventually((shop.path.parent / "started").exists)
+        eventually(lambda: "waiting for a post_start hook" in shop.node.cli("why", "shop", code=None).stdout)
         shop.cli("down")
         self.assertTrue((shop.path.parent / "stopped").exists())
 

@@ -45,7 +45,7 @@ package enum TaskFaults {
     private static func faults(of task: TaskRow, _ incident: TaskIncident?, in app: AppPicture, now: Timestamp)
         -> [Fault]
     {
-        let current: Reason? = task.status.ready ? nil : task.status.reason
+        let current: Reason? = task.status.ready ? nil : task.status.reason ?? unfinishedHook(of: task)
         // Display only: the reason of a task that waits for a restart is that of its incident, followed by the delay.
         let exit: TaskIncident? = incident.flatMap {
             current?.code == $0.reason.code && current?.message.hasPrefix($0.reason.message) == true ? $0 : nil
@@ -75,6 +75,16 @@ package enum TaskFaults {
         return faults + [
             Fault(task: task, root: incident.reason, reason: reason, phase: .past, isCrash: false, at: incident.at)
         ]
+    }
+
+    /// A task stays in `starting`, without a reason, until its hooks have finished.
+    private static func unfinishedHook(of task: TaskRow) -> Reason? {
+        guard task.status.state == .starting, let options: ContainerOptions = task.spec.options,
+            options.postStart != nil || options.postStartHooks != nil
+        else { return nil }
+        return Reason(
+            .waiting, "waiting for a post_start hook to finish",
+            hint: "check that the hook exits; the task gets no traffic until then")
     }
 
     private static func finding(_ group: [Fault], in app: AppPicture, _ facts: Facts) -> Finding {
