@@ -82,6 +82,13 @@ import Testing
         for name in names { #expect(result.err.contains("auth grant take \(name)"), "\(result)") }
     }
 
+    @Test func `alert ls sends its namespace to the daemon`() async {
+        let alerts: [AlertView] = []
+        let quiet = FakeDaemon().on("GET /v1/alerts?namespace=team", .ok(ItemList(items: alerts, index: 7)))
+        let result = await hivemind("alert", "ls", "--namespace", "team", daemon: quiet)
+        #expect(result.status == 0, "\(result)")
+    }
+
     @Test func `what cannot be looked at is said`() async {
         let result = await hivemind(
             "doctor", daemon: FakeDaemon().on("GET /v1/status", .problem(Problem(.busy, "later"))))

@@ -13,6 +13,7 @@ struct AlertList: AsyncParsableCommand {
             memory, and for unreachable nodes, disks that are filling up, expiring
             certificates, schedules whose last job failed, and a cluster that would lose
             quorum if one more voter failed. `hivemind alert rule ls` lists all rules.
+            With --namespace, alerts about nodes and the cluster are still listed.
 
             Example:
               hivemind alert ls
@@ -23,12 +24,14 @@ struct AlertList: AsyncParsableCommand {
     @OptionGroup var watch: WatchOption
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var read: ReadOption
+    @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func run() async throws { try await watch.repeating { try await show() } }
 
     private func show() async throws {
-        let output = try global.result()
-        let alerts = try await global.client().call(AlertAPI.list, query: [("all", all ? "true" : nil)] + read.query)
+        let output = try global.result(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace)
+        let alerts = try await client.call(AlertAPI.list, query: [("all", all ? "true" : nil)] + read.query)
         let now = output.terminal.now()
         let shown = alerts.value.items
         try output.show(json: alerts.body, names: shown.map(\.id)) { style in
