@@ -200,6 +200,20 @@ struct VerbTests {
         #expect(shown.out == "one\ntwo\ntwo\nthree\nfour\n" && shown.status == 0, "\(shown)")
     }
 
+    @Test(arguments: [1, 3])
+    func `followed logs report an outage only if reconnecting fails`(failures: Int) async {
+        let line = AppLogLine(task: "kaaaaaaaaaaa", service: "web", at: FakeTerminal.now, stream: .stdout, text: "hi")
+        let logs = "GET /v1/apps/web/logs?"
+        let daemon = FakeDaemon().on("GET /v1/tasks?", .ok(Sample.list(Sample.task("kaaaaaaaaaaa"))))
+            .on(logs, .lines([line]))
+        for _ in 0..<failures { daemon.fail(logs, CLIError(.connection, "lost the connection")) }
+        daemon.on(logs, .problem(Problem(.unauthenticated, "the token was revoked")))
+        let shown = await hivemind("app", "logs", "web", "-f", daemon: daemon)
+        let isOutage: Bool = failures > 1
+        #expect(shown.status == 4 && shown.err.contains("was revoked"), "\(shown)")
+        #expect(shown.err.contains("is not responding") == isOutage, "\(shown)")
+    }
+
     @Test func `logs of what has ended are not followed for ever`() async {
         let line = AppLogLine(task: "kaaaaaaaaaaa", service: "web", at: FakeTerminal.now, stream: .stdout, text: "bye")
         let daemon = FakeDaemon().on("GET /v1/tasks?", .ok(Sample.list(Sample.task("kaaaaaaaaaaa"))))

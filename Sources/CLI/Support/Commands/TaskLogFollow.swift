@@ -49,6 +49,7 @@ package struct TaskLogFollow {
         let isOfTask = names("task") && !names("target")
         var hasBegun = false
         var lostAt: Duration?
+        var failureCount: Int = 0
         // A daemon that goes down ends its answers, too: only one that is there and has nothing more to say is believed.
         var emptyCount = 0
         while true {
@@ -75,7 +76,9 @@ package struct TaskLogFollow {
             {
                 hasBegun = true
                 let since = lostAt ?? terminal.elapsed()
-                if lostAt == nil {
+                failureCount = lostAt == nil ? 1 : failureCount + 1
+                // The daemon also breaks off the stream of a revoked token. Only the next request shows the cause.
+                if failureCount == 2 {
                     terminal.note("note: the daemon is not responding; the logs continue when it is back")
                 }
                 lostAt = since
