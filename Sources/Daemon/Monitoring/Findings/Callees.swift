@@ -23,6 +23,9 @@ package enum Callees {
     /// Such variables list the names of the app itself, or names to which it does not connect.
     private static let otherWords: [String] = ["ALLOWED", "NO_PROXY", "TRUSTED", "ORIGIN", "CORS", "SERVER_NAME"]
     private static let hostsMax: Int = 32
+    private static let textMax: Int = 4_096
+    /// The bytes of environment variables that are searched in one app.
+    private static let searchedBytesMax: Int = 128 << 10
 
     package static func of(_ app: AppPicture, _ state: StateView) throws -> [Callee] {
         var found: [Callee] = []
@@ -34,6 +37,7 @@ package enum Callees {
             known[key] = rows
             return rows
         }
+        let limit: Int = sizeLimit(in: app)
         for service in app.services where !service.removed {
             func add(_ target: ServiceRow?, _ host: String, _ port: UInt16?, _ setting: String, variable: String?) {
                 guard let target, target.app != service.app || target.name != service.name else { return }
@@ -42,7 +46,7 @@ package enum Callees {
                         service: service.name, host: host, port: port, variable: variable, setting: setting,
                         app: target.app, calleeService: target.name))
             }
-            for (variable, host, port) in addresses(in: service.spec).prefix(hostsMax) {
+            for (variable, host, port) in addresses(in: service.spec, below: limit).prefix(hostsMax) {
                 let target: ServiceRow? = try resolve(host, from: app, services)
                 add(target, host, port, variable ?? "its command", variable: variable)
             }
@@ -57,10 +61,30 @@ package enum Callees {
         return found
     }
 
-    private static func addresses(in spec: ServiceSpec) -> [(variable: String?, host: String, port: UInt16?)] {
+    private static func size(_ name: String, _ value: String) -> Int {
+        name.utf8.count + min(value.utf8.count, textMax)
+    }
+
+    /// Variables of this size or more do not fit into `searchedBytesMax`. Addresses are short, so the longest are skipped.
+    private static func sizeLimit(in app: AppPicture) -> Int {
+        var sizes: [Int] = []
+        for service in app.services where !service.removed {
+            for (name, value) in service.spec.environment { sizes.append(size(name, value)) }
+        }
+        var total: Int = 0
+        for bytes in sizes.sorted() {
+            total += bytes
+            if total > searchedBytesMax { return bytes }
+        }
+        return Int.max
+    }
+
+    private static func addresses(in spec: ServiceSpec, below limit: Int) -> [(
+        variable: String?, host: String, port: UInt16?
+    )] {
         let command: [String] = (spec.entrypoint ?? []) + (spec.command ?? [])
         let variables = spec.environment.sorted { $0.key < $1.key }.filter { entry in
-            !otherWords.contains { entry.key.uppercased().contains($0) }
+            size(entry.key, entry.value) < limit && !otherWords.contains { entry.key.uppercased().contains($0) }
         }
         return variables.flatMap { name, value in
             hosts(in: value, isAddress: addressWords.contains { name.uppercased().contains($0) }).map { (name, $0, $1) }
@@ -69,7 +93,7 @@ package enum Callees {
 
     /// A bare word counts only in an address, because `MODE=worker` does not call the service `worker`.
     static func hosts(in text: String, isAddress: Bool) -> [(host: String, port: UInt16?)] {
-        text.prefix(4_096).lowercased().split { " \n,;'\"()".contains($0) }.compactMap { word in
+        text.prefix(textMax).lowercased().split { " \n,;'\"()".contains($0) }.compactMap { word in
             var rest: Substring = word
             var isHost: Bool = isAddress && !word.contains("=")
             if let mark = rest.firstRange(of: "://") ?? rest.firstRange(of: "host=") ?? rest.firstRange(of: "server=") {

@@ -191,6 +191,22 @@ import Testing
         #expect(count == 99 * 32)
     }
 
+    @Test(arguments: [1, 40])
+    func `long variables are searched for callees only in a small environment`(count: Int) throws {
+        let long: String = "db:80 " + String(repeating: "a", count: 4_000)
+        let shop = try Shop { (spec: inout ServiceSpec) in
+            for number in 0..<count { spec.environment["A\(number)"] = long }
+        }
+        let key: ObjectKey = shop.key
+        let found: [String] = try shop.ground.state.read { state -> [String] in
+            guard let app = try AppPicture(state, key) else { return [] }
+            return try Callees.of(app, state).map(\.setting)
+        }
+        #expect(found.contains("DATABASE_URL"))
+        let isSearched: Bool = count == 1
+        #expect(found.contains("A\(count - 1)") == isSearched)
+    }
+
     @Test func `only an address names a host`() {
         let cases: [(text: String, isAddress: Bool, hosts: [String])] = [
             ("worker", false, []), ("db", true, ["db"]), ("redis://:p@ss@cache:6379/0", false, ["cache"]),
