@@ -229,10 +229,10 @@ class Declarations(NodeTest):
         made = self.one.json("auth", "token", "create", "--role", "operator", "--without", "exec")
         server = f"https://127.0.0.1:{self.one.api_port}"
         no_exec = ["--server", server, "--token", made["token"], "--ca-digest", made["authority_digest"]]
-        busy = Project(self.one, "busy", restart="always", deploy={"replicas": 3})
+        busy = Project(self.one, "busy", restart="always")
+        busy.extra["autoscale"] = {"min": 3, "max": 4, "cpu": 70}
         busy.up()
         self.addCleanup(busy.cli, "down")
-        del busy.web["deploy"]
         busy.extra["autoscale"] = {"max": 4, "command": "echo 1", "per_replica": 1}
         self.assertNotRegex(busy.up("--dry-run").stdout, r"scales down|web +replicas")
         self.assertNotRegex(busy.up("--dry-run", *no_exec, code=5).stdout, r"scales down|web +replicas")

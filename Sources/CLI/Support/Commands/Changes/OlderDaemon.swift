@@ -53,7 +53,7 @@ package struct DeployEstimate: Sendable {
             var spec: ServiceSpec = ServiceChange.normalised(given)
             guard let old = present.first(where: { $0.name == spec.name }) else { return spec }
             spec.routes = spec.routes ?? old.routes
-            if let rule: AutoscaleRequest = spec.automation?.autoscale {
+            if let rule: AutoscaleRequest = spec.automation?.autoscale, old.automation?.autoscale != nil {
                 spec.replicas = min(max(old.replicas, rule.min, 1), rule.max)
             }
             // Its image probably declares the same volumes as before.
