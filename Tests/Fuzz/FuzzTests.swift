@@ -46,7 +46,9 @@ import Testing
                 \(target.name), with the \(bytes.count) bytes in \(path)
                 repeat it with: SEED=\(seed) FUZZ_SECONDS=0 scripts/fuzz \(target.name)
                 """)
-            let time: Duration = ContinuousClock().measure { if (try? target.parse(input)) != nil { valid += 1 } }
+            let before = Watchdog.cpuSeconds
+            if (try? target.parse(input)) != nil { valid += 1 }
+            let time = Duration.seconds(Watchdog.cpuSeconds - before)
             if time > slowest.time { slowest = (time, seed) }
             seed += 1
         } while seconds == nil ? !Generator.isLarge(seed) : Watchdog.cpuSeconds < end

@@ -35,6 +35,13 @@ extension Parsers {
         return nil
     }
 
+    @Test func `braces that start no repetition take linear time`() throws {
+        let pattern = String(repeating: "{", count: 4_000) + "}"
+        try Watchdog.run("a pattern of braces") { _ in
+            for _ in 0..<10 { _ = try JSONSchema(["pattern": .text(pattern)]) }
+        }
+    }
+
     @Test func `long lists take linear time`() throws {
         let groups: String = Self.list(150_000, "\n") { "g::\($0):u" }
         let inputs: [(parser: String, text: String, isValid: Bool)] = [

@@ -80,7 +80,8 @@ struct RegexParser {
         if take("+") { return (1, nil) }
         if take("?") { return (0, 1) }
         var ahead: RegexParser = self
-        guard ahead.take("{"),
+        // Searching further for the closing brace would take quadratic time.
+        guard ahead.take("{"), ahead.rest.first(where: { !"0123456789,+-".unicodeScalars.contains($0) }) == "}",
             let bounds = ahead.take(until: "}")?.split(separator: ",", omittingEmptySubsequences: false),
             bounds.count <= 2, let least = UInt32(bounds[0]), let last = bounds.last,
             last.isEmpty || UInt32(last) != nil
