@@ -53,6 +53,15 @@ import Testing
         }
     }
 
+    @Test func `a service that may get many replicas cannot get a large spec`() async throws {
+        try await WorkScene.run { scene in
+            #expect(try await Self.put("a", [ServiceSpec(name: "s0", image: "web:1")], by: scene.team).status < 300)
+            try await scene.send(scene.team, "PUT", "/v1/apps/a/autoscale", #"{"min":1,"max":40,"cpu_percent":50}"#)
+            let answer = try await Self.put("a", Self.large(1), by: scene.team)
+            #expect(answer.status == 409 && answer.text.contains("of all their replicas"), "\(answer.text)")
+        }
+    }
+
     @Test func `the volumes of replicas count before any is created`() async throws {
         try await WorkScene.run { scene in
             let mounts = ["a", "b", "c", "d"].map { MountSpec(source: .volume("\($0)-{replica}"), target: "/\($0)") }

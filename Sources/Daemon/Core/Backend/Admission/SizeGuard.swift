@@ -69,11 +69,18 @@ enum SizeGuard {
     }
 
     private static func checkCounts(of deployed: [ServiceSpec], app: ObjectKey?, _ view: StateView) throws {
+        // A rule that was set by hand outlives the release, and the leader scales without this check.
+        let rules = try app.map { try view.autoscalers(of: $0).filter { $0.rule.declared != true } } ?? []
+        func atMaximum(_ spec: ServiceSpec) -> ServiceSpec {
+            var largest = spec
+            largest.replicas = max(spec.replicas, rules.first { $0.service == spec.name }?.rule.max ?? 0)
+            return largest
+        }
         for count in counts {
-            let amount = try deployed.map(count.amount).reduce(0, +)
+            let amount = try deployed.map(atMaximum).map(count.amount).reduce(0, +)
             guard amount > count.most else { continue }
             let present = try app.map { try view.services(of: $0).map(\.spec) } ?? []
-            guard try amount > present.map(count.amount).reduce(0, +) else { continue }
+            guard try amount > present.map(atMaximum).map(count.amount).reduce(0, +) else { continue }
             throw Problem(
                 .conflict,
                 "the services have \(amount) \(count.noun), but a token for one namespace may deploy at most \(count.most) together",

@@ -115,9 +115,11 @@ package enum AppRoutes {
                 let key = try request.key("app"), caller = request.caller
                 // A body is not needed: without one it is the release before.
                 let release = request.body.readableBytes > 0 ? try request.json(for: AppAPI.rollback).to : nil
-                let written = try await backend.rollBackApp(
-                    key, to: release, idempotencyKey: request.idempotencyKey
-                ) { spec in try Authorization.judge(caller, spec) }
+                let written = try await caller.oneAtATime {
+                    try await backend.rollBackApp(key, to: release, idempotencyKey: request.idempotencyKey) { spec in
+                        try Authorization.judge(caller, spec)
+                    }
+                }
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
             Route(AppAPI.logs, reads: .local) { request in

@@ -30,7 +30,9 @@ package enum ModelRoutes {
             if app.rollout?.state == .rolledBack {
                 let key = ObjectKey(namespace: app.namespace, name: app.name)
                 do {
-                    let releases: [ReleaseView] = try await backend.releases(key, withSpecs: false).items
+                    let releases = try await request.caller.oneAtATime {
+                        try await backend.releases(key, withSpecs: false).items
+                    }
                     model.version = version(among: releases) ?? model.version
                 } catch let problem as Problem where problem.code == .notFound {
                     // It was deleted since it was listed.
