@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import FoundationEssentials
 internal import GRDB
 internal import Model
 
@@ -89,7 +90,7 @@ extension Applier {
         } else if file.shared == true, newest != nil {
             return .done(.unchanged)
         }
-        guard let data, !data.utf8.elementsEqual((newest ?? "").utf8) || newest == nil else { return .done(.unchanged) }
+        guard let data, Data(data.utf8) != newest.map({ Data($0.utf8) }) else { return .done(.unchanged) }
         return try writeNewest(data, of: file.key, in: app.namespace)
     }
 
@@ -112,7 +113,7 @@ extension Applier {
         guard let data = try view.storedData(of: file, in: namespace, version: version),
             let newest = try view.storedData(of: file, in: namespace)
         else { return false }
-        return data.utf8.elementsEqual(newest.utf8)
+        return Data(data.utf8) == Data(newest.utf8)
     }
 
     /// A service keeps its version of a file if the content is the same, as it is after a rollback: its tasks need no restart.

@@ -247,7 +247,7 @@ extension StateMachine {
         try database.write { db in
             let level: FeatureLevel = try StateMachine.level(db)
             for step in Schema.steps where step.level > level { try db.execute(sql: step.statements) }
-            try FeatureRecordTable.addLabels(db)
+            try Schema.convertForLevel7(db)
             try db.run("UPDATE meta SET schema_version = ?", [FeatureLevel.newest.rawValue])
             guard level < .level7 else { return }
             let meta: MetaRow = try StateMachine.meta(db)

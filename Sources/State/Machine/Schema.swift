@@ -12,8 +12,8 @@ struct SchemaStep: Sendable {
 
 /// The tables of the applied state. People query them (`hivemind query`): docs/reference/state.md describes each column.
 ///
-/// Times are milliseconds since 1970 UTC, addresses dotted text, versions commit indexes. All tables are STRICT,
-/// all but `meta` with its one row WITHOUT ROWID.
+/// Times are milliseconds since 1970 UTC, addresses dotted text, versions commit indexes. All tables are STRICT.
+/// Only a table with small rows may be WITHOUT ROWID: see `LargeTables`.
 ///
 /// Every state begins as that of the first feature level, since any program may have begun the log; `raiseLevel` leads it
 /// on at the same index everywhere. What a level that was released has never changes again: a new fact gets a table of its
@@ -135,6 +135,12 @@ enum Schema {
     /// Creates the tables that are missing from a state which an earlier build of the unreleased level wrote.
     static func completion(at level: FeatureLevel) -> String {
         level == .newest ? unreleased.map(\.statements).joined() : ""
+    }
+
+    /// The changes of level 7 to older tables. Repeating them changes nothing.
+    static func convertForLevel7(_ db: Database) throws {
+        try FeatureRecordTable.addLabels(db)
+        try LargeTables.addRowIDs(db)
     }
 
     /// Those a state of this level has: what members of mixed versions compare.

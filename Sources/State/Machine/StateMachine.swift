@@ -15,6 +15,7 @@ public final class StateMachine: Sendable {
     /// Readers may use it at any time; only `apply` writes.
     let database: any DatabaseWriter
     let meter: ChangeMeter?
+    private static let busySeconds: Int = 5
 
     /// Calls `apply` once and returns its result. It may measure the cost, which never affects the state.
     public typealias ChangeMeter = @Sendable (Change, _ apply: () throws -> Applied) throws -> Applied
@@ -48,8 +49,8 @@ public final class StateMachine: Sendable {
         configuration.maximumReaderCount = Self.readersMax
         // `releaseMemory` then empties the caches of the readers, and does not close them.
         configuration.persistentReadOnlyConnections = true
-        // Who answers names while no daemon runs may be reading it.
-        configuration.busyMode = .timeout(5)
+        // Even the only writer must wait: a reader takes the write lock for a moment if it starts during a commit.
+        configuration.busyMode = .timeout(Double(Self.busySeconds))
         if let path {
             database = try DatabasePool(path: path, configuration: configuration)
         } else {
@@ -74,14 +75,10 @@ public final class StateMachine: Sendable {
                 throw Failure(description: "the state was written with \(error); install the version that wrote it")
             }
             let meta = try StateMachine.meta(db)
-            if meta.level >= .level7 { try FeatureRecordTable.addLabels(db) }
+            if meta.level >= .level7 { try Schema.convertForLevel7(db) }
             if meta.appliedIndex == 0, meta.configuration.membership.members.isEmpty {
                 try StateMachine.write(ConfigurationPoint(index: 0, membership: initialMembership), db)
             }
-        }
-        if path != nil {
-            // From here on nobody waits: what is in the way is tried again later.
-            try database.writeWithoutTransaction { try $0.execute(sql: "PRAGMA busy_timeout = 0") }
         }
     }
 
@@ -131,7 +128,13 @@ public final class StateMachine: Sendable {
     public func checkpoint() throws -> Bool {
         guard let pool = database as? DatabasePool else { return true }
         do {
-            try pool.writeWithoutTransaction { db in _ = try db.checkpoint(.truncate) }
+            try pool.writeWithoutTransaction { db in
+                // Waiting for a long read would delay all writes.
+                try db.execute(sql: "PRAGMA busy_timeout = 0")
+                let result = Result { try db.checkpoint(.truncate) }
+                try db.execute(sql: "PRAGMA busy_timeout = \(Self.busySeconds * 1_000)")
+                _ = try result.get()
+            }
             return true
         } catch let error as DatabaseError
             where error.resultCode == .SQLITE_BUSY || error.resultCode == .SQLITE_LOCKED

@@ -46,7 +46,7 @@ extension StateMachine {
             try source.read { try $0.backup(to: db) }
             // As when a file is opened: a build that was never released may have written it.
             try db.execute(sql: Schema.completion(at: try StateMachine.level(db)))
-            if try StateMachine.level(db) >= .level7 { try FeatureRecordTable.addLabels(db) }
+            if try StateMachine.level(db) >= .level7 { try Schema.convertForLevel7(db) }
             return try StateMachine.meta(db).snapshotMeta
         }
     }

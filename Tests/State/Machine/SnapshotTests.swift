@@ -162,6 +162,26 @@ import Testing
         #expect(try state.read { try $0.meta().appliedIndex } == 400)
     }
 
+    @Test(arguments: [false, true])
+    func `a command waits while another connection holds the write lock`(afterCheckpoint: Bool) throws {
+        defer { directory.remove() }
+        let state = try state("s", through: 5)
+        if afterCheckpoint { #expect(try state.checkpoint()) }
+        let other = try DatabaseQueue(path: directory.file("s"))
+        let locked = DispatchSemaphore(value: 0)
+        Thread.detachNewThread {
+            try? other.inTransaction(.immediate) { _ in
+                locked.signal()
+                usleep(100_000)
+                return .rollback
+            }
+        }
+        let isLocked = locked.wait(timeout: .now() + 60) == .success
+        #expect(isLocked)
+        _ = try state.apply([Self.input(6)])
+        #expect(try state.read { try $0.meta().appliedIndex } == 6)
+    }
+
     // MARK: - Putting in force
 
     @Test func `a snapshot and the commands after it make the same state as all commands`() throws {

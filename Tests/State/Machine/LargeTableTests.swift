@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+import Foundation
+import Model
+import Store
+import TestSupport
+import Testing
+
+@Suite struct LargeTableTests {
+    private func bytesReadByThisThread() throws -> Int {
+        let file = try #require(FileHandle(forReadingAtPath: "/proc/thread-self/io"))
+        let text = String(decoding: file.readDataToEndOfFile(), as: UTF8.self)
+        let words = text.split { $0.isWhitespace }
+        return try #require(Int(words[1]))
+    }
+
+    @Test func `a deploy reads no large row of another app`() throws {
+        let directory = try TemporaryDirectory("large")
+        defer { directory.remove() }
+        let fixture = try StateFixture()
+        func store(_ name: String, kilobytes: Int) throws {
+            var service = ServiceSpec(name: "web", image: "web:1", replicas: 0)
+            for number in 0..<kilobytes / 4 { service.labels["l\(number)"] = String(repeating: "a", count: 4_000) }
+            let data = String(repeating: "a", count: kilobytes * 1_000)
+            let config = PutConfig(config: ObjectKey(name: name), data: data, condition: .none)
+            #expect(try fixture.refusal(StateFixture.put(name, [service])) == nil)
+            #expect(try fixture.refusal(.putConfig(config)) == nil)
+        }
+        try store("large", kilobytes: 1_000)
+        try fixture.rise()
+        _ = try StateMachine(path: directory.file("s")).apply(fixture.log)
+        try store("small", kilobytes: 4)
+        let uncached = try StateMachine(path: directory.file("s"))
+        let before = try bytesReadByThisThread()
+        _ = try uncached.apply(fixture.log)
+        let read = try bytesReadByThisThread() - before
+        #expect(read > 4_096 && read < 900_000)
+    }
+
+    @Test func `the indexes of level 6 keep their columns and order`() async throws {
+        let fixture = try StateFixture(withNode: false)
+        let columns = """
+            SELECT m.name, c.seqno, c.name, c."desc", instr(m.sql, 'WHERE') > 0
+            FROM sqlite_master m, pragma_index_xinfo(m.name) c WHERE m.type = 'index'
+            """
+        try fixture.apply(.raiseLevel(RaiseLevel(level: .level6)))
+        let before = try await fixture.state.query(columns).rows
+        try fixture.apply(.raiseLevel(RaiseLevel(level: .level7)))
+        let after = try await fixture.state.query(columns).rows
+        #expect(before.count > 40)
+        #expect(before.filter { !after.contains($0) } == [])
+    }
+}
