@@ -45,7 +45,7 @@ const void *__real_swift_conformsToProtocol(const Metadata *, const void *protoc
 const void *__real_swift_conformsToProtocolWithExecutionContext(const Metadata *, const void *protocol, void *context) WEAK;
 const void *swift_getWitnessTable(const Conformance *, const Metadata *, const void *const *conditions);
 
-/// A hash table by type, with chains. An entry is the number of a conformance, counted from 1; 0 ends a chain.
+/// A hash table by type and protocol, with chains. An entry is the number of a conformance, counted from 1; 0 ends a chain.
 enum { bucket_count = 4093 };
 static uint32_t buckets[bucket_count], *next;
 
@@ -63,13 +63,15 @@ static const void *type_of(const Conformance *one) { return target(&one->type, o
 
 static const void *protocol_of(const Conformance *one) { return target(&one->protocol, one->protocol & ~1, one->protocol & 1); }
 
-static uint32_t *bucket_of(const void *descriptor) { return &buckets[(uintptr_t)descriptor % bucket_count]; }
+static uint32_t *bucket_of(const void *descriptor, const void *protocol) {
+    return &buckets[((uintptr_t)descriptor + (uintptr_t)protocol) % bucket_count];
+}
 
 static void make_index(void) {
     uint32_t count = __stop_swift5_protocol_conformances - __start_swift5_protocol_conformances;
     if (count == 0 || !(next = calloc(count + 1, sizeof *next))) return;
     for (uint32_t number = 1; number <= count; number++) {
-        uint32_t *bucket = bucket_of(type_of(conformance(number)));
+        uint32_t *bucket = bucket_of(type_of(conformance(number)), protocol_of(conformance(number)));
         next[number] = *bucket;
         *bucket = number;
     }
@@ -93,7 +95,7 @@ static bool look_up(const Metadata *type, const void *protocol, const void **tab
     pthread_once(&once, make_index);
     if (!next) return false;
     const Conformance *found = NULL;
-    for (uint32_t number = *bucket_of(type->descriptor); number; number = next[number]) {
+    for (uint32_t number = *bucket_of(type->descriptor, protocol); number; number = next[number]) {
         const Conformance *one = conformance(number);
         if (type_of(one) != type->descriptor || protocol_of(one) != protocol) continue;
         if (found || (one->flags & ~simple_flags) || has_inverted_parameter(type->descriptor)) return false;

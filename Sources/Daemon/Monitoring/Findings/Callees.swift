@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 package import Model
 package import Orchestrator
 package import Store
@@ -84,10 +85,12 @@ package enum Callees {
     )] {
         let command: [String] = (spec.entrypoint ?? []) + (spec.command ?? [])
         let variables = spec.environment.sorted { $0.key < $1.key }.filter { entry in
-            size(entry.key, entry.value) < limit && !otherWords.contains { entry.key.uppercased().contains($0) }
+            size(entry.key, entry.value) < limit && !otherWords.contains(where: entry.key.uppercased().containsBytes)
         }
         return variables.flatMap { name, value in
-            hosts(in: value, isAddress: addressWords.contains { name.uppercased().contains($0) }).map { (name, $0, $1) }
+            hosts(in: value, isAddress: addressWords.contains(where: name.uppercased().containsBytes)).map {
+                (name, $0, $1)
+            }
         } + hosts(in: command.joined(separator: " "), isAddress: false).map { (nil, $0, $1) }
     }
 
