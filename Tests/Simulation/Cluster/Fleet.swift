@@ -4,6 +4,7 @@ internal import Model
 internal import Orchestrator
 internal import Raft
 internal import Store
+internal import Synchronization
 internal import TestSupport
 
 /// A hundred nodes and ten thousand tasks from one seed.
@@ -319,6 +320,9 @@ final class Fleet {
     }
 
     private func lead() throws {
+        // One step in 31 is slow, so that the apps of tenants sometimes wait for their share.
+        let readings = Atomic<Int64>(0)
+        core.cpuMilliseconds = { readings.add(1, ordering: .relaxed).newValue / 31 * 20 }
         try feed(.leadership(NodeCore.Leadership(isReady: true, hasLeader: true)))
         try feed(.current(at: lastIndex))
     }

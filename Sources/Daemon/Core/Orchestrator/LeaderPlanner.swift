@@ -37,6 +37,8 @@ struct LeaderPlanner {
     /// So long the tasks of a new release must have been well before it counts.
     var minHealthyMilliseconds = Rollout.minHealthyMillisecondsStandard
     var scheduleGuard: JobQueue.ScheduleGuard?
+    var cpuMilliseconds: @Sendable () -> Int64 = { 0 }
+    private var share: PlanningShare = PlanningShare()
 
     /// To be looked at.
     private var dirtyApps: Set<ObjectKey> = []
@@ -168,6 +170,7 @@ struct LeaderPlanner {
 
     mutating func clockWasSetBack(by milliseconds: Int64) {
         appWakes = appWakes.mapValues { $0 + -milliseconds }
+        share = PlanningShare()
         ledSince = ledSince.map { $0 + -milliseconds }
         startFaults = startFaults.mapValues { $0.mapValues { $0 + -milliseconds } }
         // Schedules go by the clock: their times are where they were.
@@ -197,6 +200,11 @@ struct LeaderPlanner {
         let mayAssign = placingApps.isEmpty
         for key in due {
             dirtyApps.remove(key)
+            if let end = share.pauseEnd(of: key, now: now) {
+                appWakes[key] = end
+                continue
+            }
+            let began = cpuMilliseconds()
             guard var picture = try state.read({ try AppPicture($0, key, nodes: nodes, cluster: &cluster) }) else {
                 appWakes[key] = nil
                 startFaults[key] = nil
@@ -246,6 +254,12 @@ struct LeaderPlanner {
                 }
             }
             note(key, refusal, isJob: picture.job != nil, &decisions)
+            let spent = cpuMilliseconds() - began
+            if spent > PlanningShare.usualMilliseconds,
+                try state.read({ try $0.storageLimits(of: key.namespace) }) != nil
+            {
+                share.spend(milliseconds: spent, on: key, now: now)
+            }
             guard !changes.isEmpty else { continue }
             plannedApps.insert(key)
             decisions.append(.change(changes, for: .app(key)))

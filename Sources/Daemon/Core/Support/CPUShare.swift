@@ -151,7 +151,7 @@ package final class CPUShare: TaskExecutor {
         }
     }
 
-    static func threadTime() -> Duration {
+    package static func threadTime() -> Duration {
         var time = timespec()
         clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)
         return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)

@@ -166,6 +166,12 @@ public struct NodeCore {
         set { planner.scheduleGuard = newValue }
     }
 
+    /// Returns the CPU time of the calling thread. Without it, no tenant waits for its `PlanningShare`.
+    public var cpuMilliseconds: @Sendable () -> Int64 {
+        get { planner.cpuMilliseconds }
+        set { planner.cpuMilliseconds = newValue }
+    }
+
     /// While this node leads; made when a task is first placed.
     public var cluster: ClusterPicture? { planner.cluster }
 

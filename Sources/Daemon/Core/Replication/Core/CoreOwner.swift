@@ -193,6 +193,7 @@ package final class CoreOwner: Sendable {
         var core = NodeCore(node: node, state: state, seed: seed, meta: meta)
         core.minHealthyMilliseconds = Int64(minHealthy / .milliseconds(1))
         core.scheduleGuard = scheduleGuard
+        core.cpuMilliseconds = { Int64(CPUShare.threadTime() / .milliseconds(1)) }
         stateOwner = StateOwner(
             core: core, observer: observes ? member : nil,
             state: state, writer: writer, snapshots: store, proposals: proposals, log: log)
