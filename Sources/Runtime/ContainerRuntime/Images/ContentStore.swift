@@ -213,7 +213,8 @@ struct ContentStore: Sendable {
                 return
             } catch let error as RPCError where error.code == .notFound {
                 return
-            } catch let error as RPCError where error.code == .unavailable && attempt < 5 {
+            } catch let error as RPCError where (error.code == .unavailable || error.code == .unknown) && attempt < 5 {
+                // A writer that is still closing can add a file to the folder that containerd is deleting.
                 try await Task.sleep(for: .milliseconds(200))
             } catch { throw RuntimeError.make(error, doing: "discard a partially written blob") }
         }
