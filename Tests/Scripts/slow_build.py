@@ -3,9 +3,12 @@
 
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
+import time
 import unittest
+from contextlib import suppress
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -38,7 +41,7 @@ class CachedBuildTests(unittest.TestCase):
     def setUp(self):
         self.assertEqual(self.printed({}), "one 1\n")
 
-    def build(self, changes, ci=""):
+    def start(self, changes, ci=""):
         """Builds a new checkout whose files all look older than the cache."""
         self.checkout = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(ROOT / "scripts", self.checkout / "scripts")
@@ -49,7 +52,14 @@ class CachedBuildTests(unittest.TestCase):
                 os.utime(self.checkout / path, (1, 1))
         environment = {**os.environ, "HIVEMIND_BUILD_CACHE": str(self.cache), "CI": ci}
         command = [self.checkout / "scripts/build", "programs"]
-        return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300, check=False)
+        process = subprocess.Popen(command, env=environment, stderr=subprocess.PIPE, text=True, process_group=0)
+        self.addCleanup(process.terminate)
+        return process
+
+    def build(self, changes, ci=""):
+        process = self.start(changes, ci)
+        errors = process.communicate(timeout=300)[1]
+        return subprocess.CompletedProcess(process.args, process.returncode, stderr=errors)
 
     def printed(self, changes):
         result = self.build(changes)
@@ -65,6 +75,29 @@ class CachedBuildTests(unittest.TestCase):
         self.assertEqual(self.printed({"Sources/Word/Word.swift": 'public let word = "two"\n'}), "two 1\n")
         self.assertEqual(self.printed({}), "one 1\n")
         self.assertEqual(self.printed({"Sources/CNumber/shim.h": "#define NUMBER 2\n"}), "one 2\n")
+
+    def test_an_interrupted_build_keeps_the_finished_modules(self):
+        fifo = self.checkout / "blocks.h"
+        os.mkfifo(fifo)
+        word = {"Sources/Word/Word.swift": 'public let word = "two"\n'}
+        process = self.start({**word, "Sources/CNumber/shim.h": f'#include "{fifo}"\n'})
+        # The compiler of Main opens the FIFO after Word is compiled, and then waits for its content.
+        writer, deadline = None, time.monotonic() + 300
+        while writer is None:
+            self.assertTrue(process.poll() is None and time.monotonic() < deadline)
+            time.sleep(0.1)
+            with suppress(OSError):
+                writer = os.open(fifo, os.O_WRONLY | os.O_NONBLOCK)
+        self.addCleanup(os.close, writer)
+        # A test that runs in the background ignores SIGINT.
+        os.killpg(process.pid, signal.SIGTERM)
+        process.communicate(timeout=60)
+        self.assertEqual(process.returncode, 130)
+        # The compiler keeps an equal object file, but it always writes this one.
+        compiled = next(self.cache.rglob("Word.d"))
+        before = compiled.stat().st_mtime_ns
+        self.assertEqual(self.printed(word), "two 1\n")
+        self.assertEqual(compiled.stat().st_mtime_ns, before)
 
     def test_an_error_fails_every_time_and_names_the_file_of_the_checkout(self):
         for _ in range(2):
