@@ -70,8 +70,11 @@ extension StateView {
     public func ownFiles(of app: ObjectKey) throws -> Set<FileKey> {
         guard try StateMachine.level(db) >= .level6 else { return [] }
         // Version 0.2.0 recorded no owners, but it named the files of a Compose project after the app.
-        let named = try releases(of: app).flatMap(\.services).filter { $0.labels["com.docker.compose.project"] != nil }
-            .flatMap(\.fileKeys).filter { $0.isNamed(after: app) }
+        var named: [FileKey] = []
+        try forEachRelease(of: app) { release in
+            named += release.services.filter { $0.labels["com.docker.compose.project"] != nil }
+                .flatMap(\.fileKeys).filter { $0.isNamed(after: app) }
+        }
         return Set(try recordedFiles(of: app) + named)
     }
 

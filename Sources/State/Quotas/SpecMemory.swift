@@ -17,6 +17,16 @@ package enum SpecMemory {
 }
 
 extension StateView {
+    /// `SpecMemory` of an app's releases, as they were deployed. It decodes none of them.
+    package func specMemory(ofReleasesOf app: ObjectKey) throws -> Int {
+        let rows = try releaseRows(of: app, number: nil)
+        var total = 0
+        while let row = try rows.next() {
+            total += SpecMemory.of(text: (row.optionalText("given_up") ?? row.text("services")).utf8)
+        }
+        return total
+    }
+
     /// `SpecMemory` of a namespace's current apps and cron jobs. Without `app` and `cron`, it adds the queued jobs and the
     /// large ended ones, so that a full queue rejects further jobs but no deploy.
     /// - Returns: the total, and the part of the named app or cron job.

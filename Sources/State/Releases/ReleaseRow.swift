@@ -31,16 +31,14 @@ extension StateView {
     /// The newest first.
     /// - Parameter number: only that one; nil for all.
     public func releases(of key: ObjectKey, number: Int? = nil) throws -> [ReleaseRow] {
-        let notes =
-            try StateMachine.level(db) >= .level5
-            ? "release_notes" : "(SELECT '' AS namespace, '' AS app, 0 AS release, 0 AS rollback_to, '' AS given_up)"
-        let rows = try RowCursor(
-            db,
-            """
-            SELECT r.release, r.services, r.created_at, n.rollback_to, n.given_up FROM releases r
-            LEFT JOIN \(notes) n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
-            WHERE r.namespace = ? AND r.app = ? AND r.release = coalesce(?, r.release) ORDER BY r.release DESC
-            """, [key.namespace, key.name, number])
+        var releases: [ReleaseRow] = []
+        try forEachRelease(of: key, number: number) { releases.append($0) }
+        return releases
+    }
+
+    /// Like `releases`, but only one release is in memory at a time.
+    public func forEachRelease(of key: ObjectKey, number: Int? = nil, _ body: (ReleaseRow) throws -> Void) throws {
+        let rows = try releaseRows(of: key, number: number)
         // A release that was stopped half way has several: what worked counts, then the last one.
         let rollouts = try db.rows(
             """
@@ -48,7 +46,6 @@ extension StateView {
             """, [key.namespace, key.name]
         ).map(RolloutRow.init)
         let authors = try authors(ofReleasesOf: key)
-        var releases: [ReleaseRow] = []
         while let row = try rows.next() {
             let inForce = try ReleaseService.all(row.text("services"))
             let asked = try row.optionalText("given_up").map(ReleaseService.all)
@@ -60,9 +57,21 @@ extension StateView {
                     (asked ?? inForce).map { ($0.name, $0.generation) }, uniquingKeysWith: { first, _ in first }),
                 rollbackTo: row.optionalInteger("rollback_to"), rollout: rollouts.first { $0.release == number },
                 author: authors[number])
-            releases.append(release)
+            try body(release)
         }
-        return releases
+    }
+
+    func releaseRows(of key: ObjectKey, number: Int?) throws -> RowCursor {
+        let notes =
+            try StateMachine.level(db) >= .level5
+            ? "release_notes" : "(SELECT '' AS namespace, '' AS app, 0 AS release, 0 AS rollback_to, '' AS given_up)"
+        return try RowCursor(
+            db,
+            """
+            SELECT r.release, r.services, r.created_at, n.rollback_to, n.given_up FROM releases r
+            LEFT JOIN \(notes) n ON n.namespace = r.namespace AND n.app = r.app AND n.release = r.release
+            WHERE r.namespace = ? AND r.app = ? AND r.release = coalesce(?, r.release) ORDER BY r.release DESC
+            """, [key.namespace, key.name, number])
     }
 
     /// Whether a kept release of the app has this word in the JSON of its services. Much cheaper than decoding them.

@@ -38,6 +38,21 @@ import Testing
         }
     }
 
+    @Test func `a team lists the specs of releases only up to a limit`() async throws {
+        try await WorkScene.run { scene in
+            let path = "/v1/apps/a/releases?namespace=team"
+            var services = Self.large(2)
+            for release in 1...6 {
+                services[0].environment["RELEASE"] = "\(release)"
+                #expect(try await Self.put("a", services, by: scene.team).status < 300)
+                let answer = try await scene.team.send("GET", path + "&specs=true")
+                #expect(release < 6 ? answer.status == 200 : answer.text.contains("more than 10 MiB"))
+            }
+            #expect(try await scene.team.send("GET", path).text.contains("first release"))
+            #expect(try await scene.admin.send("GET", path + "&specs=true").status == 200)
+        }
+    }
+
     @Test func `a large spec cannot get many replicas`() async throws {
         try await WorkScene.run { scene in
             var services = Self.large(1)

@@ -43,21 +43,40 @@ extension NodeBackend {
     private static let failureLogsMax = 3
 
     /// The newest first.
-    package func releases(_ key: ObjectKey, withSpecs: Bool) async throws -> ItemList<ReleaseView> {
-        let (rows, guide, index) = try await state.read { state in
+    /// - Parameter isLimited: for a token of one namespace, which gets at most 10 MiB of specs.
+    package func releases(_ key: ObjectKey, withSpecs: Bool, isLimited: Bool = false) async throws -> ItemList<
+        ReleaseView
+    > {
+        let (found, failedTasks, index) = try await state.read { state in
             guard try state.app(key) != nil else { throw Self.unknownApp(key) }
-            return (try state.releases(of: key), try state.rolloutGuide(of: key), try state.meta().appliedIndex)
-        }
-        var views = try rows.enumerated().map { place, row in
-            var view = try Self.view(row, of: key, after: rows.dropFirst(place + 1).first, isCurrent: place == 0)
-            if withSpecs { view.services = row.services }
-            if let guide, row.rollout?.id == guide.rollout, row.rollout?.state == .running {
-                (view.canary, view.rest) = (guide.canary?.description, guide.rest)
+            if withSpecs, isLimited, try state.specMemory(ofReleasesOf: key) > 10 << 20 {
+                throw Problem(
+                    .conflict,
+                    "the specs of these releases have more than 10 MiB, the limit of a token for one namespace",
+                    hint: "list them without specs, or ask an operator who is not limited to a namespace")
             }
-            return view
+            let guide = try state.rolloutGuide(of: key)
+            var views: [ReleaseView] = []
+            var failedTasks: [(place: Int, task: TaskID)] = []
+            func add(_ row: ReleaseRow, after previous: ReleaseRow?) throws {
+                var view = try Self.view(row, of: key, after: previous, isCurrent: views.isEmpty)
+                if withSpecs { view.services = row.services }
+                if let guide, row.rollout?.id == guide.rollout, row.rollout?.state == .running {
+                    (view.canary, view.rest) = (guide.canary?.description, guide.rest)
+                }
+                if let task = row.rollout?.failedTask { failedTasks.append((views.count, task)) }
+                views.append(view)
+            }
+            var newer: ReleaseRow?
+            try state.forEachRelease(of: key) { row in
+                if let newer { try add(newer, after: row) }
+                newer = row
+            }
+            if let oldest = newer { try add(oldest, after: nil) }
+            return (views, failedTasks, try state.meta().appliedIndex)
         }
-        for place in rows.indices.filter({ rows[$0].rollout?.failedTask != nil }).prefix(Self.failureLogsMax) {
-            guard let task = rows[place].rollout?.failedTask else { continue }
+        var views = found
+        for (place, task) in failedTasks.prefix(Self.failureLogsMax) {
             let lines = await lastLines(of: task, key)
             if !lines.isEmpty { views[place].log = lines }
         }

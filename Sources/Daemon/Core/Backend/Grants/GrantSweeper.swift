@@ -44,8 +44,10 @@ package struct GrantSweeper: Controller {
         }
         for work in try CoreWork.all(in: view, namespace: namespace) { old[try work.grantKey(in: view)] = nil }
         for app in try view.apps() where app.key.namespace == namespace && !old.isEmpty {
-            for service in try view.releases(of: app.key).flatMap({ $0.services + $0.inForce }) {
-                for work in CoreWork.all(of: service, in: app.key) { old[work.ownKey] = nil }
+            try view.forEachRelease(of: app.key) { release in
+                for service in release.services + release.inForce {
+                    for work in CoreWork.all(of: service, in: app.key) { old[work.ownKey] = nil }
+                }
             }
         }
         return old.values.map(\.deletion)

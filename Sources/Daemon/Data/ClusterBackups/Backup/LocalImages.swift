@@ -29,7 +29,7 @@ struct LocalImages: Sendable {
             let workloads: Specs = services + (try view.comingJobs().map { ($0.key, $0.spec) })
             var found = Needs(workloads)
             for app in try view.apps() {
-                for spec in try view.releases(of: app.key).flatMap(\.inForce) { found.add(spec, of: app.key) }
+                try view.forEachRelease(of: app.key) { for spec in $0.inForce { found.add(spec, of: app.key) } }
             }
             return (workloads, found, try view.nodes())
         }

@@ -98,18 +98,12 @@ package enum AppRoutes {
                 return try accepted(written, .ok)
             },
             Route(AppAPI.releases, reads: .linearizable) { request in
-                let list = try await request.caller.oneAtATime {
-                    try await backend.releases(try request.key("app"), withSpecs: try request.flag("specs"))
+                try await request.caller.oneAtATime { () -> JSONReply<ItemList<ReleaseView>> in
+                    let list = try await backend.releases(
+                        try request.key("app"), withSpecs: try request.flag("specs"),
+                        isLimited: request.caller.namespace != nil)
+                    return try .json(list, index: list.index)
                 }
-                if request.caller.namespace != nil,
-                    try SpecMemory.of(list.items.flatMap { $0.services ?? [] }) > 10 << 20
-                {
-                    throw Problem(
-                        .conflict,
-                        "the specs of these releases have more than 10 MiB, the limit of a token for one namespace",
-                        hint: "list them without specs, or ask an operator who is not limited to a namespace")
-                }
-                return try .json(list, index: list.index)
             },
             Route(AppAPI.rollback, dryRun: .supported) { request in
                 let key = try request.key("app"), caller = request.caller

@@ -103,8 +103,11 @@ package struct DockerImages: Sendable {
         let keepsTagged: Bool = try filters.flag("dangling") ?? true
         // A rollback needs the images of earlier releases.
         let needed: Set<String> = try await catalog.backend.state.read { view in
-            let digests: [String] = try view.apps().flatMap { app -> [String] in
-                try view.releases(of: app.key).flatMap(\.services).flatMap(\.containers).compactMap(\.imageDigest)
+            var digests: [String] = []
+            for app in try view.apps() {
+                try view.forEachRelease(of: app.key) {
+                    digests += $0.services.flatMap(\.containers).compactMap(\.imageDigest)
+                }
             }
             return Set(digests)
         }
