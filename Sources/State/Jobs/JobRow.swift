@@ -303,6 +303,18 @@ extension StateView {
         ).map(CronRow.init)
     }
 
+    /// Each schedule, with the ID of its last job if that failed. It decodes no spec.
+    public func cronResults() throws -> [(key: ObjectKey, failedJob: String?)] {
+        guard try StateMachine.level(db) >= .level5 else { return [] }
+        return try db.rows(
+            """
+            SELECT c.namespace, c.name, j.id FROM crons c
+            LEFT JOIN jobs j ON j.namespace = c.namespace AND j.id = c.last_job AND j.state = 'failed'
+            ORDER BY c.namespace, c.name
+            """
+        ).map { (ObjectKey(namespace: $0.text("namespace"), name: $0.text("name")), $0.optionalText("id")) }
+    }
+
     public func cron(_ key: ObjectKey) throws -> CronRow? {
         guard try StateMachine.level(db) >= .level5 else { return nil }
         return try db.row("SELECT * FROM crons WHERE namespace = ? AND name = ?", [key.namespace, key.name])

@@ -158,7 +158,7 @@ public struct AlertPlan: Sendable {
     public static func ofScheduledWork(_ state: StateView, now: Timestamp) throws -> [Alert] {
         var alerts: [Alert] = try CertificatePlan.alerts(state, now: now)
         let held = try state.heldCrons(), unplaced = try unplacedRuns(state, now: now)
-        for cron in try state.crons() {
+        for cron in try state.cronResults() {
             if let alert = unplaced[cron.key] {
                 alerts.append(alert)
             } else if let last = held[cron.key], last.omissions >= omissions || now - last.since >= heldMilliseconds {
@@ -170,8 +170,7 @@ public struct AlertPlan: Sendable {
                             + "has not finished",
                         hint: "hivemind job info \(last.job)\(flag(cron.key))"))
             }
-            guard let id = cron.lastJob, let job = try state.job(ObjectKey(namespace: cron.key.namespace, name: id)),
-                job.state == .failed
+            guard let id = cron.failedJob, let job = try state.job(ObjectKey(namespace: cron.key.namespace, name: id))
             else { continue }
             alerts.append(
                 Alert(

@@ -96,7 +96,7 @@ package enum KubernetesRoutes {
         var names: Set<String> = [ObjectKey.defaultNamespace]
         names.formUnion(try view.apps(namespace: nil).map(\.key.namespace))
         names.formUnion(try view.jobKeys().map(\.namespace))
-        names.formUnion(try view.crons().map(\.key.namespace))
+        names.formUnion(try view.cronResults().map(\.key.namespace))
         names.formUnion(try view.volumes().map(\.key.namespace))
         names.formUnion(try view.secrets(namespace: nil).map(\.namespace))
         names.formUnion(try view.quotas().map(\.namespace))
