@@ -16,6 +16,7 @@ extension FuzzTarget {
     static let containers: [FuzzTarget] = [
         FuzzTarget("dns", kib: 64) { try fuzzDNS($0) },
         FuzzTarget("container-output", kib: 128) { try fuzzContainerOutput($0) },
+        FuzzTarget("log-lines", kib: 128) { fuzzLogLines($0) },
         FuzzTarget("access-log", kib: 4) { try fuzzAccessLog($0) },
     ]
 
@@ -67,6 +68,22 @@ extension FuzzTarget {
         let query: DNSQuery = DNSQuery(id: 1, flags: 0, questionLength: 0, type: DNSType.a, dnsClass: 1, edns: nil)
         var alias: Responder.Answer = Responder.Answer(query, packet, limit: 65_535)
         alias.finishAlias(DNSName.root, message)
+    }
+
+    /// A test cannot link the program `hivemind-log`, so `LineSplitter.swift` is a link to its file.
+    private static func fuzzLogLines(_ input: Input) {
+        let reads = input.bytes.split(separator: 0x1e)
+        for isTerminal in [false, true] {
+            var splitter = LineSplitter(stream: "", isTerminal: isTerminal)
+            var restored: [UInt8] = []
+            // Without a time and a stream, the text starts after four bytes.
+            func restore(_ record: [UInt8]) {
+                restored += record.dropFirst(4).dropLast(record.starts(with: "  F ".utf8) ? 0 : 1)
+            }
+            for bytes in reads { splitter.take(bytes, at: [], record: restore) }
+            splitter.finish(at: [], record: restore)
+            precondition(isTerminal || restored == reads.flatMap { $0 }, "the records differ from the output")
+        }
     }
 
     private static func fuzzContainerOutput(_ input: Input) throws {

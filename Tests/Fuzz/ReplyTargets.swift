@@ -14,6 +14,7 @@ import Orchestrator
 extension FuzzTarget {
     static let replies: [FuzzTarget] = [
         FuzzTarget("model-hub", kib: 1024) { try fuzzModelHub($0) },
+        FuzzTarget("model-download", kib: 64) { try fuzzModelDownload($0) },
         FuzzTarget("backup-store", kib: 512) { try fuzzBackupStore($0) },
         FuzzTarget("scan-report", kib: 1024) { try fuzzScanReport($0) },
     ]
@@ -42,6 +43,14 @@ extension FuzzTarget {
             _ = WeightsMemory.estimate(files)
             _ = RuntimePlan(model.traits, files: files, name: "b").proposal(on: [node])
         }
+    }
+
+    private static func fuzzModelDownload(_ input: Input) throws {
+        let head = HubFileHead(
+            status: input[0] == "200" ? 200 : 206,
+            headers: ["Content-Type": input[1], "Content-Length": input[2], "Content-Range": input[3]])
+        _ = head.announces(10..<80)
+        try head.check(WeightsFile(path: "model.gguf", sizeBytes: 80, digest: nil), at: 10..<80, of: "example.com")
     }
 
     private static func fuzzBackupStore(_ input: Input) throws {

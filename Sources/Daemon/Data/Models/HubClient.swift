@@ -226,12 +226,14 @@ struct HubFileHead: Hashable, Sendable {
     var last: Int64?
     var total: Int64?
 
-    init(_ stream: HTTPStream) {
-        status = stream.status
-        type = stream.headers["Content-Type"]
-        length = stream.headers["Content-Length"].flatMap { Int64($0) }
+    init(_ stream: HTTPStream) { self.init(status: stream.status, headers: stream.headers) }
+
+    init(status: Int, headers: HTTPHeaders) {
+        self.status = status
+        type = headers["Content-Type"]
+        length = headers["Content-Length"].flatMap { Int64($0) }
         // `bytes 0-99/1000`, or `bytes 0-99/*`.
-        let range: String = stream.headers["Content-Range"] ?? ""
+        let range: String = headers["Content-Range"] ?? ""
         let words: [Substring] = range.split(whereSeparator: { !$0.isNumber })
         let numbers: [Int64?] = words.map { Int64($0) }
         start = numbers.count > 0 ? numbers[0] : nil

@@ -1,0 +1,1 @@
+../../Sources/Executables/hivemind-log/LineSplitter.swift
