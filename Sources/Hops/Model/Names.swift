@@ -72,17 +72,15 @@ extension String {
 
     /// Splits at an ASCII separator that is outside brackets and double quotes, and trims the parts.
     public func splitOutsideBrackets(at separator: Unicode.Scalar) -> [String] {
-        var parts: [[UInt8]] = [[]]
         var (depth, isQuoted) = (0, false)
-        for byte in utf8 {
-            if byte == 34 { isQuoted.toggle() }
-            if !isQuoted, "<([".utf8.contains(byte) { depth += 1 }
-            if !isQuoted, ">)]".utf8.contains(byte) { depth -= 1 }
-            if byte == separator.value, depth == 0, !isQuoted {
-                parts.append([])
-            } else {
-                parts[parts.count - 1].append(byte)
+        let parts = Array(utf8).split(omittingEmptySubsequences: false) { byte in
+            switch Unicode.Scalar(byte) {
+            case "\"": isQuoted.toggle()
+            case "<", "(", "[": depth += isQuoted ? 0 : 1
+            case ">", ")", "]": depth -= isQuoted ? 0 : 1
+            default: break
             }
+            return byte == separator.value && depth == 0 && !isQuoted
         }
         return parts.map { String(decoding: $0, as: UTF8.self).trimmed }
     }
