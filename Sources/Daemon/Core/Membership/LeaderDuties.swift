@@ -468,8 +468,8 @@ package final class LeaderDuties: Service {
                     while !Task.isCancelled {
                         // Not in the loop below: a change of votes can take seconds, and lost nodes must not wait.
                         await judge()
-                        nodesChanged()
-                        try? await Task.sleep(for: Self.lookInterval)
+                        if core.consensus.status.isReady { changesInput.yield() }
+                        try? await Task.sleep(for: core.consensus.isObserver ? .seconds(1) : Self.lookInterval)
                     }
                 }
                 group.addTask { [self] in

@@ -122,7 +122,7 @@ extension NodeBackend {
                 let end: ContinuousClock.Instant = .now + .milliseconds(500)
                 while min(publisher.indexInForce, webObstacles.index) < index {
                     guard ContinuousClock.now < end else { return ReleaseCall.Answer(isServing: false) }
-                    try await Task.sleep(for: .milliseconds(10))
+                    try await Task.sleep(for: .milliseconds(max(10, core.consensus.size.pauseMilliseconds / 2)))
                 }
                 return ReleaseCall.Answer(isServing: true)
             }

@@ -47,20 +47,18 @@ extension NodeBackend {
                 try state.removedNodes().map { ($0.id, $0.name) }, uniquingKeysWith: { $1 })
             let present = try state.nodes(), silent = NodeRow.silent(present)
             for node in present { nodes[node.id] = node.name }
-            let health = try state.health(), incidents = try state.incidents()
             // A service that has done its work is a part of its app; a job that has is over.
             let jobs = try all ? [] : state.jobKeys(namespace: namespace)
             // Every deploy that waits polls for the tasks of one app, which must not read those of all others.
             let key: ObjectKey? = if let namespace, let app { ObjectKey(namespace: namespace, name: app) } else { nil }
-            let rows: [TaskRow] = try key.map { try state.tasks(app: $0) } ?? state.tasks(namespace: namespace)
+            let health = try state.health(app: key), incidents = try state.incidents()
             let apps: [AppRow] =
                 if let key { try state.app(key).map { [$0] } ?? [] } else { try state.apps(namespace: namespace) }
+            let keys = key.map { [$0] } ?? apps.map(\.key).filter { $0.name == app }
+            let rows = try app == nil ? state.tasks(namespace: namespace) : keys.flatMap { try state.tasks(app: $0) }
             let items =
                 rows
-                .filter {
-                    (app == nil || $0.app.name == app)
-                        && (all || !$0.status.state.isTerminal || ($0.goal == .run && !jobs.contains($0.app)))
-                }
+                .filter { all || !$0.status.state.isTerminal || ($0.goal == .run && !jobs.contains($0.app)) }
                 .map {
                     Views.task(
                         $0, health: health[$0.id]?.state, incidents: incidents[$0.id],

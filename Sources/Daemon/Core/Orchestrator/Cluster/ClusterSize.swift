@@ -13,4 +13,7 @@ public struct ClusterSize: Hashable, Sendable {
 
     /// The pause between two rounds of work that any node can cause, such as a commit of task reports.
     public var pauseMilliseconds: Int64 { isLarge ? Int64(min(2 * nodes, 200)) : 0 }
+
+    /// The shortest pause of a feature that has no work on this node, before it reads the state again.
+    public var idlePause: Duration { .milliseconds(10 * pauseMilliseconds) }
 }

@@ -129,7 +129,6 @@ package final class ConsensusOwner: Sendable {
     private let shared: Mutex<Status>
     private let ended = Signal()
     private let hasBegun = Atomic(false)
-    private let nodeCount: Atomic<Int> = Atomic(1)
     private let writer: LogWriter
     private let proposals: Proposals
     private let log: Logger
@@ -160,8 +159,8 @@ package final class ConsensusOwner: Sendable {
 
     /// The number of nodes, including observers. It is set when the list of nodes changes.
     package var size: ClusterSize {
-        get { ClusterSize(nodes: nodeCount.load(ordering: .relaxed)) }
-        set { nodeCount.store(newValue.nodes, ordering: .relaxed) }
+        get { proposals.size }
+        set { proposals.nodeCount.store(newValue.nodes, ordering: .relaxed) }
     }
 
     package var isObserver: Bool { shared.withLock { $0.isObserver } }

@@ -123,6 +123,9 @@ package final class Proposals: Sendable {
     }
 
     private let state = Mutex(State())
+    let nodeCount: Atomic<Int> = Atomic(1)
+
+    var size: ClusterSize { ClusterSize(nodes: nodeCount.load(ordering: .relaxed)) }
 
     package var isFull: Bool { state.withLock { $0.isFull } }
     /// Proposals that wait for their result.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
+internal import Orchestrator
 
 /// The timer of a service whose work comes from the state. It skips the rounds in which there is no work and no new entry.
 package struct Rounds: Sendable {
@@ -19,7 +20,9 @@ package struct Rounds: Sendable {
     package mutating func next(hasWork: Bool) async -> Bool {
         // If the core has stopped, this returns immediately and the service polls until it is cancelled.
         if !hasWork { await mark.waitForChange() }
-        guard await Clock.tick(every: interval) else { return false }
+        guard await Clock.tick(every: hasWork ? interval : max(interval, proposals.size.idlePause)) else {
+            return false
+        }
         mark = StateMark(proposals)
         return true
     }
