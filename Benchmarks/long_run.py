@@ -11,6 +11,7 @@ import contextlib
 import csv
 import itertools
 import os
+import sqlite3
 import subprocess
 import sys
 import threading
@@ -36,9 +37,17 @@ QUANTITIES = {
     "descriptors": ("open files", 3),
     "threads": ("threads", 2),
     "database_mb": ("database, MB", 0.05),
+    "rows": ("rows in the database", 30),
     "disk_mb": ("data directory, MB", 1),
 }
 Reading = dict[str, Any]
+
+
+def count_rows(path: Path) -> int:
+    """New rows fill freed pages first, so the size of the file can hide a leak."""
+    with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
+        tables = database.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall()
+        return sum(database.execute(f'SELECT count(*) FROM "{name}"').fetchone()[0] for (name,) in tables)
 
 
 def read(node: Any) -> Reading:
@@ -56,6 +65,7 @@ def read(node: Any) -> Reading:
         "descriptors": len(os.listdir(process / "fd")),
         "threads": int(status["Threads:"]),
         "database_mb": round((node.data / "state.sqlite").stat().st_size / 1e6, 2),
+        "rows": count_rows(node.data / "state.sqlite"),
         "disk_mb": round(int(disk) / 1e6, 1),
     }
 
@@ -73,7 +83,7 @@ def record(nodes: list[Any], readings: list[Reading], failures: collections.Coun
                 try:
                     readings.append({"minute": round(number * interval / 60, 1), "node": node.name, **read(node)})
                     writer.writerow(readings[-1])
-                except (AssertionError, OSError) as error:
+                except (AssertionError, OSError, sqlite3.Error) as error:
                     failures["reading"] += 1
                     print(f"failed: reading {node.name}: {error}", file=sys.stderr, flush=True)
 
@@ -113,7 +123,7 @@ def report(readings: list[Reading], count: int, failures: collections.Counter[st
     for key, (title, noise) in QUANTITIES.items():
         trends = [trend([reading[key] for reading in some], noise) for some in series]
         cells = [
-            f"{one.first:.4g}, {one.middle:.4g}, {one.last:.4g}{'' if one.is_level else ': grows'}" for one in trends
+            f"{one.first:.6g}, {one.middle:.6g}, {one.last:.6g}{'' if one.is_level else ': grows'}" for one in trends
         ]
         line(title, cells, "levels off", all(one.is_level for one in trends))
     peaks = [max((reading["rss_mb"] for reading in some if reading["is_leader"]), default=0) for some in series]
