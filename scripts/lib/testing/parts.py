@@ -23,6 +23,7 @@ class SwiftPart:
     load: Load
     pattern: str
     is_parallel: bool = True
+    tests_at_once: int | None = None
 
 
 @dataclass(frozen=True)
@@ -60,8 +61,9 @@ SWIFT_PARTS = [
     SwiftPart("nodes/apps", Load.WAITS, r"IntegrationTests\."),
     # These modules use no clock.
     SwiftPart("logic", Load.COMPUTES, r"(Compose|Feature|Model|Orchestrator|Raft|Store)Tests\."),
-    # The excepted suites call real sockets with deadlines, which they miss behind hundreds of concurrent tests.
-    SwiftPart("commands", Load.COMPUTES, r"CLITests\.(?!APIClientTests|SocketExchangeTests)"),
+    # Without a limit all tests start at once, and one that awaits a socket resumes last, after its request's deadline.
+    # The excepted suites have much shorter deadlines.
+    SwiftPart("commands", Load.COMPUTES, r"CLITests\.(?!APIClientTests|SocketExchangeTests)", tests_at_once=4),
     SwiftPart("simulate", Load.COMPUTES, r"SimulationTests\."),
     # A fault ends the process, and the watchdog measures the CPU time of the whole process.
     SwiftPart("fuzz", Load.COMPUTES, r"FuzzTests\.", is_parallel=False),
