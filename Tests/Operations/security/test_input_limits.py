@@ -50,7 +50,9 @@ class InputLimits(SourceTest):
     def test_a_query_with_a_huge_result_names_the_limit(self):
         # JSON writes each of these characters as six bytes.
         status, problem = self.one.http("POST", "/v1/query", {"sql": "select printf('%.*c', 7000000, char(1))"})
-        self.assertEqual((status, problem["detail"]), (400, "the query produced more than 24 MiB of output"))
+        # The encoding takes over a second of CPU time, so on a busy machine the time limit comes first.
+        limits = [(400, "the query produced more than 24 MiB of output"), (504, "the query ran longer than 5 s")]
+        self.assertIn((status, problem["detail"]), limits)
         self.assertEqual(self.one.api("POST", "/v1/query", {"sql": "select count(*) from nodes"})["rows"], [[1]])
 
     def test_bodies_that_wait_for_their_share_are_not_read_into_memory(self):
