@@ -32,6 +32,7 @@ let targets: [Target] = [
     // Small libraries that know no Hivemind type.
     module("AcceptedConnections", "Base/AcceptedConnections", [.loose], uses: "HummingbirdCore Logging NIOCore"),
     module("BaseText", "Base/Text", [.optimized]),
+    module("Dockerfiles", "Base/Dockerfiles", [.optimized], uses: "BaseText"),
     module("Programs", "Base/Programs", [.optimized], uses: "CLinux"),
     module("Archive", "Base/Archive", [.optimized], uses: "CUnpack Programs"),
     module("HTTPClient", "Base/HTTPClient", [.optimized], uses: "CCurl Programs"),
@@ -42,7 +43,7 @@ let targets: [Target] = [
     module("APIModel", "API/Core", [.optimized], uses: "Model"),
     module("APIClient", "API/Client", [.optimized], uses: "APIModel HTTPClient Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
-    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp"),
+    module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
     module("ResourceAPI", "API/Resources", [.optimized], uses: "APIModel"),
 
     // Consensus, its log, and the replicated state.

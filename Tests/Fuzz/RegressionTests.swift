@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import Dockerfiles
 import FeatureAPI
 import FoundationEssentials
 import Glibc
@@ -49,6 +50,7 @@ extension Parsers {
             ("hops-names", Self.list(100_000) { "f\($0)" }, true),
             ("image-users", "u::1:1\u{1e}\(groups)\u{1e}u", true),
             ("compose-forms", "services: {a: {image: b, volumes: ['\(Self.list(450_000, ":") { _ in "a" })']}}", false),
+            ("dockerfile", String(repeating: "A\n", count: 1 << 19), false),
             ("dockerfile", Self.list(10_000, "\n") { "ARG a\($0)=b\nFROM c\($0)" }, true),
             (
                 "dockerfile",

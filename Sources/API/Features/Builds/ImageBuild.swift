@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import Dockerfiles
 package import Model
 
 /// The description of a build. The CLI, Compose files, git sources and the Docker socket all translate into it.

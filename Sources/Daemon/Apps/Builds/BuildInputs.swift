@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
 internal import DaemonSupport
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc

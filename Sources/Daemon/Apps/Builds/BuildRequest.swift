@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import BaseText
+internal import Dockerfiles
 package import FeatureAPI
 internal import Glibc
 package import HTTPAPI

@@ -4,6 +4,7 @@ package import Backend
 internal import BaseText
 internal import ContainerRuntime
 package import DaemonSupport
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc

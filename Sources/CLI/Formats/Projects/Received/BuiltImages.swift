@@ -3,6 +3,7 @@ internal import APIClient
 internal import BaseText
 internal import Compose
 internal import Crypto
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc

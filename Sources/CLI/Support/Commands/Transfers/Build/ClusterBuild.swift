@@ -4,6 +4,7 @@ internal import APIModel
 internal import Archive
 internal import BaseText
 internal import Console
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc

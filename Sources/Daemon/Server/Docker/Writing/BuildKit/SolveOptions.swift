@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import BaseText
+internal import DaemonSupport
+internal import Dockerfiles
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -72,10 +74,11 @@ struct SolveOptions: Sendable {
             }
         }
         let client: ClientSession = try await session(main)
-        for name in Dockerfile.secrets(in: build.dockerfileText ?? "").prefix(65) {
-            build.secrets[name] = try await client.secret(name)
+        let (secrets, registries) = await CPUShare.value { [build] in
+            (Dockerfile.secrets(in: build.dockerfileText ?? ""), build.registries)
         }
-        for registry in build.registries { build.logins[registry] = await client.login(for: registry) }
+        for name in secrets.prefix(65) { build.secrets[name] = try await client.secret(name) }
+        for registry in registries { build.logins[registry] = await client.login(for: registry) }
         return build
     }
 
