@@ -34,6 +34,8 @@ package struct SourceCleaner: Service {
                 let mark = StateMark(controller.backend.core.proposals, milliseconds: Self.waitMillisecondsMax)
                 var hasWork: Bool = true
                 let hasRun = await controller.whileIdle {
+                    // No work starts before the first cleaning.
+                    if isFirst { await controller.workspace.removeInterruptedWork() }
                     do { hasWork = try await clean(images: !isFirst) } catch {
                         guard !Task.isCancelled else { return }
                         controller.backend.log.warning(

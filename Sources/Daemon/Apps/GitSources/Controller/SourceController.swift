@@ -104,7 +104,7 @@ package final class SourceController: Controller {
 
     package func termEnded() async { state.withLock { $0 = State(isCleaning: $0.isCleaning) } }
 
-    /// Runs `clean` unless some work is running, and starts no work meanwhile.
+    /// Runs `clean` unless a deploy is running, and starts no work meanwhile.
     /// - Returns: whether it has run.
     func whileIdle(_ clean: () async -> Void) async -> Bool {
         let isIdle = state.withLock { state in

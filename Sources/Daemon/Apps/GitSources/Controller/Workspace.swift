@@ -40,9 +40,11 @@ struct Workspace: Sendable {
         return count < 0 ? nil : Data(bytes[..<count])
     }
 
-    /// Removes the files of interrupted work, and unused caches. No work may be running.
+    /// No check or deploy may be running.
+    func removeInterruptedWork() async { await ScratchDirectories.remove(temporary) }
+
+    /// Removes unused caches. No deploy may be running.
     func clean(keeping kept: Set<String>) async {
-        await ScratchDirectories.remove(temporary)
         // Caches of release 0.3.0 have no underscore. Those with other keys belong to other front ends.
         for name in ScratchDirectories.names(in: caches)
         where !kept.contains(name) && (name.contains("_git") || !name.contains("_")) {

@@ -25,7 +25,7 @@ package struct SourceSchedule: Sendable {
 
     private var running: [Slot: Work] = [:]
     private var endedAt: [Slot: Int64] = [:]
-    private var requested: Set<ObjectKey> = []
+    private(set) var requested: Set<ObjectKey> = []
     /// The start time of the deploy that a newer commit has cancelled.
     private var superseded: [Slot: Int64] = [:]
 
@@ -34,7 +34,8 @@ package struct SourceSchedule: Sendable {
 
     package init() {}
 
-    package var isIdle: Bool { running.isEmpty }
+    /// Checks do not count. They use no build cache or image, and those that hang can overlap forever.
+    package var isIdle: Bool { running.values.allSatisfy(\.isCheck) }
 
     package mutating func requestCheck(of key: ObjectKey) { requested.insert(key) }
 
@@ -66,6 +67,8 @@ package struct SourceSchedule: Sendable {
             }
         }
         endedAt = known
+        requested.formIntersection(sources.map(\.key))
+        superseded = superseded.filter { [running] in known[$0.key] != nil || running[$0.key] != nil }
         var start: [Work] = []
         for work in due.sorted(by: { (known[$0.slot] ?? .min) < (known[$1.slot] ?? .min) }) where hasCapacity(for: work)
         {
