@@ -77,7 +77,10 @@ public struct ClusterPicture: Hashable, Sendable {
         return current
     }
 
-    /// Remembers what has to be read again. Bounded by the apps and volumes there are.
+    /// Whether a new picture is cheaper than a refresh. Only a placement refreshes it, so deleted names can pile up.
+    var isMostlyStale: Bool { staleApps.count + staleVolumes.count > 1_000 + shares.count + volumes.count }
+
+    /// Remembers what has to be read again.
     public mutating func note(_ touched: Touched) {
         staleApps.formUnion(touched.apps)
         staleVolumes.formUnion(touched.volumes)

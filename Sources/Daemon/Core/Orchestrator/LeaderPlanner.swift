@@ -113,6 +113,7 @@ struct LeaderPlanner {
     mutating func note(_ touched: Touched) throws {
         if touched.nodes { nodes = nil }
         cluster?.note(touched)
+        if cluster?.isMostlyStale == true { cluster = nil }
         guard isLeading else { return }
         dirtyApps.formUnion(touched.apps)
         hasNewJobs = hasNewJobs || touched.jobs || touched.nodes

@@ -90,6 +90,7 @@ package struct Autoscaler: Controller {
         let present = Set(subjects.map { ServiceKey(app: $0.row.app, service: $0.row.service) })
         memory.plans = memory.plans.filter { present.contains($0.key) }
         memory.faults = memory.faults.filter { present.contains($0.key) }
+        memory.held.formIntersection(present)
         guard !subjects.isEmpty else { return }
         let queues = await queues(subjects)
         let working = subjects.flatMap(\.working)
