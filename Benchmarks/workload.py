@@ -204,9 +204,14 @@ def token(turn: Turn) -> None:
 def template(turn: Turn) -> None:
     for name in ("PASSWORD_DB", "USER_DB"):
         turn.delete_later("secret", "delete", f"{turn.name}_{name}")
+    # Without a Compose file, `down` keeps the configs. They can be deleted only after it.
+    configs = turn.enter_context(contextlib.ExitStack())
     turn.callback(turn.node.discard, "down", turn.name, "--volumes", "--yes")
     flags = ["--name", turn.name, "--domain", f"{turn.name}.localhost", "-e", f"IMAGE={turn.image}"]
     turn.cli("template", "deploy", "wiki", *flags)
+    for config in turn.node.api("GET", "/v1/configs")["items"]:
+        if config["name"].startswith(f"{turn.name}."):
+            configs.callback(turn.node.discard, "config", "delete", config["name"], "--yes")
 
 
 def model(turn: Turn) -> None:
