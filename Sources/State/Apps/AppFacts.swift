@@ -37,7 +37,7 @@ extension StateView {
         // SQLite takes the other columns from the row that has the greatest.
         let rollouts = try db.rows(
             """
-            SELECT *, max(sequence) FROM rollouts WHERE namespace = coalesce(?, namespace) GROUP BY namespace, app
+            SELECT *, max(sequence) FROM rollouts WHERE \(equalsUnlessNull("namespace")) GROUP BY namespace, app
             """, [namespace]
         ).map(RolloutRow.init)
         let lastRollouts = Dictionary(rollouts.map { ($0.app, $0) }, uniquingKeysWith: { $1 })

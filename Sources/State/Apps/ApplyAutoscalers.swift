@@ -30,6 +30,7 @@ extension Applier {
                         was: "service `\(change.service)` of app `\(key)` is global: it has one task on every node"),
                     hint: "deploy it with --mode replicated"))
         }
+        if level >= .level7 { try forgetUnusableRules(of: key) }
         // It is of the command before.
         try forgetFault(of: key, change.service)
         try db.run(
@@ -57,6 +58,19 @@ extension Applier {
                 [app.namespace, app.name, service, reason.code.rawValue, reason.message, reason.hint])
         }
         return .done(.changed)
+    }
+
+    /// The rule of a service that has left its app stays while a rollback can bring the service back.
+    private func forgetUnusableRules(of app: ObjectKey) throws {
+        let orphans = try db.rows(
+            """
+            SELECT service FROM autoscalers WHERE namespace = ?1 AND app = ?2
+                AND service NOT IN (SELECT name FROM services WHERE namespace = ?1 AND app = ?2)
+                AND service NOT IN (SELECT json_extract(j.value, '$.name') FROM releases r, json_each(r.services) j
+                    WHERE r.namespace = ?1 AND r.app = ?2)
+            ORDER BY service
+            """, [app.namespace, app.name])
+        for row in orphans { _ = try putAutoscaler(PutAutoscaler(app: app, service: row.text("service"), rule: nil)) }
     }
 
     private func forgetFault(of app: ObjectKey, _ service: String) throws {

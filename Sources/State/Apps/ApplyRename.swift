@@ -63,7 +63,14 @@ extension Applier {
         if names.hasService { try renameServices(names) }
         try renameRoutes(names)
         try renameProjects(of: key, to: names.new)
-        try renamePolicies(names)
+        if let policy = try renamePolicies(names).first, level >= .level7 {
+            return .refused(
+                Problem(
+                    .conflict,
+                    "cannot rename app `\(key)`: policy `\(policy.name)` must keep the old name for a job, "
+                        + "and is too long to hold the new name too",
+                    hint: "shorten the policy, or delete the job `\(key.name)`"))
+        }
         try renameAlerts(names)
         try renameLogTargets(names)
         try copyGrants([.autoscale, .hook], from: key, to: names.new)
@@ -224,8 +231,10 @@ extension Applier {
     }
 
     /// Policies name apps of their own namespace.
-    private func renamePolicies(_ names: Names) throws {
+    /// - Returns: the policies that have grown beyond their limit.
+    private func renamePolicies(_ names: Names) throws -> [ObjectKey] {
         let old = names.old
+        var tooLong: [ObjectKey] = []
         // A job of that name is let in as before.
         let isJob = try namespaces(ofJobs: old.name).contains(old.namespace)
         func target(_ known: PolicyTarget) -> PolicyTarget {
@@ -240,12 +249,17 @@ extension Applier {
         for policy in try StateView(db: db).networkPolicies(namespace: old.namespace) {
             let spec = NetworkPolicySpec(to: target(policy.spec.to), from: policy.spec.from.flatMap(places))
             if spec != policy.spec { try keep(spec, of: policy.key, in: "network_policies") }
+            if spec.from.count > max(policy.spec.from.count, NetworkPolicySpec.callersMax) {
+                tooLong.append(policy.key)
+            }
         }
         for policy in try StateView(db: db).egressPolicies(namespace: old.namespace) {
             let goals = policy.spec.to.flatMap { goal in places(goal.place).map { PolicyGoal($0, port: goal.port) } }
             let spec = EgressPolicySpec(from: target(policy.spec.from), to: goals)
             if spec != policy.spec { try keep(spec, of: policy.key, in: "egress_policies") }
+            if spec.to.count > max(policy.spec.to.count, EgressPolicySpec.goalsMax) { tooLong.append(policy.key) }
         }
+        return tooLong
     }
 
     private func keep(_ spec: some Encodable, of policy: ObjectKey, in table: String) throws {
@@ -288,5 +302,7 @@ extension Applier {
             UPDATE alerts SET id = rule || '/' || namespace || '/' || ?1, name = ?1
             WHERE kind = 'app' AND namespace = ?2 AND name = ?3
             """, [names.new.name, names.old.namespace, names.old.name])
+        guard try StateMachine.level(db) >= .level7 else { return }
+        try db.run("DELETE FROM notify_alerts WHERE alert NOT IN (SELECT id FROM alerts)")
     }
 }

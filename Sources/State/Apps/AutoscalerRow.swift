@@ -86,7 +86,7 @@ extension StateView {
             """
             SELECT a.*, f.reason_code, f.reason_message, f.reason_hint FROM autoscalers a
             LEFT JOIN autoscaler_faults f ON f.namespace = a.namespace AND f.app = a.app AND f.service = a.service
-            WHERE a.namespace = coalesce(?, a.namespace) AND a.app = coalesce(?, a.app)
+            WHERE \(equalsUnlessNull("a.namespace")) AND a.app = coalesce(?, a.app)
             ORDER BY a.namespace, a.app, a.service
             """, [app?.namespace, app?.name]
         ).map(AutoscalerRow.init)

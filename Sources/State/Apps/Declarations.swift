@@ -10,7 +10,7 @@ extension StateView {
         let rows: [Row] = try db.rows(
             """
             SELECT a.namespace, a.name, e.services, r.state FROM apps a CROSS JOIN rollouts r CROSS JOIN releases e
-            WHERE a.deleting = 0 AND a.namespace = coalesce(?, a.namespace)
+            WHERE a.deleting = 0 AND \(equalsUnlessNull("a.namespace"))
                 AND r.id = (
                     SELECT o.id FROM rollouts o WHERE o.namespace = a.namespace AND o.app = a.name
                         AND o.state IN ('succeeded', 'rolled_back', 'failed')
@@ -40,7 +40,7 @@ extension StateView {
         return try db.rows(
             """
             SELECT a.namespace, a.name, e.services FROM apps a CROSS JOIN rollouts r CROSS JOIN releases e
-            WHERE a.namespace = coalesce(?, a.namespace)
+            WHERE \(equalsUnlessNull("a.namespace"))
                 AND r.id = (
                     SELECT o.id FROM rollouts o WHERE o.namespace = a.namespace AND o.app = a.name
                     ORDER BY o.sequence DESC LIMIT 1)
@@ -69,7 +69,7 @@ extension StateView {
         guard try StateMachine.level(db) >= .level6 else { return [] }
         return try db.rows(
             """
-            SELECT * FROM \(table) WHERE namespace = coalesce(?, namespace) AND instr(spec, ?) > 0
+            SELECT * FROM \(table) WHERE \(equalsUnlessNull("namespace")) AND instr(spec, ?) > 0
             ORDER BY namespace, \(key)
             """, [namespace, "\"\(DeclaredSchedule.label)\":"])
     }

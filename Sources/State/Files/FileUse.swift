@@ -31,14 +31,14 @@ extension FileUse {
         let specs = try db.rows(
             """
             SELECT g.namespace, g.app, g.spec FROM specs g
-            WHERE g.namespace = coalesce(?, g.namespace) AND instr(g.spec, ?) > 0 AND \(isSpecInUse)
+            WHERE \(equalsUnlessNull("g.namespace")) AND instr(g.spec, ?) > 0 AND \(isSpecInUse)
             """, [namespace, key])
         for row in specs { add(try decodeSpec(row.text("spec")), row) }
         let releases = try db.rows(
             """
             SELECT e.namespace, e.app, e.services FROM rollouts r
             JOIN releases e ON e.namespace = r.namespace AND e.app = r.app AND e.release = r.previous_release
-            WHERE r.state = 'running' AND r.namespace = coalesce(?, r.namespace) AND instr(e.services, ?) > 0
+            WHERE r.state = 'running' AND \(equalsUnlessNull("r.namespace")) AND instr(e.services, ?) > 0
             """, [namespace, key])
         for row in releases {
             for service in try ReleaseService.all(row.text("services")) { add(service.spec, row) }

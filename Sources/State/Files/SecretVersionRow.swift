@@ -28,7 +28,7 @@ extension StateView {
         let rows = try db.rows(
             """
             SELECT namespace, name, version, created_at FROM secret_versions
-            WHERE namespace = coalesce(?, namespace) AND name = coalesce(?, name)
+            WHERE \(equalsUnlessNull("namespace")) AND name = coalesce(?, name)
             ORDER BY namespace, name, version DESC
             """, [namespace, name])
         var secrets: [SecretView] = []

@@ -39,7 +39,7 @@ extension StateView {
         return try db.rows(
             """
             SELECT 1 AS is_schedule, namespace, name, 0 AS sequence, spec FROM crons
-            WHERE namespace = coalesce(?1, namespace) AND (?2 IS NULL OR instr(spec, ?2) > 0 OR instr(spec, ?3) > 0)
+            WHERE \(equalsUnlessNull("namespace")) AND (?2 IS NULL OR instr(spec, ?2) > 0 OR instr(spec, ?3) > 0)
             UNION ALL SELECT 0, namespace, id, sequence, spec FROM jobs
             WHERE state = 'queued' AND namespace = coalesce(?1, namespace)
                 AND (?2 IS NULL OR instr(spec, ?2) > 0 OR instr(spec, ?3) > 0)

@@ -180,7 +180,7 @@ extension StateView {
     public func jobKeys(namespace: String? = nil) throws -> Set<ObjectKey> {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return Set(
-            try db.rows("SELECT namespace, id FROM jobs WHERE namespace = coalesce(?, namespace)", [namespace])
+            try db.rows("SELECT namespace, id FROM jobs WHERE \(equalsUnlessNull("namespace"))", [namespace])
                 .map { ObjectKey(namespace: $0.text("namespace"), name: $0.text("id")) })
     }
 
@@ -299,7 +299,7 @@ extension StateView {
     public func crons(namespace: String? = nil) throws -> [CronRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
-            "SELECT * FROM crons WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name", [namespace]
+            "SELECT * FROM crons WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map(CronRow.init)
     }
 

@@ -249,11 +249,22 @@ private struct ApplyBatch {
         try Applier.forgetIdleImports(db, now: logTime)
         if applied % 4_096 == 0 { try Applier.trimTimeline(db) }
         if applied % 4_096 == 0, level >= .level7 { try ObjectEditTable.trim(db) }
-        guard applied > StateMachine.eventIndexesKept else { return }
-        let through = applied - StateMachine.eventIndexesKept
+        let through = max(applied - min(applied, StateMachine.eventIndexesKept), try lastSurplusEventIndex())
         guard through > eventsCompacted else { return }
         try db.run("DELETE FROM events WHERE log_index <= ?", [Int64(bitPattern: through)])
         eventsCompacted = through
+    }
+
+    /// One entry can have a thousand events, so their number needs its own limit. Counting all is slow, so this happens only
+    /// if the latest entries exceed their share. The other entries can together add `eventsKept` at most.
+    private func lastSurplusEventIndex() throws -> UInt64 {
+        func index(skipping count: UInt64) throws -> UInt64 {
+            let sql = "SELECT log_index FROM events ORDER BY log_index DESC, sub DESC LIMIT 1 OFFSET ?"
+            return try db.row(sql, [Int64(count)])?.index("log_index") ?? 0
+        }
+        let share = StateMachine.eventsKept / StateMachine.eventIndexesKept * Self.trimIndexes
+        guard level >= .level7, try index(skipping: share) > applied - Self.trimIndexes else { return 0 }
+        return try index(skipping: StateMachine.eventsKept)
     }
 }
 

@@ -138,6 +138,8 @@ extension StateView {
 extension StateMachine {
     /// Indexes of which events are kept.
     public static let eventIndexesKept: UInt64 = 50_000
+    /// From feature level 7 on, older events may be deleted before `eventIndexesKept` is reached.
+    static let eventsKept: UInt64 = 500_000
 
     /// `StateView.events` on the calling thread.
     public func events(after index: UInt64, sub: Int? = nil, limit: Int) throws -> EventPage {

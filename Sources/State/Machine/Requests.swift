@@ -9,6 +9,7 @@ enum Requests {
     static let keptMilliseconds: Int64 = 3_600_000
     /// An entry has one request at most: this bounds the rows, too.
     static let keptIndexes: UInt64 = 100_000
+    private static let detailBytesMax: Int = 1_024
 
     private struct Answer: Codable {
         var problem: Problem?
@@ -42,7 +43,7 @@ enum Requests {
     ) throws {
         let result =
             switch outcome {
-            case .refused(let problem): try encodeText(Answer(problem: problem))
+            case .refused(let problem): try encodeText(Answer(problem: shortened(problem, db)))
             case .done(.rollout(let id, let created)): try encodeText(Answer(rollout: id, created: created))
             case .done(.created): "created"
             case .done(.unchanged): "unchanged"
@@ -51,6 +52,14 @@ enum Requests {
         try db.run(
             "INSERT INTO requests VALUES (?, ?, ?, ?)",
             [Int64(bitPattern: index), request, result, at.milliseconds])
+    }
+
+    /// A rejection may list a thousand apps, and a caller may repeat it for every row of this table.
+    private static func shortened(_ problem: Problem, _ db: Database) throws -> Problem {
+        guard problem.detail.utf8.count > detailBytesMax, try StateMachine.level(db) >= .level7 else { return problem }
+        var short = problem
+        short.detail = String(decoding: problem.detail.utf8.prefix(detailBytesMax), as: UTF8.self) + "…"
+        return short
     }
 
     /// Forgets what is too old, in steps: at most so many for their age at once, which is more than come between two

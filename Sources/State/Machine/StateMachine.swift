@@ -179,3 +179,7 @@ extension Database {
         try RowCursor(self, sql, arguments).next()
     }
 }
+
+/// SQL: the text column equals the first argument, or that argument is null. It is a range, because SQLite uses no index
+/// for `column = coalesce(?, column)`. A blob sorts after all text.
+func equalsUnlessNull(_ column: String) -> String { "\(column) BETWEEN coalesce(?1, '') AND coalesce(?1, x'')" }

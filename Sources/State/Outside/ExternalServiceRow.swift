@@ -61,7 +61,7 @@ extension StateView {
     public func externalServices(namespace: String? = nil) throws -> [ExternalServiceRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
-            "SELECT * FROM external_services WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name",
+            "SELECT * FROM external_services WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(ExternalServiceRow.init)
     }

@@ -39,7 +39,7 @@ extension StateView {
     public func egressPolicies(namespace: String? = nil) throws -> [EgressPolicyRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
-            "SELECT * FROM egress_policies WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name",
+            "SELECT * FROM egress_policies WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(EgressPolicyRow.init)
     }

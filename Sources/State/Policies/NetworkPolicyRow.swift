@@ -57,7 +57,7 @@ extension StateView {
     public func networkPolicies(namespace: String? = nil) throws -> [NetworkPolicyRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
-            "SELECT * FROM network_policies WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name",
+            "SELECT * FROM network_policies WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name",
             [namespace]
         ).map(NetworkPolicyRow.init)
     }

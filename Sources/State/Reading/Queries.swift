@@ -88,7 +88,7 @@ public struct StateView {
 
     public func apps(namespace: String? = nil) throws -> [AppRow] {
         try db.rows(
-            "SELECT * FROM apps WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name", [namespace]
+            "SELECT * FROM apps WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map(AppRow.init)
     }
 
@@ -104,7 +104,7 @@ public struct StateView {
         if let namespace, let app { return try services(of: ObjectKey(namespace: namespace, name: app)) }
         return try db.rows(
             """
-            \(ServiceRow.select) WHERE s.namespace = coalesce(?, s.namespace) AND s.app = coalesce(?, s.app)
+            \(ServiceRow.select) WHERE \(equalsUnlessNull("s.namespace")) AND s.app = coalesce(?, s.app)
             ORDER BY s.namespace, s.app, s.name
             """, [namespace, app]
         ).map(ServiceRow.init)
@@ -149,7 +149,7 @@ public struct StateView {
             ofJobs || level < .level5
             ? "" : "AND NOT EXISTS (SELECT 1 FROM jobs j WHERE j.namespace = t.namespace AND j.id = t.app)"
         return try taskRows(
-            "\(select) WHERE t.namespace = coalesce(?, t.namespace) \(some) ORDER BY t.namespace, t.app, t.sequence",
+            "\(select) WHERE \(equalsUnlessNull("t.namespace")) \(some) ORDER BY t.namespace, t.app, t.sequence",
             [namespace])
     }
 
@@ -229,7 +229,7 @@ public struct StateView {
 
     public func volumes(namespace: String? = nil) throws -> [VolumeRow] {
         try db.rows(
-            "SELECT * FROM volumes WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name", [namespace]
+            "SELECT * FROM volumes WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map { try volume(row: $0) }
     }
 
@@ -262,7 +262,7 @@ public struct StateView {
     public func configs(namespace: String? = nil, prefix: String = "") throws -> [ConfigView] {
         try db.rows(
             """
-            SELECT * FROM configs WHERE namespace = coalesce(?, namespace) AND substr(name, 1, length(?)) = ?
+            SELECT * FROM configs WHERE \(equalsUnlessNull("namespace")) AND substr(name, 1, length(?)) = ?
             ORDER BY namespace, name
             """, [namespace, prefix, prefix]
         ).map(config)

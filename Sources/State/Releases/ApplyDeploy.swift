@@ -176,6 +176,7 @@ extension Applier {
             canary: change.canary, isWhole: isWhole)
         try noteReleaseCommands(of: key, after: present.services, isWayBack: isWhole)
         try noteQuietGenerations(of: key, isWayBack: isWhole)
+        try forgetSupersededServices(of: key, before: present.services)
         try updateVolumeUsers(key)
         return id
     }

@@ -63,6 +63,7 @@ extension Applier {
             "DELETE FROM releases WHERE namespace = ? AND app = ? AND release <= ? AND release IS NOT ?",
             [key.namespace, key.name, release - Self.releasesKept, good])
         try forgetReleaseNotes(key)
+        if release > Self.releasesKept, try StateMachine.level(db) >= .level7 { try forgetOldGenerations(of: key) }
     }
 
     /// The last one known to have worked, to go back to. One that was rolled back holds what it went back to.

@@ -37,6 +37,7 @@ extension StateView {
     }
 
     /// Like `releases`, but only one release is in memory at a time.
+    /// `body` must not read releases, because the cached statement is in use.
     public func forEachRelease(of key: ObjectKey, number: Int? = nil, _ body: (ReleaseRow) throws -> Void) throws {
         let rows = try releaseRows(of: key, number: number)
         // A release that was stopped half way has several: what worked counts, then the last one.

@@ -28,6 +28,11 @@ extension Applier {
         var manual: [WebRouteRow] = []
         for address in owned.union(wanted.keys).sorted() {
             let known: WebRouteRow? = try view.webRoute(address)
+            // A superseded release declared it, and it was never written.
+            if wanted[address] == nil, known?.app != key {
+                try unmarkRoute(address, of: key)
+                continue
+            }
             if let known, known.app == key, !owned.contains(address) { manual.append(known) }
             let isPending: Bool = known == nil || known?.app != key || known?.spec != wanted[address]
             if isPending { pending.append(address) }

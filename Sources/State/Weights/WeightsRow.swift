@@ -112,7 +112,7 @@ extension StateView {
     public func weights(namespace: String? = nil) throws -> [WeightsRow] {
         guard try StateMachine.level(db) >= .level5 else { return [] }
         return try db.rows(
-            "SELECT * FROM weights WHERE namespace = coalesce(?, namespace) ORDER BY namespace, name", [namespace]
+            "SELECT * FROM weights WHERE \(equalsUnlessNull("namespace")) ORDER BY namespace, name", [namespace]
         ).map { try weights(row: $0) }
     }
 

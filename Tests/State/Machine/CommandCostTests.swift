@@ -103,7 +103,7 @@ import Testing
     }
 
     @Test func `the namespace is not read for each app that uses a changed file`() throws {
-        try expectConstant(["g.namespace = coalesce", "g.namespace = ?1 AND ?2 IS NULL"]) { fixture, size in
+        try expectConstant(["g.namespace BETWEEN", "g.namespace = ?1 AND ?2 IS NULL"]) { fixture, size in
             try fixture.apply(Self.deploy("shop", mounting: ["common"], files: [Self.config("common")]))
             for number in 0..<size {
                 let own: String = "app\(number).conf"
