@@ -37,17 +37,21 @@ QUANTITIES = {
     "descriptors": ("open files", 3),
     "threads": ("threads", 2),
     "database_mb": ("database, MB", 0.05),
-    "rows": ("rows in the database", 30),
+    "rows": ("rows without histories", 30),
     "disk_mb": ("data directory, MB", 1),
 }
+# These grow to their limits, some of them for days, and are then trimmed in steps.
+HISTORY_TABLES = {"addresses", "audit_records", "events", "object_edits", "requests", "timeline"}
+HISTORY_RECORDS = "kind IN ('container-exit', 'event', 'resource_change')"
 Reading = dict[str, Any]
 
 
 def count_rows(path: Path) -> int:
     """New rows fill freed pages first, so the size of the file can hide a leak."""
     with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as database:
-        tables = database.execute("SELECT name FROM sqlite_schema WHERE type = 'table'").fetchall()
-        return sum(database.execute(f'SELECT count(*) FROM "{name}"').fetchone()[0] for (name,) in tables)
+        tables = {name for (name,) in database.execute("SELECT name FROM sqlite_schema WHERE type = 'table'")}
+        sources = [*(tables - HISTORY_TABLES - {"feature_records"}), f"feature_records WHERE NOT {HISTORY_RECORDS}"]
+        return sum(database.execute(f"SELECT count(*) FROM {source}").fetchone()[0] for source in sources)
 
 
 def read(node: Any) -> Reading:

@@ -61,7 +61,8 @@ class Site(DatabaseCluster):  # type: ignore[misc]
             "backup": {"schedule": "*/5 * * * *", "keep": 2, "to": self.shop.directory("backups")},
             "standby": {"every": "1m"},
         }
-        self.shop.extra["schedules"] = {"tick": {"schedule": "*/3 * * * *", "command": "echo tick"}}
+        # Its 20 kept runs exist by the end of the first third.
+        self.shop.extra["schedules"] = {"tick": {"schedule": "*/2 * * * *", "command": "echo tick"}}
         self.shop.file["services"]["front"] = {
             "image": self.images[0],
             "restart": "always",
