@@ -63,6 +63,12 @@ extension Parsers {
         }
     }
 
+    @Test func `a missing path with many components is rejected in time`() throws {
+        let path = String(repeating: "a/", count: 1_950)
+        let message = try error(of: "project-upload", "\(path)\u{1e}\u{1e}\u{1e}0;compose.yaml;;;services: {}")
+        #expect(message?.contains("no Compose file") == true)
+    }
+
     @Test func `a build secret of flag emojis takes linear time`() throws {
         let secret: Secret = Secret(String(repeating: "\u{1f1e9}", count: 128_000))
         try Watchdog.run("a build secret of flag emojis") { _ in _ = BuildLog(id: "a", hiding: [secret]) }

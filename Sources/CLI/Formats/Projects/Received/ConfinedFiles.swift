@@ -49,11 +49,15 @@ struct ConfinedFiles: Sendable {
         guard "\(path)/".hasBytePrefix("\(root)/"), !path.utf8.contains(0), path.utf8.count < 4_096,
             let base: String = resolved(root)
         else { return false }
-        if let target: String = resolved(path) { return "\(target)/".hasBytePrefix("\(base)/") }
+        var existing = path
         var info = stat()
+        while lstat(existing, &info) != 0 {
+            guard let slash = existing.utf8.lastIndex(of: UInt8(ascii: "/")) else { return false }
+            existing = String(decoding: existing.utf8[..<slash], as: UTF8.self)
+        }
         // A broken link counts as outside, so that the result does not reveal which files the machine has.
-        return lstat(path, &info) != 0
-            && isInside(path.splitBytes(at: "/", omittingEmpty: false).dropLast().joined(separator: "/"), root)
+        guard let target = resolved(existing) else { return false }
+        return "\(target)/".hasBytePrefix("\(base)/")
     }
 
     static func resolved(_ path: String) -> String? {
