@@ -5,7 +5,7 @@ internal import Model
 package import Replication
 package import Store
 
-/// Deletes the grants of a namespace that no work uses, and that no rollback could use.
+/// Deletes the grants of a namespace that no work uses, and that no rollback or retry could use.
 package struct GrantSweeper: Controller {
     package static let name: String = "grants"
     /// A grant is written before its work, so a new one is not in use yet.
@@ -49,6 +49,9 @@ package struct GrantSweeper: Controller {
                     for work in CoreWork.all(of: service, in: app.key) { old[work.ownKey] = nil }
                 }
             }
+        }
+        for job in old.isEmpty ? [] : try view.jobs(namespace: namespace) {
+            for key in JobAuthor.keys(of: job) { old[key] = nil }
         }
         return old.values.map(\.deletion)
     }

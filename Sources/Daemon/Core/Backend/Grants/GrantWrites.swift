@@ -7,6 +7,11 @@ internal import Store
 extension NodeBackend {
     /// The grants of the work in a caller's change.
     func grantRecords(for change: Change) async throws -> [ChangeRecords.Item] {
+        if case .putJob(let job) = change, JobAuthor.needsOwnGrant(job.spec, cron: job.cron),
+            try RequestContext.required()?.caller.isRestricted == true, let own = try await currentGrant()
+        {
+            return [try await state.read { try JobAuthor.record(own, for: job, in: $0) }]
+        }
         let impact = change.impact
         guard impact.work != nil, let context = try RequestContext.required(), let namespace = impact.namespace else {
             return []
@@ -86,9 +91,7 @@ extension Grants {
                 else { continue }
                 // Each may have a permission that the other lacks, and the work is now that of both.
                 chosen = old
-                chosen.namespace = old.namespace ?? own.namespace
-                let added = (own.without ?? []).filter { old.without?.contains($0) != true }
-                if !added.isEmpty { chosen.without = (old.without ?? []) + added }
+                chosen.addLimits(of: own)
                 try keep(chosen, for: item, context, in: view)
                 break
             }
@@ -131,6 +134,14 @@ extension Grants {
             throw Problem(.conflict, "\(fact): \(problem.detail)", hint: hint)
         }
         if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint)") }
+    }
+}
+
+extension StoredGrant {
+    mutating func addLimits(of other: StoredGrant) {
+        namespace = namespace ?? other.namespace
+        let added = (other.without ?? []).filter { without?.contains($0) != true }
+        if !added.isEmpty { without = (without ?? []) + added }
     }
 }
 

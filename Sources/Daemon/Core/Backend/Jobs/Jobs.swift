@@ -260,6 +260,7 @@ extension NodeBackend {
         guard row.state.isEnded else {
             throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.name)")
         }
+        try await state.read { [grants] in try JobAuthor.permit(retrying: row, grants, in: $0) }
         var spec = row.spec
         spec.after = nil
         return try await enqueue(
