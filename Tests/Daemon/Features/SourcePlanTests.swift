@@ -144,15 +144,6 @@ import Testing
         #expect(schedule.wakeAt == 30_100)
     }
 
-    @Test func `a hung check does not delay the cleaning of builds, but a deploy does`() {
-        var source = Self.source(), schedule = SourceSchedule()
-        _ = schedule.step([source], paused: [], now: 0)
-        #expect(schedule.isIdle)
-        source.observe(.success(Self.branches(["main": Self.commit(1)])), revision: 1, now: Timestamp(milliseconds: 0))
-        _ = schedule.step([source], paused: [], now: 1)
-        #expect(!schedule.isIdle)
-    }
-
     @Test func `the webhook of a deleted source is forgotten`() {
         var schedule = SourceSchedule()
         schedule.requestCheck(of: Self.shop)

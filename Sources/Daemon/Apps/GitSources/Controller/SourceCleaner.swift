@@ -6,12 +6,15 @@ internal import FeatureAPI
 package import Images
 internal import Logging
 internal import Model
+internal import ProjectDeploys
 internal import Replication
 internal import ServiceLifecycle
 internal import SourcePlan
 internal import Store
 
 /// Removes unused checkouts, build caches and built images. It runs on every node, because any may have led or built.
+///
+/// Deploys never wait for it, because deleting one team's cache can take minutes.
 package struct SourceCleaner: Service {
     /// Longer than any deploy, whose images are unused until its last build has ended.
     private static let unusedImageMilliseconds: Int64 = 86_400_000
@@ -20,29 +23,29 @@ package struct SourceCleaner: Service {
 
     private let controller: SourceController
     private let disk: NodeDisk
+    /// The directories that an earlier process has left.
+    private let interrupted: [String]
 
+    /// Call it before the controller runs.
     package init(controller: SourceController, disk: NodeDisk) {
         self.controller = controller
         self.disk = disk
+        interrupted = controller.workspace.temporaryPaths
     }
 
     package func run() async throws {
         await Authority.duty("git sources").performUntilShutdown {
-            var pause: Duration = .seconds(2)
+            for path in interrupted where !Task.isCancelled { await ScratchDirectories.remove(path) }
             var isFirst = true
-            while (try? await Task.sleep(for: pause)) != nil {
+            while (try? await Task.sleep(for: .seconds(isFirst ? 2 : 600))) != nil {
                 let mark = StateMark(controller.backend.core.proposals, milliseconds: Self.waitMillisecondsMax)
                 var hasWork: Bool = true
-                let hasRun = await controller.whileIdle {
-                    // No work starts before the first cleaning.
-                    if isFirst { await controller.workspace.removeInterruptedWork() }
-                    do { hasWork = try await clean(images: !isFirst) } catch {
-                        guard !Task.isCancelled else { return }
-                        controller.backend.log.warning(
-                            "cannot remove unused builds", metadata: ["error": "\(failureText(error))"])
-                    }
+                do { hasWork = try await clean(images: !isFirst) } catch {
+                    guard !Task.isCancelled else { return }
+                    controller.backend.log.warning(
+                        "cannot remove unused builds", metadata: ["error": "\(failureText(error))"])
                 }
-                (pause, isFirst) = (hasRun ? .seconds(600) : .milliseconds(500), false)
+                isFirst = false
                 if !hasWork { await mark.waitForChange() }
             }
         }
@@ -50,21 +53,29 @@ package struct SourceCleaner: Service {
 
     /// - Returns: false if there is no source, and this node has no cache or built image that could expire.
     private func clean(images: Bool) async throws -> Bool {
+        // Listed first, so that the state already has the source of each.
+        let present = controller.workspace.cacheNames
         let sources: [Source] = try await controller.backend.state.read { try $0.sources() }
         let caches: [String] = sources.flatMap { source in
             source.deployments.filter { $0.phase == .live }.map {
                 BuildCache.name(key: CommitRun.cacheKey(of: source), namespace: $0.app.namespace)
             }
         }
-        await controller.workspace.clean(keeping: Set(caches))
+        await controller.workspace.removeCaches(ofNoSource: Set(present).subtracting(caches))
         guard images else { return true }
         let now: Timestamp = Clock.now()
         let built: [ImageSummary] = try await disk.runtime.images().filter {
             ScopedName($0.name).name.hasPrefix(ProjectJob.imagePrefix)
         }
-        let old: [ImageSummary] = built.filter { now - ($0.createdAt ?? now) > Self.unusedImageMilliseconds }
+        // A running deploy skips the build of an image that exists.
+        let deploying = try await controller.backend.state.read { try $0.sources() }.flatMap(\.deployments)
+            .filter { $0.run != nil }.map { "\(ProjectJob.imagePrefix)\($0.app.namespace)/\($0.app.name)/" }
+        let old: [ImageSummary] = built.filter { image in
+            now - (image.createdAt ?? now) > Self.unusedImageMilliseconds
+                && !deploying.contains { ScopedName(image.name).name.hasPrefix($0) }
+        }
         // Images of kept releases stay.
         if !old.isEmpty { _ = try await disk.remove(images: Set(old.map(\.name))) }
-        return !sources.isEmpty || !built.isEmpty || controller.workspace.hasCaches
+        return !sources.isEmpty || !built.isEmpty || !present.isEmpty
     }
 }

@@ -31,8 +31,6 @@ package final class SourceController: Controller {
     private struct State {
         var schedule: SourceSchedule = SourceSchedule()
         var jobs: [SourceSchedule.Slot: Job] = [:]
-        /// No work starts before the first cleaning has removed the files of an earlier process.
-        var isCleaning: Bool = true
         /// Decoded records by key, because most of them have not changed since the last read.
         var decoded: [ObjectKey: (version: UInt64, source: Source)] = [:]
         /// The apps of these sources. When a user starts one, its deploys resume.
@@ -102,21 +100,7 @@ package final class SourceController: Controller {
         return .done
     }
 
-    package func termEnded() async { state.withLock { $0 = State(isCleaning: $0.isCleaning) } }
-
-    /// Runs `clean` unless a deploy is running, and starts no work meanwhile.
-    /// - Returns: whether it has run.
-    func whileIdle(_ clean: () async -> Void) async -> Bool {
-        let isIdle = state.withLock { state in
-            state.isCleaning = state.schedule.isIdle
-            return state.isCleaning
-        }
-        guard isIdle else { return false }
-        await clean()
-        state.withLock { $0.isCleaning = false }
-        wake(.schedule)
-        return true
-    }
+    package func termEnded() async { state.withLock { $0 = State() } }
 
     private func wake(_ key: Key) { backend.controllers.wake(Self.self, key) }
 
@@ -127,7 +111,6 @@ package final class SourceController: Controller {
         let now = Clock.monotonic()
         let (sources, paused) = try await read()
         let (started, wakeAt) = state.withLock { state -> ([SourceSchedule.Work], Int64?) in
-            guard !state.isCleaning else { return ([], nil) }
             let (start, cancel) = state.schedule.step(sources, paused: paused, now: now)
             for slot in cancel {
                 state.jobs[slot]?.isCancelled = true

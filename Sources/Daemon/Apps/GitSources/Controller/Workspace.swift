@@ -15,7 +15,8 @@ struct Workspace: Sendable {
     private var temporary: String { "\(dataDirectory)/git" }
     private var caches: String { BuildCache.root(in: dataDirectory) }
 
-    var hasCaches: Bool { !ScratchDirectories.names(in: caches).isEmpty }
+    var cacheNames: [String] { ScratchDirectories.names(in: caches) }
+    var temporaryPaths: [String] { ScratchDirectories.names(in: temporary).map { "\(temporary)/\($0)" } }
 
     func withDirectory<Value>(_ body: (String) async throws -> Value) async throws -> Value {
         try await ScratchDirectories(root: temporary).withDirectory(body)
@@ -40,23 +41,22 @@ struct Workspace: Sendable {
         return count < 0 ? nil : Data(bytes[..<count])
     }
 
-    /// No check or deploy may be running.
-    func removeInterruptedWork() async { await ScratchDirectories.remove(temporary) }
-
-    /// Removes unused caches. No deploy may be running.
-    func clean(keeping kept: Set<String>) async {
-        // Caches of release 0.3.0 have no underscore. Those with other keys belong to other front ends.
-        for name in ScratchDirectories.names(in: caches)
-        where !kept.contains(name) && (name.contains("_git") || !name.contains("_")) {
-            await ScratchDirectories.remove("\(caches)/\(name)")
-        }
+    /// Removes these caches, except those that a client has used recently.
+    func removeCaches(ofNoSource names: Set<String>) async {
         var ages: [String: Int] = [:]
-        for name in ScratchDirectories.names(in: caches) {
+        for name in names {
             // Each build sets the mode of its cache.
             var info = stat()
             if lstat("\(caches)/\(name)", &info) == 0 { ages[name] = time(nil) - info.st_ctim.tv_sec }
         }
-        for name in Self.staleClientCaches(idleSeconds: ages) { await ScratchDirectories.remove("\(caches)/\(name)") }
+        // After the rename, a build that starts gets a new cache instead of a half-deleted one.
+        for name in Self.staleClientCaches(idleSeconds: ages) + Array(names.filter { $0.contains("_git") }) {
+            rename("\(caches)/\(name)", "\(caches)/\(newID())")
+        }
+        // These have no underscore, like the caches of release 0.3.0.
+        for name in cacheNames where !name.contains("_") && !Task.isCancelled {
+            await ScratchDirectories.remove("\(caches)/\(name)")
+        }
     }
 
     /// Each token has its own cache, and no record shows when its last build was. A namespace keeps the four newest for

@@ -34,9 +34,6 @@ package struct SourceSchedule: Sendable {
 
     package init() {}
 
-    /// Checks do not count. They use no build cache or image, and those that hang can overlap forever.
-    package var isIdle: Bool { running.values.allSatisfy(\.isCheck) }
-
     package mutating func requestCheck(of key: ObjectKey) { requested.insert(key) }
 
     package mutating func end(_ slot: Slot, now: Int64) {
