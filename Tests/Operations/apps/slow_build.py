@@ -87,6 +87,23 @@ class ThreeNodes(BuildTest):
         self.nodes = self.real_cluster(3, "--min-healthy", "100ms")
         super().setUp()
 
+    def test_a_build_that_dies_with_the_leader_is_repeated_without_a_failure(self):
+        followers = self.nodes.followers()
+        for node in followers:
+            self.one.cli("node", "cordon", node.name)
+        self.hang()
+        for node in followers:
+            self.one.cli("node", "uncordon", node.name)
+        # The other nodes need the base image when the leader is gone.
+        for node in followers:
+            self.env["HIVEMIND_SERVER"] = f"{node.address}:{node.api_port}"
+            node.cli("image", "import", self.repo.directory / "base.tar", env=self.env)
+        commit = self.push("RUN true")
+        self.one.kill()
+        path = f"/v1/apps/shop/source?namespace={self.team}"
+        eventually(lambda: followers[0].api("GET", path).get("commit") == commit, "the deploy", within=180)
+        self.assertNotIn("cannot deploy a commit", "".join(node.log for node in followers))
+
     def test_a_follower_builds_and_a_new_leader_leaves_no_job(self):
         self.one.cli("node", "cordon", self.one.name)
         self.hang()

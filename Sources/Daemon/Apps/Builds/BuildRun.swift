@@ -22,12 +22,14 @@ struct BuildRun: Sendable {
     func perform(_ work: @escaping @Sendable (BuildSteps) async throws -> Void) async throws {
         // The caller could not create this job itself, and cannot choose any of its privileged settings.
         try await Authority.duty("builds").perform {
-            if let node = try await cachingNode(), try await attempt(on: node, work) { return }
-            _ = try await attempt(on: nil, work)
+            for node in [try await cachingNode(), nil, nil] where try await attempt(on: node, work) { return }
+            throw Problem(
+                .runtimeUnavailable, "the build's job did not start in three attempts, because its nodes went down",
+                hint: "see `hivemind node ls`")
         }
     }
 
-    /// - Returns: false if `node` did not take the job.
+    /// - Returns: false if no node took the job.
     private func attempt(on node: NodeID?, _ work: @escaping @Sendable (BuildSteps) async throws -> Void) async throws
         -> Bool
     {
@@ -97,7 +99,7 @@ struct BuildRun: Sendable {
         }
     }
 
-    /// - Returns: nil if the job is pinned to a node that does not take it.
+    /// - Returns: nil if the job is pinned to a node that does not take it, or if its node went down before the start.
     private func runningTask(of key: ObjectKey, isPinned: Bool) async throws -> TaskID? {
         var (polls, shown): (Int64, String?) = (0, nil)
         var unplacedSince: Int64?
@@ -105,6 +107,8 @@ struct BuildRun: Sendable {
             let (row, tasks): (JobRow?, [TaskRow]) = try await backend.state.read {
                 (try $0.job(key), try $0.tasks(app: key))
             }
+            // A new leader does not know yet that the old one is down, and may choose it.
+            if row?.reason?.code == .nodeLost { return nil }
             guard let row, !row.state.isEnded else { throw Self.failure(of: row) }
             if let task = tasks.first(where: { $0.status.state == .running && $0.status.pid != nil }) {
                 let node: String? = try await backend.state.read { try $0.node(task.node)?.name }
