@@ -111,6 +111,7 @@ class Helm(HelmTest):
         claim = "volumes: [{name: data, persistentVolumeClaim: {claimName: private}}]"
         hook = job("hook", "true", mount, claim, hook="pre-delete,pre-rollback")
         self.helm("install", "shop", chart(self.path, {"a.yaml": data("ConfigMap", "a", "x") + hook}), *team)
+        self.assertIn("would run hook `hook`", self.helm("uninstall", "shop", "--dry-run").stderr)
         for verb in [("uninstall", "shop"), ("rollback", "shop", 1)]:
             self.assertIn("cannot mount volume `private`", self.helm(*verb, "--yes", "--timeout=10s", code=5).stderr)
         self.assertEqual(self.names("jobs"), [])

@@ -85,8 +85,10 @@ struct HelmManifest: Sendable {
         }
     }
 
-    func hasHooks(of action: KubeHook.Action) -> Bool {
-        plan.jobs.compactMap(\.hook).contains { $0.runs(before: action) || $0.runs(after: action) }
+    func hasHooks(of action: KubeHook.Action) -> Bool { !hooks(of: action).isEmpty }
+
+    func hooks(of action: KubeHook.Action) -> [String] {
+        plan.jobs.filter { $0.hook?.runs(before: action) == true || $0.hook?.runs(after: action) == true }.map(\.name)
     }
 
     func cancelHooks() async throws {
@@ -133,7 +135,7 @@ struct HelmManifest: Sendable {
             // A take-over covers only the installed revision.
             let remedy =
                 isInstalled
-                ? cluster.takeOverCommand
+                ? "review it with `hivemind helm get manifest`, then run: \(cluster.takeOverCommand)"
                 : "review its chart and values, then use them in `hivemind helm upgrade --reset-values`"
             cluster.output.note(
                 "note: revision \(revision.revision) has only the permissions of the caller that stored it (\(author)); "

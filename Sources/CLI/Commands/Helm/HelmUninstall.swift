@@ -47,16 +47,18 @@ struct HelmUninstall: AsyncParsableCommand {
             return output.note("release `\(name)` is not installed")
         }
         cluster.reportReplaced(in: release)
+        let revision = noHooks || release.status == .uninstalled ? nil : release.deployed ?? release.history.last
         if dryRun {
             let going: [HelmObject] = release.objects.filter { !$0.keep }
             try output.show(json: Array(try JSON.encode(["objects": going])), names: going.map(\.id)) { _ in
                 going.map { "would delete \(HelmCluster.text($0))\n" }.joined()
             }
+            if let revision { await Self.announceHooks(of: revision, cluster) }
             return output.note("dry run: nothing was changed")
         }
         if terminal.canAsk { try terminal.confirm("uninstall release `\(name)`", yes: yes) }
         var manifest: HelmManifest?
-        if !noHooks, release.status != .uninstalled, let revision = release.deployed ?? release.history.last {
+        if let revision {
             manifest = try await HelmManifest(stored: revision, cluster)
             try await manifest?.announceLimits(of: revision, yes: yes)
         }
@@ -78,6 +80,17 @@ struct HelmUninstall: AsyncParsableCommand {
         (release.status, release.objects) = (.uninstalled, [])
         try output.show(json: Array(try JSON.encode(release)), names: [name]) { _ in "release `\(name)` uninstalled\n" }
         output.next("helm list")
+    }
+
+    /// A viewer may not read the manifest, and still gets the rest of a dry run.
+    private static func announceHooks(of revision: HelmRelease.Revision, _ cluster: HelmCluster) async {
+        guard let manifest = try? await HelmManifest(stored: revision, cluster) else {
+            return cluster.output.note("note: cannot read the hooks of the release")
+        }
+        for hook in manifest.hooks(of: .delete) {
+            let action = manifest.areHooksPaused ? "would skip paused" : "would run"
+            cluster.output.note("\(action) hook `\(hook.printable)`; `hivemind helm get manifest` shows it")
+        }
     }
 
     private func remove(

@@ -35,7 +35,8 @@ enum RefreshPlan {
             return Alert(
                 rule: AlertRule.secretStale.rawValue, kind: "secret", namespace: link.key.namespace,
                 name: link.key.name, message: "secret `\(link.key)` cannot be refreshed: \(error)",
-                hint: "apps keep the last value; fix the store or the link, then run: hivemind secret refresh "
+                hint: "apps keep the last value; fix the store or the link, or take over a paused link, "
+                    + "then run: hivemind secret refresh "
                     + "\(link.key.name) --namespace \(link.key.namespace)")
         }
     }

@@ -176,7 +176,11 @@ package enum SourceRoutes {
             do throws(Problem) { try SourceGrants.permit(owner, toRun: new) } catch {
                 throw Problem(.forbidden, "the source keeps the permissions of \(name): \(error.detail)", hint: hint)
             }
-            RequestContext.current?.warn("the source keeps the permissions of \(name), who owns it")
+            // After a take-over, the source can have fewer permissions than its owner.
+            let missing = owner.without.map(\.rawValue).joined(separator: ", ")
+            RequestContext.current?.warn(
+                "the source keeps the permissions of \(name), who owns it"
+                    + (missing.isEmpty ? "" : ", without \(missing)"))
             return
         }
         // Variables can add anything to a Compose file.
