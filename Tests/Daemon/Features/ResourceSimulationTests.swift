@@ -272,7 +272,8 @@ private final class ResourceWorld {
         var page: ResourceWatch.Page
         repeat {
             page = try state.read { try watch.page(after: position, $0) }
-            for event in page.events {
+            for text in page.items {
+                let event = try #require(JSONValue(parsing: text).flatMap { WatchEvent($0) })
                 let uid: String = event.object?["metadata"]?["uid"]?.text ?? ""
                 try check(
                     (mirror[uid] == nil) == (event.type == .added) && event.index ?? 0 > position,
@@ -281,7 +282,9 @@ private final class ResourceWorld {
             }
             position = page.index
         } while page.hasMore
-        let listed: [JSONValue] = try state.read { try watch.listing($0) }.events.compactMap(\.object)
+        let listed: [JSONValue] = try state.read { try watch.listing($0, asEvents: false) }.items.compactMap {
+            JSONValue(parsing: $0)
+        }
         try check(Set(listed) == Set(mirror.values), "the events do not add up to the list")
     }
 

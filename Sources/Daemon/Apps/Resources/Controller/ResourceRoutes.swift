@@ -178,16 +178,19 @@ package enum ResourceRoutes {
             let watch: ResourceWatch = ResourceWatch(
                 try planner.definition(request.names["kind"] ?? ""), namespace: namespace, name: request.query["name"],
                 selector: selector)
-            return (watch, try after.map { try watch.page(after: $0, view) } ?? watch.listing(view))
+            return (watch, try after.map { try watch.page(after: $0, view) } ?? watch.listing(view, asEvents: isWatch))
         }
         var reply: APIReply = APIReply(.ok, index: first.index)
         if isWatch {
             reply.headers[.cacheControl] = "no-store"
-            reply.body = .stream(WatchStream(backend: backend, watch: watch, first: first))
+            reply.body = .stream(try WatchStream(backend, watch, first: first, for: request.caller))
         } else {
-            let list: JSONValue = ["items": .array(first.events.compactMap(\.object)), "index": .unsigned(first.index)]
+            var list = ByteBuffer(string: #"{"index":\#(first.index),"items":["#)
+            list.reserveCapacity(minimumWritableBytes: first.items.reduce(2) { $0 + $1.utf8.count + 1 })
+            for (count, item) in first.items.enumerated() { list.writeString(count == 0 ? item : ",\(item)") }
+            list.writeString("]}")
             reply.headers[.contentType] = "application/json"
-            reply.body = .bytes(ByteBuffer(string: list.jsonText))
+            reply.body = .bytes(list)
         }
         return reply
     }

@@ -18,8 +18,7 @@ extension FindingFeature {
             let owned: [String: [OwnedApp]] = Dictionary(
                 grouping: try state.ownedApps(namespace: namespace).map(\.app), by: \.ownerUid)
             return try definitions.flatMap { definition in
-                try state.resources(of: definition.name, namespace: definition.scope == .cluster ? nil : namespace).map
-                {
+                try state.mapResources(of: definition.name, namespace: definition.scope == .cluster ? nil : namespace) {
                     subject($0.resource, owning: owned[$0.resource.uid] ?? [], in: namespace)
                 }
             }

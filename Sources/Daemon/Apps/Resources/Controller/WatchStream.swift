@@ -8,15 +8,24 @@ internal import NIOCore
 internal import ResourceAPI
 internal import ResourcePlan
 internal import Store
+internal import Synchronization
 
 /// Sends changes as JSON lines. It reads the history page by page, so a slow client costs no memory.
-struct WatchStream: BodySource {
+final class WatchStream: BodySource {
     /// A node that is cut off sees no changes. Its clients must learn that, and go to another node.
     private static let leaderlessMillisecondsMax: Int64 = 10_000
 
-    let backend: NodeBackend
-    let watch: ResourceWatch
-    let first: ResourceWatch.Page
+    private let backend: NodeBackend
+    private let watch: ResourceWatch
+    /// It can list all resources, so it counts as an unread reply, and is dropped once it is sent.
+    private let first: Mutex<(page: ResourceWatch.Page, unread: UnreadReply?)>
+
+    /// - Throws: `busy`.
+    init(_ backend: NodeBackend, _ watch: ResourceWatch, first: ResourceWatch.Page, for caller: Caller) throws {
+        let unread = try UnreadReply.counting(size: first.items.reduce(0) { $0 + $1.utf8.count }, for: caller)
+        (self.backend, self.watch) = (backend, watch)
+        self.first = Mutex((first, unread))
+    }
 
     var contentType: String { "application/x-ndjson" }
     var isEndless: Bool { true }
@@ -26,11 +35,13 @@ struct WatchStream: BodySource {
         func send(_ event: WatchEvent) async throws {
             try await writer.write(ByteBuffer(string: event.json.jsonText + "\n"))
         }
-        var page: ResourceWatch.Page = first
+        var page: ResourceWatch.Page = first.withLock { $0.page }
         var bookmarkDue: ContinuousClock.Instant = .now
         do {
             while true {
-                for event in page.events { try await send(event) }
+                for item in page.items { try await writer.write(ByteBuffer(string: item + "\n")) }
+                page.items = []
+                first.withLock { [page] in $0 = (page, nil) }
                 let index: UInt64 = page.index
                 if ContinuousClock.now >= bookmarkDue {
                     try await send(WatchEvent(.bookmark, index: index))

@@ -134,7 +134,19 @@ extension StateView {
 
     /// - Parameter namespace: nil for all.
     package func resources(of definition: String, namespace: String?) throws -> [StoredResource] {
-        try list(ResourceRecords.resources, prefix: ResourceKey.prefix(definition, namespace)).map(StoredResource.init)
+        try mapResources(of: definition, namespace: namespace) { $0 }
+    }
+
+    /// Decodes one at a time, in the order of their names. A decoded resource can take 20 times the memory of its text.
+    package func mapResources<Value>(
+        of definition: String, namespace: String?, _ transform: (StoredResource) -> Value?
+    ) throws -> [Value] {
+        let type = ResourceRecords.resources
+        let named = try keys(type, prefix: ResourceKey.prefix(definition, namespace)).map { ($0.recordName, $0) }
+        return try named.sorted { $0.0 < $1.0 }.compactMap { _, key -> Value? in
+            // An unreadable resource does not hide the others. Its own route reports the error.
+            do { return try get(type, key).flatMap { transform(StoredResource($0)) } } catch is Problem { return nil }
+        }
     }
 
     /// With the versions of their records. An app that has just been removed may still be listed.

@@ -10,7 +10,8 @@ package import Store
 /// at the same indexes, and a client can resume on any of them.
 package struct ResourceWatch: Sendable {
     package struct Page: Sendable {
-        package var events: [WatchEvent]
+        /// As JSON, which takes much less memory while it waits for a client.
+        package var items: [String]
         /// All changes up to this index have been reported.
         package var index: UInt64
         package var hasMore: Bool
@@ -18,6 +19,7 @@ package struct ResourceWatch: Sendable {
 
     private static let smallBytesMax: Int = 12 << 10
     private static let pageMax: Int = 32
+    private static let pageBytesMax: Int = 32 << 10
 
     private let definition: String
     private let namespace: String?
@@ -41,13 +43,15 @@ package struct ResourceWatch: Sendable {
         return [try ResourceRecords.changes.put(key, [:]), try ResourceRecords.largeChanges.put(key, entry)]
     }
 
-    /// The current resources, as events without an index.
-    package func listing(_ view: StateView) throws -> Page {
-        let resources: [Resource] = try view.resources(of: definition, namespace: namespace).map(\.resource).filter {
-            (name ?? $0.name) == $0.name && selector.matches($0.labels)
+    /// The current resources.
+    /// - Parameter asEvents: wraps each in an event without an index.
+    package func listing(_ view: StateView, asEvents: Bool) throws -> Page {
+        let items = try view.mapResources(of: definition, namespace: namespace) { stored -> String? in
+            let resource = stored.resource
+            guard (name ?? resource.name) == resource.name, selector.matches(resource.labels) else { return nil }
+            return (asEvents ? WatchEvent(.added, index: nil, object: resource.json).json : resource.json).jsonText
         }
-        let events: [WatchEvent] = resources.map { WatchEvent(.added, index: nil, object: $0.json) }
-        return Page(events: events, index: try view.meta().appliedIndex, hasMore: false)
+        return Page(items: items, index: try view.meta().appliedIndex, hasMore: false)
     }
 
     /// - Throws: `compacted` if the history lacks changes after the index; `notFound` once the kind is deleted and all of
@@ -72,15 +76,21 @@ package struct ResourceWatch: Sendable {
             throw Problem(
                 .notFound, "the resource kind `\(definition)` was deleted", hint: "define it again before you watch it")
         }
-        var events: [WatchEvent] = []
-        for change in changes.prefix(Self.pageMax) where name == nil || change.key.resource.name == name {
+        var items: [String] = []
+        var bytes = 0
+        for (count, change) in changes.enumerated() {
+            if count >= Self.pageMax || bytes >= Self.pageBytesMax, change.version > changes[count - 1].version {
+                return Page(items: items, index: changes[count - 1].version, hasMore: true)
+            }
+            guard name == nil || change.key.resource.name == name else { continue }
             var record = try view.get(ResourceRecords.changes, change.key)
             if record?.value == .object([:]) { record = try view.get(ResourceRecords.largeChanges, change.key) }
             guard let entry = record else { throw compacted }
-            if let event = try event(entry) { events.append(event) }
+            guard let text = try event(entry)?.json.jsonText else { continue }
+            items.append(text)
+            bytes += text.utf8.count
         }
-        let hasMore: Bool = changes.count > Self.pageMax
-        return Page(events: events, index: hasMore ? changes[Self.pageMax - 1].version : applied, hasMore: hasMore)
+        return Page(items: items, index: applied, hasMore: false)
     }
 
     /// A resource that starts or stops matching the selector is reported as added or deleted.
