@@ -43,6 +43,31 @@ import Testing
         touch -d 2001-02-03T04:05:06Z a/sub/big a/sub a/no*
         """
 
+    @Test(arguments: [1, 7, 50, 100, 101])
+    func `the pages of a directory have each name once, in order`(count: Int) throws {
+        let directory = try OwnedDirectory()
+        try shell("touch $(seq 100)", in: directory.path)
+        var names: [[UInt8]] = []
+        while names.count < 100 {
+            let stream = try #require(opendir(directory.path))
+            defer { closedir(stream) }
+            let page = SortedNames(reading: stream, after: names.last ?? [], count: count)
+            try #require(page.names.count == min(count, 100 - names.count))
+            names += page.names
+            #expect(page.remaining == 100 - names.count)
+        }
+        #expect(names == (1...100).map { "\($0)" }.sorted().map { Array($0.utf8) })
+    }
+
+    @Test func `a directory with more names than one page is written whole`() throws {
+        let directory = try OwnedDirectory()
+        try shell("mkdir a && touch a/0", in: directory.path)
+        for number in 1...50_001 { link("\(directory.path)/a/0", "\(directory.path)/a/\(number)") }
+        try shell("touch -d 2001-02-03T04:05:06Z a/0 a", in: directory.path)
+        // A header for the directory and for each name, and two blocks for the end.
+        #expect(try stream("/a", in: directory.path).count == (1 + 50_002 + 2) * 512)
+    }
+
     @Test func `holes stay holes`() throws {
         let directory = try OwnedDirectory()
         try shell("truncate -s 20M hole && echo end >> hole && mkdir to", in: directory.path)

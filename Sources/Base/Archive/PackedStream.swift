@@ -71,11 +71,16 @@ extension TarReader {
         do throws(ArchiveError) { return try work(input(of: plain)) } catch {
             // The thread must be through with the socket, which is its owner's again.
             shutdown(socket, Int32(SHUT_RD))
+            // The rest of a file may decompress to terabytes.
+            let position = lseek(socket, 0, SEEK_CUR)
+            let isCut = position >= 0 && outcome.status.withLock { $0 == 0 } && lseek(socket, 0, SEEK_END) > position
             var rest = [UInt8](repeating: 0, count: 1 << 16)
             while recv(plain, &rest, rest.count, 0) > 0 {}
             switch outcome.status.withLock({ $0 }) {
-            case EBADMSG: throw ArchiveError("cannot decompress the archive: it is corrupt or truncated")
+            case EBADMSG where !isCut: throw ArchiveError("cannot decompress the archive: it is corrupt or truncated")
             case ENOSYS: throw ArchiveError("the archive is compressed with zstd, but libzstd is not installed")
+            case ENOMEM:
+                throw ArchiveError("not enough memory to decompress the archive: try again, or compress it with gzip")
             default: throw error
             }
         }

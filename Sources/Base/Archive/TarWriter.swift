@@ -7,6 +7,12 @@ public struct TarWriter {
     public typealias Output = (UnsafeRawBufferPointer) throws(ArchiveError) -> Void
 
     private static let depthMax = 1_000
+    /// Each level of directories keeps its path.
+    private static let pathBytesMax: Int = 64 << 10
+    /// Each level of directories lists half of what the levels above have left, and reads a larger directory again.
+    private static let listedMax: Int = 100_000
+    /// For the paths in `linked` that are longer than 1 KiB.
+    private static let longPathBytesMax: Int = 16 << 20
     private static let chunkBytes = 1 << 18
     /// Of a file that does not say how long it is.
     private static let madeBytesMax = 1 << 24
@@ -31,6 +37,8 @@ public struct TarWriter {
     private let pass: Pass?
     private let skipsHoles: Bool
     private var linked: [Identity: FilePath] = [:]
+    private var longPathBytes: Int = 0
+    private var listed: Int = 0
     /// A file that was made shorter while it was read.
     private var shortened: FilePath?
     private var chunk = [UInt8](repeating: 0, count: chunkBytes)
@@ -102,7 +110,9 @@ public struct TarWriter {
     private mutating func add(
         _ name: FilePath, from directory: Int32, as path: FilePath, depth: Int
     ) throws(ArchiveError) {
-        guard depth < Self.depthMax else { throw ArchiveError("`\(path.text)` is nested too deeply") }
+        guard depth < Self.depthMax, path.bytes.count <= Self.pathBytesMax else {
+            throw ArchiveError("`\(path.text.prefix(500))…` is nested too deeply")
+        }
         var info = stat()
         guard fstatat(directory, name.c, &info, AT_SYMLINK_NOFOLLOW) == 0 else {
             if errno == ENOENT, isFirstPass { return }
@@ -126,6 +136,10 @@ public struct TarWriter {
                 return try put(header.encoded)
             }
             linked[identity] = path
+            if path.bytes.count > 1 << 10 { longPathBytes += path.bytes.count }
+            guard longPathBytes <= Self.longPathBytesMax else {
+                throw ArchiveError("too many files with hard links have paths of more than 1 KiB")
+            }
         }
         if type != S_IFSOCK { header.attributes = try FileAttribute.all(of: name, in: directory, path) }
         switch type {
@@ -155,11 +169,19 @@ public struct TarWriter {
             throw .system("read", path.text)
         }
         defer { close(inner) }
-        for child in try Self.names(in: inner, path) {
-            // It may have gone since it was listed.
-            var there = stat()
-            if fstatat(inner, child.c, &there, AT_SYMLINK_NOFOLLOW) != 0, errno == ENOENT { continue }
-            try add(child, from: inner, as: path / child, depth: depth + 1)
+        var last: [UInt8]? = []
+        while let previous = last {
+            let page = try names(in: inner, path, after: previous)
+            last = page.remaining > 0 ? page.names.last : nil
+            listed += page.names.count
+            defer { listed -= page.names.count }
+            for bytes in page.names {
+                let child = FilePath(bytes)
+                // It may have gone since it was listed.
+                var there = stat()
+                if fstatat(inner, child.c, &there, AT_SYMLINK_NOFOLLOW) != 0, errno == ENOENT { continue }
+                try add(child, from: inner, as: path / child, depth: depth + 1)
+            }
         }
     }
 
@@ -270,7 +292,7 @@ public struct TarWriter {
         return content
     }
 
-    private static func names(in directory: Int32, _ path: FilePath) throws(ArchiveError) -> [FilePath] {
+    private func names(in directory: Int32, _ path: FilePath, after last: [UInt8]) throws(ArchiveError) -> SortedNames {
         // A descriptor of its own: closedir closes it.
         let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard copy >= 0, let stream = fdopendir(copy) else {
@@ -279,11 +301,6 @@ public struct TarWriter {
             throw .system("list", path.text, number)
         }
         defer { closedir(stream) }
-        var names: [FilePath] = []
-        while let entry = readdir(stream) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { FilePath($0.prefix { $0 != 0 }) }
-            if name != FilePath("."), name != FilePath("..") { names.append(name) }
-        }
-        return names.sorted { $0.bytes.lexicographicallyPrecedes($1.bytes) }
+        return SortedNames(reading: stream, after: last, count: max(256, (Self.listedMax - listed) / 2))
     }
 }

@@ -8,6 +8,7 @@ internal import Model
 internal import NodeAgent
 internal import SimulatedEffects
 internal import Synchronization
+internal import VolumeData
 internal import Volumes
 
 /// What acts on this machine, real or simulated. It stays while the node restarts in the same process.
@@ -64,7 +65,8 @@ struct NodeEffects: Sendable {
                         networking: try KernelNetworking(
                             dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts,
                             proxyUntold: untold),
-                        volumes: LocalVolumes(directory: configuration.dataDirectory + "/volumes"), names: names),
+                        volumes: FairVolumes(LocalVolumes(directory: configuration.dataDirectory + "/volumes")),
+                        names: names),
                     images: images,
                     startNameServer: { try await names.start() },
                     shutdown: {

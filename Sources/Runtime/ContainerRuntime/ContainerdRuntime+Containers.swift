@@ -194,6 +194,7 @@ extension ContainerdRuntime {
         defer { rmdir(mountPoint) }
         let users = try await ImageRoot(mounts: mounts, mountPoint: mountPoint).look(
             program: program, users: known, user: container.service.user(in: image.config), seeds: seeds)
+        guard users.isSmall else { return users }
         seen.withLock { seen in
             if seen.count >= 256 { seen = [:] }
             let programs = seen[image.topChainID]?.programs ?? []
@@ -279,7 +280,7 @@ extension ContainerdRuntime {
 
     private func deliverFiles(of container: ContainerSpec, for user: OCIDocument.User) async throws {
         for delivery in FileDelivery.all(of: container) {
-            let result = await Blocking.run { Result { () throws(RuntimeError) in try delivery.run(for: user) } }
+            let result = await Blocking.runLong { Result { () throws(RuntimeError) in try delivery.run(for: user) } }
             for path in try result.get() {
                 log.warning(
                     """
@@ -427,7 +428,7 @@ extension ContainerdRuntime {
 
     public func removeFiles(task: TaskID) async throws {
         try await explaining("remove the files of task `\(task)`") { try await deleteSnapshot(task.raw) }
-        try await Blocking.run { [self] in Result { try emptyDirectories.remove(of: task) } }.get()
+        try await Blocking.runLong { [self] in Result { try emptyDirectories.remove(of: task) } }.get()
     }
 
     public func tasksWithFiles() async throws -> [TaskID] {

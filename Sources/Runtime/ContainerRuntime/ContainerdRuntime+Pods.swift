@@ -68,7 +68,7 @@ extension ContainerdRuntime {
             guard case .volume? = service.mounts.first(where: { $0.target == mount.target })?.source,
                 case .bind(let path) = mount.kind
             else { continue }
-            try await Blocking.run { Result { try VolumeGroup.give(path, to: group) } }.get()
+            try await Blocking.runLong { Result { try VolumeGroup.give(path, to: group) } }.get()
         }
     }
 

@@ -30,6 +30,24 @@ import Testing
         while CPUShare.threadTime() < end {}
     }
 
+    @Test func `streams that block delay neither other streams nor their own requests`() async throws {
+        let (started, mayEnd) = (Noted<Int>(0), Noted<Bool>(false))
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { mayEnd.value = true }
+            for _ in 0..<64 {
+                group.addTask {
+                    try await CPUShare.stream(for: "streaming") {
+                        started.update { $0 += 1 }
+                        while !mayEnd.value { usleep(1_000) }
+                    }
+                }
+            }
+            try await eventually("a stream has started") { started.value > 0 }
+            #expect(try await CPUShare.stream(for: "other") { started.value } == 1)
+            #expect(try await CPUShare.run(for: "streaming") { started.value } == 1)
+        }
+    }
+
     @Test func `a slow change delays the next write of its namespace`() async throws {
         let change = Change.deleteApp(AppChange(app: ObjectKey(namespace: "slow-writer", name: "a")))
         try await CPUShare.run(for: "slow-writer") {

@@ -58,7 +58,8 @@ enum StoredWorkTable {
         ("changeRecords", .inert("see `records`")),
         ("importState", .inert("the work that it imports comes with its grants")),
         ("renameApp renameVolume", .inert("the state machine copies the grants to the new name")),
-        ("putJob putWeights", .inert("it runs once, with a spec that its request has checked")),
+        ("putJob", .limited(test: "Tests/Daemon/Grants/JobAuthorTests.swift")),
+        ("putWeights", .inert("it runs once, with a spec that its request has checked")),
         ("guideRollout setCron changeServiceSize beginVolumeMove", .inert("it needs the permissions of its workload")),
         (
             "scaleService restartApp startApp changeService pauseTasks moveTasks startJob fireCron assignTasks "

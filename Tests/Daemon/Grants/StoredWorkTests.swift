@@ -35,8 +35,8 @@ import Testing
         #expect(declared.count > 90 && differing.isEmpty, "update StoredWorkTable.commands: \(differing.sorted())")
     }
 
-    @Test func `every kind of record that keeps the limits of its author has a test`() throws {
-        for row in StoredWorkTable.records {
+    @Test func `every record or command that keeps the limits of its author has a test`() throws {
+        for row in StoredWorkTable.records + StoredWorkTable.commands {
             guard case .limited(let path) = row.verdict else { continue }
             #expect(try Repository.text(path).contains("a limited token stored"), "\(row.names)")
         }

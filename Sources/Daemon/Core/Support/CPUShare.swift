@@ -34,11 +34,15 @@ struct CPUBudget: Sendable {
 /// It delays only the start of a request, a read or a write. Any other pause could hold an actor that other namespaces need.
 package final class CPUShare: TaskExecutor {
     @TaskLocal package static var current: CPUShare?
+    /// The share of the streamed reply that the running task writes.
+    @TaskLocal package static var ofStream: CPUShare?
     private static let all: Mutex<[String: CPUShare]> = Mutex([:])
     private static let patience: Duration = .seconds(30)
     /// The slots for writes keep changes fair that take less.
     private static let usualChange: Duration = .milliseconds(5)
 
+    private let name: String
+    private let openStreams: Atomic<Int> = Atomic(0)
     private let queue: DispatchQueue = DispatchQueue(label: "hivemind.share")
     private let budget: Mutex<CPUBudget> = Mutex(CPUBudget(cpus: sysconf(Int32(_SC_NPROCESSORS_ONLN)), now: .now))
     /// Requests start in order and one by one, so that each sees the cost of those before it. The limits on connections
@@ -48,6 +52,8 @@ package final class CPUShare: TaskExecutor {
     /// One thread applies the changes of all namespaces, however many CPUs the node has.
     private let writeBudget: Mutex<CPUBudget> = Mutex(CPUBudget(factor: 8, now: .now))
     private let writes: FairSlots = CPUShare.slots(2)
+
+    private init(_ name: String) { self.name = name }
 
     /// - Parameter name: nil for a caller without a share.
     /// - Throws: `busy` if the share's earlier requests take too long.
@@ -67,11 +73,55 @@ package final class CPUShare: TaskExecutor {
         }
     }
 
-    /// Call before an expensive step of a request, while it holds nothing that others need.
-    static func waitForBudget() async throws {
-        guard let due = current?.budget.withLock({ $0.due }), due > .now else { return }
-        try await Task.sleep(until: due)
+    /// Runs the body of a streamed reply. The streams of a namespace have their own thread and budget.
+    package static func stream<Value>(for name: String?, _ body: () async throws -> Value) async throws -> Value {
+        guard let name else { return try await body() }
+        let share = named("streams of \(name)")
+        share.openStreams.add(1, ordering: .relaxed)
+        defer { share.openStreams.subtract(1, ordering: .relaxed) }
+        return try await $ofStream.withValue(share) { try await withTaskExecutorPreference(share) { try await body() } }
     }
+
+    /// Pauses a stream whose share has used up its time. The waiting streams continue one by one.
+    package static func paceStream() async throws {
+        guard current == nil, let share = ofStream, share.due > .now else { return }
+        try await share.starts.withSlot(for: "", within: nil) { try await share.sleepUntilDue() }
+    }
+
+    /// Queues a blocking read of a namespace's logs. No task runs on that share's thread, so the thread itself can pause.
+    package static func submitLogRead(of namespace: String, _ work: @escaping @Sendable () -> Void) {
+        let share = named("logs of \(namespace)")
+        share.submit {
+            let pause = share.due - ContinuousClock.now
+            if pause > .zero { usleep(UInt32(pause / .microseconds(1))) }
+            work()
+        }
+    }
+
+    /// Runs work that keeps another thread or node busy, such as reading all files of a volume. A share runs one at a
+    /// time, and its whole duration counts against a budget for such work.
+    /// - Throws: `busy`.
+    package static func scan<Value>(_ body: () async throws -> Value) async throws -> Value {
+        guard let name = current?.name else { return try await body() }
+        let share = named("scans of \(name)")
+        let turn = try await share.takeTurn(of: share.starts)
+        defer { turn.release() }
+        try await share.sleepUntilDue()
+        let start = ContinuousClock.now
+        defer { share.budget.withLock { $0.spend(ContinuousClock.now - start, now: .now) } }
+        return try await body()
+    }
+
+    /// Takes a slot for the share of the running request; nil for a caller without a share.
+    /// Use it for work on other threads or nodes, whose CPU time the share does not see.
+    /// - Throws: `busy`.
+    package static func takeSlot(of slots: FairSlots) async throws -> FairSlots.Slot? {
+        guard let share = current else { return nil }
+        return try await slots.take(for: share.name, within: patience)
+    }
+
+    /// Call before an expensive step of a request, while it holds nothing that others need.
+    static func waitForBudget() async throws { try await current?.sleepUntilDue() }
 
     /// Like `Thread.value`, for work that mostly computes. It counts against the share of the running request.
     package static func value<Value: Sendable>(_ make: @escaping @Sendable () -> Value) async -> Value {
@@ -82,7 +132,7 @@ package final class CPUShare: TaskExecutor {
     /// Waits until the running request may read the state.
     package func takeReadSlot() async throws -> FairSlots.Slot {
         let slot = try await reads.take(for: "", within: nil)
-        try await Self.waitForBudget()
+        try await sleepUntilDue()
         return slot
     }
 
@@ -134,18 +184,20 @@ package final class CPUShare: TaskExecutor {
         queue.async { self.measure(work) }
     }
 
-    private static func slots(_ count: Int) -> FairSlots {
-        FairSlots(
-            of: "requests",
-            limits: FairQueue.Limits(slots: count, slotsPerShare: count, waitingPerShare: .max, waiting: .max))
+    private static func slots(_ count: Int) -> FairSlots { FairSlots(of: "requests", slots: count, perShare: count) }
+
+    private var due: ContinuousClock.Instant { budget.withLock { $0.due } }
+
+    private func sleepUntilDue() async throws {
+        if case let due = due, due > .now { try await Task.sleep(until: due) }
     }
 
     private static func named(_ name: String) -> CPUShare {
         all.withLock { all in
             if let known = all[name] { return known }
             let idleSince = ContinuousClock.now - .seconds(60)
-            all = all.filter { $0.value.budget.withLock { $0.due } > idleSince }
-            let share = CPUShare()
+            all = all.filter { $0.value.due > idleSince || $0.value.openStreams.load(ordering: .relaxed) > 0 }
+            let share = CPUShare(name)
             all[name] = share
             return share
         }

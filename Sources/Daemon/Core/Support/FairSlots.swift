@@ -35,6 +35,13 @@ package final class FairSlots: Sendable {
         state = Mutex(State(queue: FairQueue(limits: limits)))
     }
 
+    /// Any number may wait, so something else must limit the callers.
+    package convenience init(of noun: String, slots: Int, perShare: Int) {
+        self.init(
+            of: noun,
+            limits: FairQueue.Limits(slots: slots, slotsPerShare: perShare, waitingPerShare: .max, waiting: .max))
+    }
+
     package var waitingCount: Int { state.withLock { $0.queue.waitingCount } }
 
     /// Runs `body` while it holds a slot. The parameters and errors are those of `take`.

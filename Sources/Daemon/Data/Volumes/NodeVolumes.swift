@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import DaemonSupport
 package import Logging
 package import Model
 package import Replication
@@ -9,6 +10,9 @@ package import Store
 
 /// Reads, replaces and clones the volumes of this node.
 package struct NodeVolumes: Sendable {
+    /// Each takes seconds in a large volume, and continues when its client has left.
+    private static let walks: FairSlots = FairSlots(of: "listings and measurements of volumes", slots: 8, perShare: 1)
+
     package let calls: NodeCalls
     package let runtime: any Runtime
     package let volumes: any VolumeDriver
@@ -38,9 +42,12 @@ package struct NodeVolumes: Sendable {
         for key in call.keys {
             let path: String
             do { path = try await volumes.ensure(key).path } catch is LostData { continue }
+            // The other facts are useful without the size.
+            let slot = call.isMeasured ? try? await Self.walks.take(for: key.namespace, within: .seconds(2)) : nil
+            defer { slot?.release() }
             facts.append(
                 VolumeFacts(
-                    key: key, path: path, usedBytes: call.isMeasured ? try await volumes.usedBytes(key) : nil,
+                    key: key, path: path, usedBytes: slot != nil ? try await volumes.usedBytes(key) : nil,
                     isMount: VolumeFacts.isMount(path)))
         }
         return facts
@@ -48,6 +55,8 @@ package struct NodeVolumes: Sendable {
 
     package func listFiles(_ key: ObjectKey, _ path: String) async throws -> VolumeFilesView {
         try await state.read { try $0.checkHome(of: key, is: own) }
+        let slot = try await Self.walks.take(for: key.namespace, within: .seconds(30))
+        defer { slot.release() }
         return try await VolumeFolder(root: try await volumes.ensure(key).path, volume: key).list(path)
     }
 

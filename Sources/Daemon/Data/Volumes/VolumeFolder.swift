@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Archive
 internal import CLinux
 internal import DaemonSupport
 internal import Glibc
@@ -21,7 +22,7 @@ struct VolumeFolder: Sendable {
     /// - Parameter path: from the volume's root; of a directory, or of one file.
     /// - Throws: `notFound` when nothing is there.
     func list(_ path: String) async throws -> VolumeFilesView {
-        try await Self.threads.run { () throws(Problem) in try read(path) }
+        try await Thread.value { Result { try read(path) } }.get()
     }
 
     private func read(_ path: String) throws(Problem) -> VolumeFilesView {
@@ -52,15 +53,9 @@ struct VolumeFolder: Sendable {
             throw failure(number)
         }
         defer { closedir(stream) }
-        // As bytes: a name need not be text.
-        var names: [[UInt8]] = []
-        while names.count < Self.namesMax, let entry = readdir(stream) {
-            let name = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
-            if name != Array(".".utf8), name != Array("..".utf8) { names.append(name) }
-        }
-        names.sort { $0.lexicographicallyPrecedes($1) }
+        let page = SortedNames(reading: stream, count: Self.itemsMax, readMax: Self.namesMax)
         var items: [VolumeFileView] = []
-        for name in names.prefix(Self.itemsMax) {
+        for name in page.names {
             var info = stat()
             // One that has gone meanwhile is not there.
             guard fstatat(folder, name.map { CChar(truncatingIfNeeded: $0) } + [0], &info, AT_SYMLINK_NOFOLLOW) == 0
@@ -69,7 +64,7 @@ struct VolumeFolder: Sendable {
             }
             items.append(Self.view(String(decoding: name, as: UTF8.self), info))
         }
-        return VolumeFilesView(path: shown, items: items, count: items.count + max(0, names.count - Self.itemsMax))
+        return VolumeFilesView(path: shown, items: items, count: items.count + page.remaining)
     }
 
     private static func view(_ name: String, _ info: stat) -> VolumeFileView {

@@ -66,7 +66,9 @@ package struct LogCopies: Sendable {
         var stored = selection
         stored.follow = false
         let sources = LocalLogs.sources(choices, stored) { store.logs($0) }
-        return (LogMerger.merge(sources, follow: false), until)
+        return (
+            LogMerger.merge(sources, follow: false, share: try await LogMemory.share(of: selection, in: state)), until
+        )
     }
 
     /// Deletes what nobody will ask for.

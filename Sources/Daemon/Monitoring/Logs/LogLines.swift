@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import Model
 
@@ -34,18 +35,22 @@ package struct LogSource: Sendable {
 actor LogReader {
     private var iterator: LogLines.AsyncIterator
     private let memory: LogMemory?
+    private var queue: TaskLogStore.Queue?
 
-    /// - Parameter share: the namespace for which the latest batch counts, until the next one is requested.
+    /// - Parameter share: the namespace that pays for the reading, and for each batch until the next one is requested.
     init(_ lines: LogLines, share: String? = nil) {
         iterator = lines.makeAsyncIterator()
         memory = LogMemory(of: share)
+        if let share { queue = TaskLogStore.Queue { CPUShare.submitLogRead(of: share, $0) } }
     }
 
     func next() async throws -> [AppLogLine]? {
         var current = iterator
         defer { iterator = current }
         memory?.release()
-        let lines = try await current.next(isolation: self)
+        let lines = try await TaskLogStore.$queue.withValue(queue ?? TaskLogStore.queue) {
+            try await current.next(isolation: self)
+        }
         try memory?.add(lines ?? [])
         return lines
     }

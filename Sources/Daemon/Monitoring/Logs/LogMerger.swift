@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import DaemonSupport
 internal import Model
+internal import Synchronization
 
 /// Lines of several sources as one stream.
 enum LogMerger {
@@ -22,15 +24,31 @@ enum LogMerger {
         return AsyncThrowingStream { try await merge.next() }
     }
 
+    private final class Flag: Sendable { let value: Atomic<Bool> = Atomic(false) }
+
     private static func following(
         _ sources: [LogSource], share: String?, later: (@Sendable () async throws -> [LogSource]?)?
     ) -> LogLines {
         let (stream, output) = AsyncThrowingStream.makeStream(
             of: [AppLogLine].self, throwing: (any Error).self,
             bufferingPolicy: .bufferingOldest(share == nil ? batchesMax : 2))
+        let hasGiven = Flag()
         // A slow reader holds the files back: nothing is dropped and memory stays bounded.
         @Sendable func give(_ lines: [AppLogLine]) async throws {
             while case .dropped = output.yield(lines) { try await Task.sleep(for: .milliseconds(20)) }
+            hasGiven.value.store(true, ordering: .relaxed)
+        }
+        // The reads of a namespace that has used up its share wait in a queue.
+        @Sendable func waitForLastLines() async throws {
+            guard let share else { return try await Task.sleep(for: .seconds(1)) }
+            for _ in 0..<60 {
+                hasGiven.value.store(false, ordering: .relaxed)
+                for _ in 0..<2 {
+                    await withCheckedContinuation { read in CPUShare.submitLogRead(of: share) { read.resume() } }
+                    try await Task.sleep(for: .milliseconds(500))
+                }
+                if !hasGiven.value.load(ordering: .relaxed) { return }
+            }
         }
         @Sendable func follow(_ reader: LogReader) async {
             do {
@@ -58,8 +76,7 @@ enum LogMerger {
                     while let later, !Task.isCancelled {
                         try await Task.sleep(for: .milliseconds(500))
                         guard let now = try await later() else {
-                            // The last lines are on their way.
-                            try await Task.sleep(for: .seconds(1))
+                            try await waitForLastLines()
                             group.cancelAll()
                             break
                         }

@@ -4,8 +4,8 @@ package import Raft
 
 /// Sessions of this node's containers that other nodes use for their clients.
 package actor ServedSessions {
-    /// For each other node, which shares that many among its callers.
-    package static let sessionsMax = 256
+    /// For each other node, whose callers together have fewer. The rest is for backups, builds and moves.
+    package static let sessionsMax = 1_024
     private static let allSessionsMax = 4_096
     /// A page waits so long for a first byte.
     package static let patience = Duration.seconds(1)
@@ -65,7 +65,11 @@ package actor ServedSessions {
         let entry = try find(key)
         if let page = entry.page, page.sequence == sequence { return page.bytes }
         var bytes: [UInt8] = []
-        for frame in await entry.buffer.next(within: Self.patience) ?? [] { frame.append(to: &bytes) }
+        // A client that stops reading leaves two pages here, so pages shrink when there are many sessions.
+        let bytesMax = min(1 << 20, max(32 << 10, (8 << 20) / entries.count))
+        for frame in await entry.buffer.next(within: Self.patience, bytesMax: bytesMax) ?? [] {
+            frame.append(to: &bytes)
+        }
         entries[key]?.page = (sequence, bytes)
         entries[key]?.heard = .now
         return bytes

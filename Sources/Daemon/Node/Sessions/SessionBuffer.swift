@@ -5,7 +5,7 @@ internal import Model
 /// Reads a session ahead, so that whoever takes what came out may give up waiting and lose nothing.
 actor SessionBuffer {
     /// More than this is not read ahead.
-    private static let bytesMax = 1 << 20
+    private var bytesMax: Int = 0
 
     private let session: any ContainerSession
     private var frames: [SessionFrame] = []
@@ -19,9 +19,10 @@ actor SessionBuffer {
 
     init(_ session: any ContainerSession) { self.session = session }
 
-    /// - Returns: what came out since the last time, at most a megabyte or one frame; none when nothing came in time, and nil
+    /// - Returns: what came out since the last time, at most `bytesMax` and one frame; none when nothing came in time, and nil
     ///   after the end.
-    func next(within limit: Duration) async -> [SessionFrame]? {
+    func next(within limit: Duration, bytesMax: Int) async -> [SessionFrame]? {
+        self.bytesMax = bytesMax
         if work == nil { work = Task { await self.pump() } }
         if frames.isEmpty, !isOver {
             turn += 1
@@ -61,7 +62,7 @@ actor SessionBuffer {
     }
 
     private func add(_ frame: SessionFrame) async {
-        while bytes >= Self.bytesMax, !isOver { await withCheckedContinuation { room = $0 } }
+        while bytes >= bytesMax, !isOver { await withCheckedContinuation { room = $0 } }
         frames.append(frame)
         bytes += frame.bytesCount
         wake()

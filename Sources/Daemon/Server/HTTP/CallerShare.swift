@@ -7,13 +7,10 @@ internal import Store
 /// One caller's share of the state's readers.
 private struct CallerReaders: ReaderShare {
     /// Two readers stay free for the daemon and for admins. The limits on connections bound the waiting reads.
-    private static let slots: FairSlots = FairSlots(
-        of: "reads",
-        limits: FairQueue.Limits(
-            slots: StateMachine.readersMax - 2, slotsPerShare: 2, waitingPerShare: .max, waiting: .max))
+    private static let slots: FairSlots = FairSlots(of: "reads", slots: StateMachine.readersMax - 2, perShare: 2)
 
     let share: String
-    let cpu: CPUShare? = CPUShare.current
+    let cpu: CPUShare? = CPUShare.current ?? CPUShare.ofStream
 
     func measure<Value>(_ read: () throws -> Value) throws -> Value {
         guard let cpu else { return try read() }
@@ -28,8 +25,7 @@ private struct CallerReaders: ReaderShare {
 }
 
 extension Caller {
-    private static let turns: FairSlots = FairSlots(
-        of: "requests", limits: FairQueue.Limits(slots: 512, slotsPerShare: 1, waitingPerShare: .max, waiting: .max))
+    private static let turns: FairSlots = FairSlots(of: "requests", slots: 512, perShare: 1)
 
     /// The caller's namespace, or the caller itself if it is bound to none. Nil for an admin, who has no share.
     package var shareName: String? {
@@ -40,15 +36,23 @@ extension Caller {
     /// Runs the handler of a request within all of the caller's shares. Health checks and logins never wait for CPU time.
     /// - Throws: `busy`, or the error of `handler`.
     package func serve<Value: Sendable>(_ handler: () async throws -> Value) async throws -> Value {
-        try await CPUShare.run(for: kind == .anybody ? nil : shareName) { try await withShare(handler) }
+        try await CPUShare.paceStream()
+        return try await CPUShare.run(for: kind == .anybody ? nil : shareName) { try await withShare(handler) }
+    }
+
+    /// Runs the body of a streamed reply within the caller's shares. It may pause at each write, read of the state and `serve`.
+    package func stream(_ body: () async throws -> Void) async throws {
+        try await CPUShare.stream(for: shareName) { try await withShare(body) }
     }
 
     /// Runs one such `body` of the share at a time. Use it for work that holds many specs while it waits for further reads.
     package func oneAtATime<Value>(_ body: () async throws -> Value) async throws -> Value {
         guard let share = shareName else { return try await body() }
+        // Requests need the slot too, so a stream pauses before it takes it.
+        try await CPUShare.paceStream()
         let slot = try await Self.turns.take(for: share, within: nil)
         defer { slot.release() }
-        return try await body()
+        return try await CPUShare.$ofStream.withValue(nil) { try await body() }
     }
 
     /// Counts the reads of the state and the outgoing HTTP requests of `body` against the caller's share.

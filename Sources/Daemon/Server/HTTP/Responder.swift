@@ -287,7 +287,7 @@ struct Responder: Sendable {
             let stream = BodyStream(
                 source: source, caller: caller, isWebSocket: acceptance != nil, limits: limits,
                 mayGoOn: authentication.watch(request.headers, node, channel))
-            try await caller.withShare { try await stream.send(to: bodyWriter, of: request, on: channel) }
+            try await caller.stream { try await stream.send(to: bodyWriter, of: request, on: channel) }
         } catch {
             if let problem = error as? Problem { authentication.note(problem, request, channel) }
             logger.debug("stream ended early", metadata: ["request": "\(id)", "error": "\(error)"])

@@ -29,8 +29,10 @@ struct FileDelivery: Sendable {
     private static let temporaryFile = ".hivemind-writing"
     /// Larger than any config, secret or record.
     private static let bytesMax = 2 << 20
-    /// Replicas and services that share a volume start at the same time.
-    private static let turn = Mutex(())
+    /// A container can forge the record, and list any number of large files in it.
+    private static let removedBytesMax: Int = 256 << 20
+    /// The directories with a delivery in progress. Replicas and services that share a volume start at the same time.
+    private static let busy: Mutex<Set<String>> = Mutex([])
 
     static func all(of container: ContainerSpec) -> [FileDelivery] {
         var all: [String: FileDelivery] = [:]
@@ -59,12 +61,12 @@ struct FileDelivery: Sendable {
 
     /// - Returns: the paths of files that a container has changed, and that therefore did not get their new content.
     func run(for user: OCIDocument.User) throws(RuntimeError) -> [String] {
-        try Self.turn.withLock { _ throws(RuntimeError) in
-            let root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard root >= 0 else { throw FileTree.failure("open volume", directory) }
-            defer { close(root) }
-            return try update(root, for: user)
-        }
+        while !Self.busy.withLock({ $0.insert(directory).inserted }) { usleep(2_000) }
+        defer { Self.busy.withLock { _ = $0.remove(directory) } }
+        let root = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard root >= 0 else { throw FileTree.failure("open volume", directory) }
+        defer { close(root) }
+        return try update(root, for: user)
     }
 
     private func update(_ root: Int32, for user: OCIDocument.User) throws(RuntimeError) -> [String] {
@@ -77,8 +79,11 @@ struct FileDelivery: Sendable {
             (owner.st_uid, owner.st_gid) = (user.uid, user.gid)
             try Self.handOver(Array(before.keys), in: root, to: owner)
         }
+        var readBytes = 0
         for (path, mark) in before where files[path] == nil && !Self.isBelow(path, covered) {
-            if Self.content(path, in: root).map(Self.digest) == mark.digest { try Self.remove(path, in: root) }
+            let content = readBytes < Self.removedBytesMax ? Self.content(path, in: root) : nil
+            readBytes += content?.count ?? 0
+            if content.map(Self.digest) == mark.digest { try Self.remove(path, in: root) }
             record[path] = nil
         }
         var conflicts: [String] = []
@@ -118,7 +123,7 @@ struct FileDelivery: Sendable {
         let count = hm_get_attribute(root, ".", recordAttribute, &value, value.count)
         let bytes = count > 0 ? Array(value[..<count]) : content(recordFile, in: root) ?? []
         var record: [String: Mark] = [:]
-        for entry in bytes.split(separator: 0) {
+        for entry in bytes.split(separator: 0, maxSplits: 100_000) {
             let words = entry.split(separator: 32, maxSplits: 2).map { String(decoding: $0, as: UTF8.self) }
             guard words.count == 3, let digest = UInt64(words[0], radix: 36) else { continue }
             record[words[2]] = Mark(digest: digest, isExecutable: words[1] == "x")

@@ -28,7 +28,12 @@ enum FileTree {
             return
         }
         // Replicas that share the volume start at the same time. Closing the descriptor releases the lock.
-        guard flock(volume, LOCK_EX) == 0 else { throw failure("lock", path) }
+        // A container can hold the lock too, so the wait has a deadline.
+        let deadline = ContinuousClock.now + .seconds(600)
+        while flock(volume, LOCK_EX | LOCK_NB) != 0 {
+            guard errno == EWOULDBLOCK, ContinuousClock.now < deadline else { throw failure("lock", path) }
+            usleep(10_000)
+        }
         guard try isUnfilled(volume) else { return }
         guard mknodat(volume, marker, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw failure("write", path) }
         do throws(ArchiveError) { try TreeCopy.copy(from: source, to: volume) } catch {
@@ -42,27 +47,12 @@ enum FileTree {
 
     /// `lost+found` of a fresh file system does not count.
     private static func isUnfilled(_ directory: Int32) throws(RuntimeError) -> Bool {
-        let names = try names(in: directory, path: "the volume")
-        return names.contains(marker) || names.allSatisfy { $0 == "lost+found" }
-    }
-
-    private static func names(in directory: Int32, path: String) throws(RuntimeError) -> [String] {
-        // A descriptor of its own: closedir closes it, and reading moves its position.
-        let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard copy >= 0, let stream = fdopendir(copy) else {
-            let fault = failure("list", path)
-            if copy >= 0 { close(copy) }
-            throw fault
+        guard let names = TaskLogStore.entries(of: "/proc/self/fd/\(directory)", countMax: 2) else {
+            throw failure("list", "the volume")
         }
-        defer { closedir(stream) }
-        var names: [String] = []
-        while let entry = readdir(stream) {
-            let name = withUnsafePointer(to: &entry.pointee.d_name) {
-                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
-            }
-            if name != "." && name != ".." { names.append(name) }
-        }
-        return names.sorted()
+        // Look for the marker last, because another replica creates it before its first file.
+        var info = stat()
+        return names.allSatisfy { $0 == "lost+found" } || fstatat(directory, marker, &info, AT_SYMLINK_NOFOLLOW) == 0
     }
 
     static func failure(_ doing: String, _ path: String) -> RuntimeError {

@@ -83,7 +83,9 @@ struct HostFacts: Hashable, Sendable {
         return list + cgroups.conditions
     }
 
-    static func text(_ path: String) -> String? {
+    static func text(_ path: String) -> String? { text(path, bytesMax: 8 << 20) }
+
+    static func text(_ path: String, bytesMax: Int) -> String? {
         // /proc files have no size, so they are read until they end. The longest is a log of 4 MiB.
         // A container may have made a pipe of a file of its own, which nobody writes to: that one is empty.
         let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
@@ -92,7 +94,7 @@ struct HostFacts: Hashable, Sendable {
         // Hundreds of small ones are read at once: no buffer is made and filled with zeros for each.
         return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 4096) { chunk in
             var bytes: [UInt8] = []
-            while bytes.count < 8 << 20 {
+            while bytes.count < bytesMax {
                 let count = Glibc.read(file, chunk.baseAddress, chunk.count)
                 if count < 0 && errno == EINTR { continue }
                 if count <= 0 { break }

@@ -33,7 +33,7 @@ struct ImageRoot: Sendable {
             let users =
                 known
                 ?? UserDatabase(
-                    passwd: HostFacts.text("/etc/passwd") ?? "", group: HostFacts.text("/etc/group") ?? "")
+                    passwd: UserDatabase.text("/etc/passwd"), group: UserDatabase.text("/etc/group"))
             var sources: [Int32?] = []
             do throws(RuntimeError) {
                 for seed in seeds { sources.append(try FileTree.source(seed.target)) }
@@ -47,7 +47,7 @@ struct ImageRoot: Sendable {
         // The open directories keep the image mounted. The copy runs outside its root, because extended attributes are read
         // through /proc.
         defer { for case let source? in sources { close(source) } }
-        let result = await Blocking.run {
+        let result = await Blocking.runLong {
             Result { () throws(RuntimeError) in
                 for (seed, source) in zip(seeds, sources) { try Self.fill(seed, from: source, try users.resolve(user)) }
             }

@@ -13,23 +13,38 @@ struct UserDatabase: Hashable, Sendable {
     struct Group: Hashable, Sendable {
         var name: String
         var gid: UInt32
-        var members: [String]
+        /// With a comma before and after each name.
+        var members: String
     }
+
+    private static let bytesMax: Int = 2 << 20
+    private static let linesMax: Int = 30_000
+    private static let nameBytesMax: Int = 256
 
     var users: [User]
     var groups: [Group]
+    /// Whether it may stay in memory for the next container of its image.
+    let isSmall: Bool
 
     init(passwd: String, group: String) {
-        users = passwd.splitBytes(at: "\n").compactMap { line in
-            let fields = line.splitBytes(at: ":", omittingEmpty: false)
+        isSmall = passwd.utf8.count + group.utf8.count <= 16 << 10
+        users = Self.entries(of: passwd) { fields in
             guard fields.count >= 4, let uid = UInt32(fields[2]), let gid = UInt32(fields[3]) else { return nil }
             return User(name: fields[0], uid: uid, gid: gid)
         }
-        groups = group.splitBytes(at: "\n").compactMap { line in
-            let fields = line.splitBytes(at: ":", omittingEmpty: false)
+        groups = Self.entries(of: group) { fields in
             guard fields.count >= 3, let gid = UInt32(fields[2]) else { return nil }
-            let members = fields.count > 3 ? fields[3].splitBytes(at: ",") : []
-            return Group(name: fields[0], gid: gid, members: members)
+            return Group(name: fields[0], gid: gid, members: fields.count > 3 ? ",\(fields[3])," : "")
+        }
+    }
+
+    static func text(_ path: String) -> String { HostFacts.text(path, bytesMax: bytesMax) ?? "" }
+
+    /// An image or a container writes these files, so every split has a limit.
+    private static func entries<Entry>(of text: String, _ parse: ([String]) -> Entry?) -> [Entry] {
+        text.splitBytes(at: "\n", maxSplits: linesMax).prefix(linesMax).compactMap { line in
+            let fields = line.splitBytes(at: ":", maxSplits: 4, omittingEmpty: false)
+            return fields[0].utf8.count <= nameBytesMax ? parse(fields) : nil
         }
     }
 
@@ -56,8 +71,8 @@ struct UserDatabase: Hashable, Sendable {
         let gid = entry?.gid ?? 0
         var all = [gid]
         var seen: Set<UInt32> = [gid]
-        if let name = entry?.name {
-            for group in groups where group.members.contains(name) && seen.insert(group.gid).inserted {
+        if let name = entry?.name, !name.isEmpty {
+            for group in groups where group.members.containsBytes(",\(name),") && seen.insert(group.gid).inserted {
                 all.append(group.gid)
             }
         }

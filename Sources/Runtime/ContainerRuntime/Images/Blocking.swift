@@ -1,10 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Dispatch
+internal import Programs
 
 /// Runs work that blocks (file trees, archives, logs) on Dispatch's threads instead of the cooperative pool's.
 enum Blocking {
     private static let queue = DispatchQueue(label: "hivemind.blocking", qos: .utility, attributes: .concurrent)
 
+    /// For work whose length a team controls. It gets its own thread, because `run` has only about one for each CPU.
+    static func runLong<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        await withCheckedContinuation { continuation in
+            let job: @Sendable () -> Void = { continuation.resume(returning: work()) }
+            if PlainThread.start(job) != 0 { queue.async(execute: job) }
+        }
+    }
+
+    static func submit(_ work: @escaping @Sendable () -> Void) { queue.async(execute: work) }
+
+    /// For short work. The container starts of all namespaces wait behind it.
     static func run<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in
             queue.async { continuation.resume(returning: work()) }

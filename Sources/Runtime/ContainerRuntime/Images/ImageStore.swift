@@ -149,7 +149,7 @@ public final class ImageStore: Sendable {
         archive path: String, name: String?, storedAs: @Sendable (String) throws -> String = { $0 }
     ) async throws -> [ImageSummary] {
         let platform = platform
-        let archive = try await Blocking.run { () -> Result<ImageArchive, ImageError> in
+        let archive = try await Blocking.runLong { () -> Result<ImageArchive, ImageError> in
             do throws(ImageError) { return .success(try ImageArchive(path: path, platform: platform)) } catch {
                 return .failure(error)
             }

@@ -143,7 +143,7 @@ struct Unpacker: Sendable {
         guard let mount = mounts.last else { return }
         let upper = mount.options.first { $0.hasPrefix("upperdir=") }
         let path = upper.map { String($0.dropFirst("upperdir=".count)) } ?? mount.source
-        try await Blocking.run { () -> Result<Void, RuntimeError> in
+        try await Blocking.runLong { () -> Result<Void, RuntimeError> in
             let file = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             guard file >= 0 else { return .failure(TaskFiles.failure("open", path)) }
             defer { close(file) }

@@ -29,7 +29,7 @@ final class UploadPipe: Sendable {
         while offset < sizeBytes {
             do {
                 let bytes = try await next(offset)
-                guard await Blocking.run({ Self.send(bytes, to: writer) }) else { return }
+                guard await Blocking.runLong({ Self.send(bytes, to: writer) }) else { return }
                 offset += Int64(bytes.count)
             } catch {
                 // After its end whoever gives the bytes is only told to stop.

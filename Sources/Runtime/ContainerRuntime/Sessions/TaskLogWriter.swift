@@ -54,7 +54,7 @@ final class TaskLogWriter: Sendable {
         let end = ends[isError ? 1 : 0]
         let done = send(bytes[...], to: end, Int32(MSG_DONTWAIT))
         guard done < bytes.count else { return }
-        _ = await Blocking.run { [self] in send(bytes[done...], to: end, 0) }
+        _ = await Blocking.runLong { [self] in send(bytes[done...], to: end, 0) }
     }
 
     /// - Returns: how many it has taken; all of them when it is gone.

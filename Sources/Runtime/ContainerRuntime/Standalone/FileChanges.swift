@@ -24,7 +24,7 @@ extension ContainerdRuntime {
         let hidden: [String] =
             ["/dev", "/proc", "/sys", DockerIdentity.markerPath] + TaskFiles.names.map { "/etc/\($0)" }
         let skipped: Set<String> = Set(hidden + service.mounts.map(\.target))
-        return try await Blocking.run { () -> Result<[FileChange], any Error> in
+        return try await Blocking.runLong { () -> Result<[FileChange], any Error> in
             let layers: [Int32] = ([upper] + snapshot.directories("lowerdir")).map {
                 Glibc.open($0, HM_O_PATH | O_DIRECTORY | O_CLOEXEC)
             }
@@ -40,23 +40,29 @@ extension ContainerdRuntime {
 
 private struct LayerWalk {
     private static let changesMax: Int = 200_000
+    private static let pathBytesMax: Int = 24 << 20
+    private static let tooMany: RuntimeError = RuntimeError(
+        .internal, "the container has too many changed files to list")
     private static let depthMax: Int = 100
 
     /// The writable layer, then those of the image from the top.
     let layers: [Int32]
     let skipped: Set<String>
     var changes: [FileChange] = []
+    var pathBytes: Int = 0
+    let deadline: ContinuousClock.Instant = .now + .seconds(60)
 
     mutating func visit(_ directory: String, depth: Int) throws(RuntimeError) {
         let file: Int32 = hm_open_in_root(layers[0], directory + "/", HM_O_PATH | O_DIRECTORY, 0)
         guard file >= 0 else { return }
-        let names: [String] = TaskLogStore.entries(of: "/proc/self/fd/\(file)") ?? []
+        let names: [String] = TaskLogStore.entries(of: "/proc/self/fd/\(file)", countMax: Self.changesMax + 1) ?? []
         close(file)
-        guard changes.count + names.count <= Self.changesMax, depth <= Self.depthMax else {
-            throw RuntimeError(.internal, "the container has too many changed files to list")
-        }
-        for path in names.sorted().map({ "\(directory)/\($0)" }) where !skipped.contains(path) {
-            guard let own = facts(path, in: layers[0]) else { continue }
+        guard changes.count + names.count <= Self.changesMax, depth <= Self.depthMax else { throw Self.tooMany }
+        pathBytes += names.reduce(0) { $0 + directory.utf8.count + $1.utf8.count }
+        for name in names.sorted() {
+            guard pathBytes <= Self.pathBytesMax, ContinuousClock.now < deadline else { throw Self.tooMany }
+            let path = "\(directory)/\(name)"
+            guard !skipped.contains(path), let own = facts(path, in: layers[0]) else { continue }
             let below: stat? = layers.dropFirst().compactMap { facts(path, in: $0) }.first
             let isNew: Bool = below.map(Self.isWhiteout) ?? true
             let kind: FileChange.Kind = Self.isWhiteout(own) ? .deleted : isNew ? .added : .modified

@@ -1,10 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
+internal import Dispatch
 internal import Glibc
 public import Model
+internal import Synchronization
 
 /// The logs of all tasks of a node, as `hivemind-log` writes them: `<directory>/<task>/<attempt>.log[.n]`.
 public struct TaskLogStore: Sendable {
+    /// A struct, because setting a task-local value of a function type crashes with Swift 6.3.
+    public struct Queue: Sendable {
+        public typealias Submit = @Sendable (_ work: @escaping @Sendable () -> Void) -> Void
+
+        let submit: Submit
+
+        public init(_ submit: @escaping Submit) { self.submit = submit }
+    }
+
+    /// Runs the reads of the task that takes lines from `logs`. A search can take seconds for one line.
+    @TaskLocal public static var queue: Queue?
+    private static let searches: DispatchQueue = DispatchQueue(label: "hivemind.log-searches")
+
     public let directory: String
 
     public init(directory: String) { self.directory = directory }
@@ -20,7 +35,10 @@ public struct TaskLogStore: Sendable {
     public func logs(_ query: TaskLogQuery) -> AsyncThrowingStream<TaskLogBatch, any Error> {
         guard let directory = taskDirectory(query.task) else { return AsyncThrowingStream { nil } }
         let follower = TaskLogFollower(reader: TaskLogReader(directory: directory, query: query, now: Self.now()))
-        return AsyncThrowingStream { try await follower.next() }
+        let usual = Queue { [isSearch = query.pattern != nil] work in
+            if isSearch { Self.searches.async(execute: work) } else { Blocking.submit(work) }
+        }
+        return AsyncThrowingStream { try await follower.next(on: Self.queue ?? usual) }
     }
 
     /// The last lines of a task, for an error's context.
@@ -91,11 +109,11 @@ public struct TaskLogStore: Sendable {
         return TaskLogDirectory(path: "\(directory)/\(task.raw)")
     }
 
-    static func entries(of path: String) -> [String]? {
+    static func entries(of path: String, countMax: Int = .max) -> [String]? {
         guard let directory = opendir(path) else { return nil }
         defer { closedir(directory) }
         var names: [String] = []
-        while let entry = readdir(directory) {
+        while names.count < countMax, let entry = readdir(directory) {
             let name = withUnsafePointer(to: &entry.pointee.d_name) { pointer in
                 pointer.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
             }
@@ -119,23 +137,33 @@ private actor TaskLogFollower {
     /// The reader is used by one blocking call at a time: the actor awaits each before the next.
     private final class ReaderBox: @unchecked Sendable {
         let reader: TaskLogReader
+        private let isCancelled: Atomic<Bool> = Atomic(false)
         init(_ reader: TaskLogReader) { self.reader = reader }
+
+        typealias Found = (batch: TaskLogBatch, isAtEnd: Bool, isWaiting: Bool)
+
+        /// A read that is cancelled while it waits in the queue costs nothing.
+        func read(on queue: TaskLogStore.Queue) async throws -> Found {
+            try await withTaskCancellationHandler {
+                try await withCheckedThrowingContinuation { continuation in
+                    queue.submit { continuation.resume(with: Result { try self.read() }) }
+                }
+            } onCancel: {
+                self.isCancelled.store(true, ordering: .relaxed)
+            }
+        }
+
+        private func read() throws -> Found {
+            if isCancelled.load(ordering: .relaxed) { return (TaskLogBatch([]), true, false) }
+            return (try reader.next(), reader.isAtEnd, reader.isWaiting)
+        }
     }
 
     init(reader: sending TaskLogReader) { self.reader = ReaderBox(reader) }
 
-    func next() async throws -> TaskLogBatch? {
+    func next(on queue: TaskLogStore.Queue) async throws -> TaskLogBatch? {
         while true {
-            let box = reader
-            typealias Found = (batch: TaskLogBatch, isAtEnd: Bool, isWaiting: Bool)
-            let (batch, isAtEnd, isWaiting) = try await Blocking.run { () -> Result<Found, TaskLogError> in
-                do throws(TaskLogError) {
-                    let batch = try box.reader.next()
-                    return .success((batch, box.reader.isAtEnd, box.reader.isWaiting))
-                } catch {
-                    return .failure(error)
-                }
-            }.get()
+            let (batch, isAtEnd, isWaiting) = try await reader.read(on: queue)
             if !batch.lines.isEmpty || batch.keptSince != nil { return batch }
             if isAtEnd { return nil }
             try Task.checkCancellation()

@@ -57,7 +57,7 @@ extension ContainerdRuntime {
                     user: users.users.first { $0.uid == facts.uid }?.name ?? "\(facts.uid)", state: facts.state,
                     cpuMilliseconds: facts.cpuTicks * 1000 / ticksPerSecond, memoryBytes: facts.memoryBytes,
                     threads: facts.threads, startedAt: start + facts.startTicks * 1000 / ticksPerSecond,
-                    command: facts.command(HostFacts.text("/proc/\(pid)/cmdline") ?? ""))
+                    command: facts.command(HostFacts.text("/proc/\(pid)/cmdline", bytesMax: 4_096) ?? ""))
             }
         }
     }
@@ -67,7 +67,7 @@ extension ContainerdRuntime {
         try await PrivateThread.run { () throws(RuntimeError) in
             let root = "/proc/\(pid)/root"
             guard chroot(root) == 0, chdir("/") == 0 else { throw TaskFiles.failure("enter", root) }
-            return UserDatabase(passwd: HostFacts.text("/etc/passwd") ?? "", group: "")
+            return UserDatabase(passwd: UserDatabase.text("/etc/passwd"), group: "")
         }
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import DaemonSupport
 package import Model
 internal import NodeAgent
 internal import Orchestrator
@@ -10,11 +11,14 @@ internal import Store
 extension NodeBackend {
     /// For the answer of another node, its measuring included.
     static let usageDeadline = TaskCall.usageInterval + .seconds(3)
+    private static let measurements: FairSlots = FairSlots(of: "measurements of tasks", slots: 256, perShare: 8)
 
     /// What running tasks use, measured now, for about a second.
     /// - Parameter ids: of tasks, or how they begin; nil for all.
     package func stats(namespace: String?, app: String?, tasks ids: [String]?) async throws -> NodesList<TaskStatsView>
     {
+        let slot = try await CPUShare.takeSlot(of: Self.measurements)
+        defer { slot?.release() }
         let (tasks, nodes, index) = try await state.read { view in
             let running = try view.tasks(namespace: namespace).filter { task in
                 task.status.state == .running && (app == nil || task.app.name == app)

@@ -17,11 +17,15 @@ extension NodeBackend {
     private static let otherNodesMax: Int = 64
     /// A node that is down gets an empty question, only to learn whether it is back.
     private static let downNodeDeadline: Duration = .milliseconds(300)
+    /// Each makes other nodes read logs, mount images and list connections.
+    private static let examinations: FairSlots = FairSlots(of: "diagnoses", slots: 64, perShare: 2)
 
     /// Asks the nodes, runs all rules, and returns what the caller may see.
     package func findings(in scope: FindingScope) async throws -> FindingReport { try await examine(scope).report }
 
     func examine(_ given: FindingScope) async throws -> (report: FindingReport, states: [Finding.Object: [String]]) {
+        let slot = try await CPUShare.takeSlot(of: Self.examinations)
+        defer { slot?.release() }
         let (plan, nodes): (ObservationPlan, [NodeRow]) = try await state.read { view in
             let nodes: [NodeRow] = try view.nodes()
             let apps: [AppPicture] =

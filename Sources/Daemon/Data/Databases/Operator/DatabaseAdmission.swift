@@ -349,7 +349,7 @@ struct DatabaseAdmission: ServiceOperator {
         let states: [Change] = records.isEmpty ? [] : [.changeRecords(ChangeRecords(records))]
         guard !states.isEmpty || !passwords.isEmpty else { return }
         let changes: [Change] = states + passwords + [deploy]
-        let trial: Result<Void, any Error> = await Thread.value { [state = backend.state] in
+        let trial: Result<Void, any Error> = await CPUShare.value { [state = backend.state] in
             Result { _ = try state.preview(changes, now: Clock.now(), before: { _ in }, after: { _ in }) }
         }
         try trial.get()

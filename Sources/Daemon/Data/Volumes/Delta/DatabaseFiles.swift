@@ -15,6 +15,7 @@ package enum DatabaseFiles: String, Sendable {
     private static let directoriesMax: Int = 5000
     /// A directory of uploads must not use up the whole search.
     private static let probesMax: Int = 500
+    private static let namesMax: Int = 50_000
 
     /// Searches the upper levels of a directory, the nearest first. Blocks.
     package static func find(in path: String) throws -> DatabaseFiles? {
@@ -28,7 +29,7 @@ package enum DatabaseFiles: String, Sendable {
             guard let (parent, name) = try cursor.parent(of: path),
                 let directory = try parent.open(name, O_RDONLY | O_DIRECTORY)
             else { continue }
-            let names: [[UInt8]] = try directory.names()
+            let names: [[UInt8]] = try directory.names(countMax: namesMax)
             for name in names {
                 guard let found = DatabaseFiles(name: String(decoding: name, as: UTF8.self)) else { continue }
                 guard found == .redisSnapshot else { return found }

@@ -101,7 +101,7 @@ final class OpenFile: Sendable {
         try checked(unlinkat(raw, name.terminated, AT_REMOVEDIR), "delete a directory")
     }
 
-    func names() throws -> [[UInt8]] {
+    func names(countMax: Int = .max) throws -> [[UInt8]] {
         let copy: Int32 = try checked(fcntl(raw, F_DUPFD_CLOEXEC, 0), "read a directory")
         guard let stream = fdopendir(copy) else {
             defer { close(copy) }
@@ -112,7 +112,7 @@ final class OpenFile: Sendable {
         var names: [[UInt8]] = []
         while true {
             errno = 0
-            guard let entry = readdir(stream) else {
+            guard names.count < countMax, let entry = readdir(stream) else {
                 try checked(-errno, "read a directory")
                 return names
             }

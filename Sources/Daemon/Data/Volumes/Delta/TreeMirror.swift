@@ -34,6 +34,11 @@ package final class TreeMirror: @unchecked Sendable {
 
     private static let depthMax: Int = 200
     private static let namesMax: Int = 1_000_000
+    private static let linkedBytesMax: Int = 128 << 20
+    private static let tooLarge: DeltaError = DeltaError(
+        .volumeFailed,
+        "the volume has more than \(namesMax) files or \(depthMax) levels of directories, "
+            + "or \(linkedBytesMax >> 20) MiB of paths with hard links")
     private static let root: [UInt8] = Array("copy".utf8)
 
     private let source: String
@@ -42,6 +47,9 @@ package final class TreeMirror: @unchecked Sendable {
     private var known: [Int: Known] = [:]
     /// The first path of each file with several names, in the current pass.
     private var linked: [Inode: [UInt8]] = [:]
+    private var linkedBytes: Int = 0
+    /// The names in the directories that the pass is inside.
+    private var listed: Int = 0
     private var reader: EntryReader = EntryReader()
     private let files: FileMirror
     private var changes: Int = 0
@@ -69,7 +77,7 @@ package final class TreeMirror: @unchecked Sendable {
     package func update(isFrozen: Bool, check: @escaping () throws -> Void) throws -> Pass {
         let start: ContinuousClock.Instant = .now
         (self.isFrozen, files.check, changes, writeback) = (isFrozen, check, 0, .zero)
-        defer { linked = [:] }
+        defer { (linked, linkedBytes) = ([:], 0) }
         let top: Folder = Folder(source: try OpenFile(directory: source), copy: work, path: Array(".".utf8), depth: 0)
         try visit(Array(".".utf8), as: Self.root, in: top, isPresent: try work.status(of: Self.root.terminated) != nil)
         guard try top.source.status().inode == OpenFile(directory: source).status().inode else {
@@ -90,6 +98,8 @@ package final class TreeMirror: @unchecked Sendable {
         let isCurrent: Bool = version != 0 && old?.version == version
         if entry.type != S_IFDIR, status.raw.st_nlink > 1 {
             if let first = linked[status.inode] { return try link(copy, key, to: first, in: folder) }
+            linkedBytes += path.count
+            guard linkedBytes <= Self.linkedBytesMax else { throw Self.tooLarge }
             if isCurrent { linked[status.inode] = path }
         }
         if isCurrent, entry.type != S_IFDIR { return }
@@ -124,8 +134,12 @@ package final class TreeMirror: @unchecked Sendable {
     }
 
     private func visitChildren(of folder: Folder) throws {
+        let listing = try folder.source.names(countMax: Self.namesMax - listed)
+        listed += listing.count
+        defer { listed -= listing.count }
+        guard listed < Self.namesMax else { throw Self.tooLarge }
         // A directory that is changing can list a name twice.
-        let names: Set<[UInt8]> = Set(try folder.source.names())
+        let names: Set<[UInt8]> = Set(listing)
         let present: Set<[UInt8]> = Set(try folder.copy.names())
         for name in present where !names.contains(name) {
             try remove(name, Self.key(folder.path + [UInt8(ascii: "/")] + name), in: folder)
@@ -155,11 +169,7 @@ package final class TreeMirror: @unchecked Sendable {
     // MARK: - Names in the copy
 
     private func create(_ entry: TreeEntry, _ name: [UInt8], in folder: Folder) throws {
-        guard folder.depth <= Self.depthMax, known.count < Self.namesMax else {
-            throw DeltaError(
-                .volumeFailed,
-                "the volume has more than \(Self.namesMax) files or \(Self.depthMax) levels of directories")
-        }
+        guard folder.depth <= Self.depthMax, known.count < Self.namesMax else { throw Self.tooLarge }
         let (parent, text): (Int32, [CChar]) = (folder.copy.raw, name.terminated)
         let result: Int32 =
             switch entry.type {

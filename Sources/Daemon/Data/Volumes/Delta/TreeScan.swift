@@ -17,6 +17,7 @@ struct TreeScan {
 
     private(set) var items: [Item] = []
     private var bytes: Int = 0
+    private var listed: Int = 0
     private let known: [[UInt8]: SourceIndex.Name]
     private let check: () throws -> Void
     private var reader: EntryReader = EntryReader()
@@ -29,7 +30,7 @@ struct TreeScan {
 
     private mutating func visit(_ name: [UInt8], in parent: OpenFile, path: [UInt8], depth: Int) throws {
         try check()
-        guard depth <= Self.depthMax, items.count < Self.itemsMax, bytes <= Self.bytesMax else {
+        guard depth <= Self.depthMax, listed < Self.itemsMax, bytes <= Self.bytesMax else {
             throw DeltaError(
                 .volumeFailed,
                 "the volume has more than \(Self.itemsMax) files, \(Self.depthMax) levels of directories, "
@@ -49,6 +50,9 @@ struct TreeScan {
         items.append(Item(path: path, name: .init(entry: entry, inode: status.inode, stamp: stamp), size: status.size))
         guard entry.type == S_IFDIR, let directory = try parent.open(name, O_RDONLY | O_DIRECTORY) else { return }
         let prefix: [UInt8] = path + [UInt8(ascii: "/")]
-        for child in try directory.names() { try visit(child, in: directory, path: prefix + child, depth: depth + 1) }
+        // A listing that reaches the limit is incomplete, and its first visit throws.
+        let children = try directory.names(countMax: Self.itemsMax - listed)
+        listed += children.count
+        for child in children { try visit(child, in: directory, path: prefix + child, depth: depth + 1) }
     }
 }

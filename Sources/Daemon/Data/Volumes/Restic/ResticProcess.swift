@@ -18,13 +18,14 @@ final class ResticProcess: Sendable {
     static let silenceMax = Duration.seconds(1_200)
     /// For taking its lock off the repository, once it is told to end.
     private static let stopLimit = Duration.seconds(4)
-    private static let threads = DiskThreads()
 
     private enum Child { case runs(pid_t), ended(Int32) }
 
     let socket: Int32
     private let child: Mutex<Child>
     private let errors: Errors
+    /// Not shared, because a process that waits for its repository keeps one busy.
+    private let threads: DiskThreads = DiskThreads(idleMilliseconds: 1_000)
 
     /// - Parameter takesInput: it ends well only after `endInput`. If this daemon dies, restic saves no snapshot or an
     ///   empty one, never a part of the file.
@@ -105,7 +106,7 @@ final class ResticProcess: Sendable {
         while done < bytes.count {
             try Task.checkCancellation()
             let start = done
-            let count = try await Self.threads.run { [self] () throws(Problem) in
+            let count = try await threads.run { [self] () throws(Problem) in
                 let count = bytes.withUnsafeBytes {
                     send(socket, $0.baseAddress.map { $0 + start }, bytes.count - start, Int32(MSG_NOSIGNAL))
                 }
@@ -126,7 +127,7 @@ final class ResticProcess: Sendable {
     func read(until end: ContinuousClock.Instant) async throws -> [UInt8]? {
         while true {
             try Task.checkCancellation()
-            let piece: [UInt8]? = try await Self.threads.run { [self] () throws(Problem) in
+            let piece: [UInt8]? = try await threads.run { [self] () throws(Problem) in
                 var count = 0
                 let bytes = [UInt8](unsafeUninitializedCapacity: Self.pieceBytes) { buffer, initialized in
                     count = recv(socket, buffer.baseAddress, buffer.count, 0)
@@ -154,7 +155,7 @@ final class ResticProcess: Sendable {
         let end = ContinuousClock.now + limit
         while true {
             // On a thread: also for a task that is cancelled.
-            let status = try? await Self.threads.run { [self] () throws(Problem) -> Int32? in
+            let status = try? await threads.run { [self] () throws(Problem) -> Int32? in
                 for _ in 0..<50 {
                     if let status = look() { return status }
                     usleep(10_000)

@@ -177,9 +177,10 @@ typealias ContainerSize = (written: Int64, total: Int64)
 extension ContainerCatalog {
     /// Covers only the containers on this node.
     nonisolated func sizes(of containers: [DockerContainer]) async throws -> [TaskID: ContainerSize] {
-        let written: [TaskID: Int64] = try await backend.effects.runtime.disk().reduce(into: [:]) {
-            $0[$1.task] = $1.fileBytes
-        }
+        let written: [TaskID: Int64] = try await CPUShare.scan { try await backend.effects.runtime.disk() }.reduce(
+            into: [:]) {
+                $0[$1.task] = $1.fileBytes
+            }
         var sizes: [TaskID: ContainerSize] = [:]
         for container in containers where container.node == backend.identity.id {
             guard let task = container.task, let digest = container.spec.imageDigest else { continue }

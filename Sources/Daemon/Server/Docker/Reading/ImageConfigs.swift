@@ -23,6 +23,7 @@ package final class ImageConfigs: Sendable {
 
     private static let documentBytesMax: Int = 512 << 10
     private static let cacheBytesMax: Int = 8 << 20
+    private static let valuesMax: Int = 10_000
     private let backend: NodeBackend
     private let cache: Mutex<Cache> = Mutex(Cache())
 
@@ -49,7 +50,9 @@ package final class ImageConfigs: Sendable {
             found = answer?.config.flatMap { JSONValue(parsing: $0) }
         }
         guard let found else { return nil }
-        let bytes: Int = found.jsonText.utf8.count
+        let text = found.jsonText.utf8
+        // A parsed value takes much more memory than its text.
+        let bytes = text.count + 150 * Self.valueCount(text)
         cache.withLock { cache in
             if cache.bytes > Self.cacheBytesMax { cache = Cache() }
             cache.configs[digest] = found
@@ -76,11 +79,17 @@ package final class ImageConfigs: Sendable {
         }
     }
 
+    /// An upper bound.
+    private static func valueCount(_ json: some Sequence<UInt8>) -> Int {
+        json.count { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: "{") || $0 == UInt8(ascii: "[") }
+    }
+
     private static func read(_ digest: String, _ runtime: any Runtime) async throws -> JSONValue? {
         func blob(_ digest: String?) async throws -> JSONValue? {
             guard let digest, let bytes = try await runtime.read(blob: digest, at: 0, count: documentBytesMax) else {
                 return nil
             }
+            guard valueCount(bytes) <= valuesMax else { return nil }
             return JSONValue(parsing: String(decoding: bytes, as: UTF8.self))
         }
         var manifest: JSONValue? = try await blob(digest)

@@ -100,7 +100,9 @@ extension ContainerHandle {
                 let handle: ContainerHandle = try await ContainerHandle(request, catalog, name: container.id)
                 guard handle.isLocal else { continue }
                 // A container whose size is unknown is removed too.
-                let files: [FileChange]? = try? await handle.runtime().changes(of: handle.row.id, handle.row.spec)
+                let files: [FileChange]? = try? await CPUShare.scan {
+                    try await handle.runtime().changes(of: handle.row.id, handle.row.spec)
+                }
                 try await handle.delete(isForced: false)
                 deleted.append(container.id)
                 bytes += (files ?? []).reduce(0) { $0 + min($1.bytes, 1 << 36) }

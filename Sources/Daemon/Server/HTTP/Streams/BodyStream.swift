@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import HummingbirdCore
 internal import Model
 package import NIOCore
 internal import ServiceLifecycle
+internal import Store
 internal import Synchronization
 
 /// A body made while it is sent.
@@ -81,7 +83,8 @@ extension BodyStream {
                     while true {
                         // Threads are woken once for all streams.
                         try await Task.sleep(for: Beat(every: limits.recheck).left)
-                        do { try await mayGoOn() } catch {
+                        // The caller's own load must not delay the end of a revoked token.
+                        do { try await StateMachine.$readerShare.withValue(nil) { try await mayGoOn() } } catch {
                             // That nobody can tell now is no refusal.
                             if (error as? Problem)?.code == .unauthenticated { throw error }
                         }
@@ -148,6 +151,7 @@ package final class BodyStreamWriter: @unchecked Sendable {
         // A source with much to say never waits, and this task runs on the loop: without its turn the loop would serve
         // nobody else and would not even notice that this client is gone.
         await Task.yield()
+        try await CPUShare.paceStream()
     }
 
     /// Sends one part of `WebSocket` as it is.
@@ -155,6 +159,8 @@ package final class BodyStreamWriter: @unchecked Sendable {
         await takeTurn()
         defer { endTurn() }
         try await send([frame])
+        await Task.yield()
+        try await CPUShare.paceStream()
     }
 
     /// - Parameter pause: nothing is sent where something was within it, or is just now.

@@ -17,7 +17,7 @@ enum PasswordHashes {
 
     static func file(of lines: SecretBytes) async throws(Problem) -> SecretBytes {
         let users: [(name: String, password: [UInt8])] = try users(in: lines)
-        guard let file = await Thread.value({ hashed(users) }) else {
+        guard let file = await CPUShare.value({ hashed(users) }) else {
             throw Problem(
                 .badRequest, "this node cannot hash passwords, because it has no working libcrypt.so.1",
                 hint: "install libcrypt, or store lines from `htpasswd -nB NAME`")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -50,7 +51,7 @@ package enum TaskRoutes {
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
-                let list = try await backend.processes(of: task.id)
+                let list = try await CPUShare.scan { try await backend.processes(of: task.id) }
                 return try .json(list, index: list.index)
             },
             Route(TaskAPI.stats, reads: .local) { request in

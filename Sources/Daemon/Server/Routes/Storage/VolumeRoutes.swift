@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -14,10 +15,13 @@ package enum VolumeRoutes {
             return APIReply(.noContent)
         }
         putFile.takesFile = true
+        let fileReads = FairSlots(of: "reads of files in volumes", slots: 32, perShare: 2)
         return [
             putFile,
             Route(VolumeAPI.readFile, reads: .linearizable) { request in
                 let (key, path) = try await file(of: request, backend)
+                let slot = try await CPUShare.takeSlot(of: fileReads)
+                defer { slot?.release() }
                 let content: VolumeFileContent = try await backend.volumeFile(key, path)
                 return try JSONReply.json(content, version: content.version).uncached
             },
@@ -34,7 +38,7 @@ package enum VolumeRoutes {
             Route(VolumeAPI.get, reads: .linearizable) { request in
                 let key = try request.key("volume")
                 let index = await backend.appliedIndex()
-                return try .json(try await backend.volume(key), index: index)
+                return try .json(try await CPUShare.scan { try await backend.volume(key) }, index: index)
             },
             Route(VolumeAPI.put, dryRun: .supported) { request in
                 let key = try request.key("volume")
@@ -79,13 +83,14 @@ package enum VolumeRoutes {
             Route(VolumeAPI.files, reads: .linearizable) { request in
                 try Authorization.require(.secret, of: request.caller, to: "list the files of volumes")
                 let key = try request.key("volume"), path = request.query["path"] ?? "/"
+                try await backend.permit(request.caller, toUseContentOf: key)
                 guard path.utf8.count < 4_096, !path.utf8.contains(0) else {
                     throw Problem(
                         .badRequest, "\(Validation.shown(path)) is not a valid path",
                         hint: "specify the path from the root of the volume")
                 }
                 let index = await backend.appliedIndex()
-                return try .json(try await backend.volumeFiles(key, path), index: index)
+                return try .json(try await CPUShare.scan { try await backend.volumeFiles(key, path) }, index: index)
             },
             Route(VolumeAPI.backups, reads: .linearizable) { request in
                 let index = await backend.appliedIndex()

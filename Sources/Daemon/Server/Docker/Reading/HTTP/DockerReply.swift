@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import BaseText
+internal import DaemonSupport
 internal import NIOCore
 
 package struct DockerReply: Sendable {
@@ -65,6 +66,7 @@ package struct DockerStream: Sendable {
         buffer.writeBytes(bytes)
         if isChunked { buffer.writeString("\r\n") }
         try await wire.write(buffer)
+        try await CPUShare.paceStream()
     }
 
     package func write(json value: JSONValue) async throws { try await write(value.jsonLine) }

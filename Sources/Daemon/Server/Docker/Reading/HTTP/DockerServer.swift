@@ -78,10 +78,10 @@ package final class DockerServer: Sendable {
                         "method": "\(head.method)", "path": "/\(head.path.joined(separator: "/"))",
                         "status": "\(reply.status)",
                     ])
-                guard await caller.withShare({ await send(reply, to: head, wire) }) else { break }
+                guard await send(reply, to: head, wire, caller) else { break }
             }
         } catch {
-            _ = await send(.error(failure(error)), to: nil, wire)
+            _ = await send(.error(failure(error)), to: nil, wire, caller)
         }
         if slot != nil { await wire.linger() }
     }
@@ -138,7 +138,7 @@ package final class DockerServer: Sendable {
     }
 
     /// - Returns: whether another request can follow.
-    private func send(_ given: DockerReply, to head: RequestHead?, _ wire: Wire) async -> Bool {
+    private func send(_ given: DockerReply, to head: RequestHead?, _ wire: Wire, _ caller: Caller) async -> Bool {
         var reply: DockerReply = given
         let keepsAlive: Bool = head?.keepsAlive == true && wire.isBodyRead
         if !keepsAlive { reply.headers["Connection"] = "close" }
@@ -162,7 +162,9 @@ package final class DockerServer: Sendable {
             if isChunked { reply.headers["Transfer-Encoding"] = "chunked" }
             // The producer runs even if the client is gone, so that it releases its resources.
             try? await wire.write(Self.head(of: reply))
-            guard await run(produce, DockerStream(wire: wire, isChunked: isChunked)), isChunked else { return false }
+            guard await run(produce, DockerStream(wire: wire, isChunked: isChunked), caller), isChunked else {
+                return false
+            }
             return (try? await wire.write(ByteBuffer(string: "0\r\n\r\n"))) != nil && keepsAlive
         case .hijack(let converse):
             // Some clients send options in a body, which must not become the container's input.
@@ -174,14 +176,15 @@ package final class DockerServer: Sendable {
             }
             try? await wire.write(Self.head(of: reply))
             try? await wire.waitUntilRead()
-            _ = await run(converse, DockerStream(wire: wire, isChunked: false))
+            _ = await run(converse, DockerStream(wire: wire, isChunked: false), caller)
             return false
         }
     }
 
     /// - Returns: whether the producer ended normally.
-    private func run(_ produce: @escaping DockerReply.Producer, _ stream: DockerStream) async -> Bool {
-        let work: Task<Void, any Error> = Task { try await produce(stream) }
+    private func run(_ produce: @escaping DockerReply.Producer, _ stream: DockerStream, _ caller: Caller) async -> Bool
+    {
+        let work: Task<Void, any Error> = Task { try await caller.stream { try await produce(stream) } }
         stream.wire.cancelOnClose(work)
         let result: Result<Void, any Error> = await withTaskCancellationHandler {
             await work.result

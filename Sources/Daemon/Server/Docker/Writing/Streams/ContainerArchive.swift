@@ -81,17 +81,28 @@ struct ContainerArchive: Sendable {
             let file: Int32 = Glibc.open(spooled, O_RDONLY | O_CLOEXEC)
             guard file >= 0 else { throw DockerError(500, "cannot read the uploaded archive") }
             defer { close(file) }
-            let fault: String? = await Thread.value {
-                do throws(ArchiveError) {
-                    _ = try TarReader.survey(file: file, for: [], followsLinks: false) { _ in }
-                } catch {
-                    return error.message
-                }
-                return nil
-            }
-            if let fault { throw DockerError(400, "invalid archive: \(fault)") }
+            try await CPUShare.scan { try await Self.check(file) }
             try await use(file)
         }
+    }
+
+    private static func check(_ file: Int32) async throws {
+        // A few megabytes can decompress to a terabyte.
+        let deadline = ContinuousClock.now + .seconds(CPUShare.current == nil ? 3_600 : 120)
+        let fault: String? = await Thread.value {
+            do throws(ArchiveError) {
+                _ = try TarReader.survey(file: file, for: [], followsLinks: false) { _ in
+                    if ContinuousClock.now > deadline { lseek(file, 0, SEEK_END) }
+                }
+            } catch {
+                return error.message
+            }
+            return nil
+        }
+        guard ContinuousClock.now <= deadline else {
+            throw DockerError(400, "the archive takes too long to read; copy its files in several parts")
+        }
+        if let fault { throw DockerError(400, "invalid archive: \(fault)") }
     }
 
     private func extract(_ file: Int32, to target: FileTarget, _ root: StoppedRoot?) async throws {
@@ -341,7 +352,7 @@ extension ContainerHandle {
         let runtime: ContainerdRuntime = try runtime()
         try await enter("diff", for: .readFiles("/"))
         do {
-            let changes: [FileChange] = try await runtime.changes(of: row.id, row.spec)
+            let changes: [FileChange] = try await CPUShare.scan { try await runtime.changes(of: row.id, row.spec) }
             return .json(.array(changes.map { ["Path": .text($0.path), "Kind": .number($0.kind.rawValue)] }))
         } catch { throw backend.problem(for: error) }
     }
