@@ -18,12 +18,15 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
+from urllib.parse import quote
 
 # One entry for each client. It returns what the cluster answered, for the table.
 Work = list[Callable[[], str]]
 # More than any pool of child processes gives to one namespace.
 CLIENTS = 8
 JSON, TAR = "application/json", "application/x-tar"
+UPGRADE = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+UPGRADE += "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
 
 
 @dataclass(frozen=True)
@@ -37,6 +40,32 @@ class Team:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
         return context.wrap_socket(socket.create_connection((self.node.address, self.node.api_port), 70))
+
+    def open(self, connection: ssl.SSLSocket, path: str, headers: str = "") -> str:
+        """Starts a stream, and returns its status."""
+        head = f"GET {path} HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer {self.token}\r\n{headers}\r\n"
+        connection.sendall(head.encode())
+        return connection.recv(4096).split()[1].decode()
+
+    def follow(self, path: str, headers: str = "", message: bytes = b"") -> Callable[[], str]:
+        """Reads a stream for 15 s. With a message, sends it again after each reply of that size."""
+
+        def read() -> str:
+            end = time.monotonic() + 15
+            with self.connect() as connection:
+                status, missing = self.open(connection, path, headers), 0
+                connection.settimeout(15)
+                with contextlib.suppress(TimeoutError):
+                    while time.monotonic() < end:
+                        if missing <= 0:
+                            connection.sendall(message)
+                            missing = len(message)
+                        if not (piece := connection.recv(1 << 16)):
+                            break
+                        missing -= len(piece)
+                return status
+
+        return read
 
     def send(self, method: str, path: str, body: bytes | None = None, kind: str = JSON) -> tuple[int, bytes]:
         with contextlib.closing(http.client.HTTPConnection(self.node.address)) as connection:
@@ -332,8 +361,6 @@ def websockets(setting: Setting) -> Iterator[Work]:
     team = setting.team
     unplaceable = {"image": setting.image, "replicas": 0, "placement": {"constraints": ["node.labels.none==1"]}}
     team.call("PUT", "/v1/apps/slow", {"services": [{"name": "slow", **unplaceable}]})
-    head = f"GET /ws HTTP/1.1\r\nHost: node\r\nAuthorization: Bearer {team.token}\r\nConnection: Upgrade\r\n"
-    head += "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
 
     def frame(size: int, payload: object) -> bytes:
         text = json.dumps({"type": "command", "payload": payload, "id": "x" * size}).encode()
@@ -345,8 +372,7 @@ def websockets(setting: Setting) -> Iterator[Work]:
 
     def fill() -> str:
         with team.connect() as connection:
-            connection.sendall(head.encode())
-            status = connection.recv(4096).split()[1].decode()
+            status = team.open(connection, "/ws", UPGRADE)
             with contextlib.suppress(OSError):
                 connection.sendall(messages)
             time.sleep(5)
@@ -362,6 +388,54 @@ def schemas(setting: Setting) -> Iterator[Work]:
     setting.team.node.api("PUT", "/v1/resource-definitions/sites.example.com", definition)
     body = {"spec": {"host": "a" * 250_000}}
     yield [setting.team.request("PUT", f"/v1/resources/site/s{number}", body) for number in range(4 * CLIENTS)]
+
+
+def messages(setting: Setting) -> Iterator[Work]:
+    """The reply to a WebSocket message repeats its ID."""
+    text = json.dumps({"id": [0] * 30_000}, separators=(",", ":")).encode()
+    yield [setting.team.follow("/ws", UPGRADE, struct.pack("!BBHI", 0x81, 0xFE, len(text), 0) + text)] * 11 * CLIENTS
+
+
+def watches(setting: Setting) -> Iterator[Work]:
+    team, numbers = setting.team, itertools.count()
+    team.node.api("PUT", "/v1/resource-definitions/ticks", {"kind": "Tick", "schema": {}})
+
+    def change() -> str:
+        return team.request("PUT", "/v1/resources/ticks/a", {"spec": {"n": [next(numbers), *[0] * 60_000]}})()
+
+    yield [change] + [team.follow("/v1/resources/ticks?watch=true")] * 11 * CLIENTS
+    team.node.api("DELETE", "/v1/resources/ticks/a?namespace=noisy")
+
+
+def start(setting: Setting, name: str, script: str, **fields: object) -> str:
+    """Starts an app on the leader, waits for the end of its script, and returns its task."""
+    team = setting.team
+    service = {"name": name, "image": setting.image, "command": ["sh", "-c", f"{script}; echo ready; exec /app/start"]}
+    placement = {"constraints": [f"node.hostname=={team.node.name}"]}
+    team.call("PUT", f"/v1/apps/{name}", {"services": [{**service, "placement": placement, **fields}]})
+    nodes = importlib.import_module("nodes")
+    nodes.eventually(lambda: b"ready" in team.send("GET", f"/v1/apps/{name}/logs?tail=3")[1], "the end of the script")
+    return str(team.call("GET", f"/v1/tasks?app={name}")["items"][0]["id"])
+
+
+def searches(setting: Setting) -> Iterator[Work]:
+    """The expression needs a new state for nearly every byte of these lines."""
+    start(
+        setting,
+        "lines",
+        "for n in 1 2 3 4; do base64 </dev/urandom | tr -c A-Z a | tr A-Z b | head -c 1000000; echo; done",
+    )
+    yield [setting.team.follow(f"/v1/logs?grep={quote('a' + '[ab]{240}' * 4 + 'c')}")] * 11 * CLIENTS
+    setting.team.call("DELETE", "/v1/apps/lines")
+
+
+def files(setting: Setting) -> Iterator[Work]:
+    """Requests that make a node read a volume with 200,000 files, and a container's /etc/passwd of 8 MB."""
+    script = "cd /data; seq 200000 | xargs touch; head -c 8000000 /dev/zero | tr '\\0' : >>/etc/passwd"
+    task = start(setting, "files", script, mounts=[{"type": "volume", "source": "files", "target": "/data"}])
+    paths = ["volumes/files", "volumes/files/files", f"tasks/{task}/processes", "stats", "why/app/files"]
+    yield [setting.team.read(f"/v1/{path}") for path in paths] * 2 * CLIENTS
+    setting.team.call("DELETE", "/v1/apps/files")
 
 
 def standbys(setting: Setting) -> Iterator[Work]:
@@ -385,7 +459,8 @@ INPUTS = {
     make.__name__: contextlib.contextmanager(make)
     for makers in (
         (yaml, compose, sql, results, plans, requests, specs, writes, releases, events, lists, projects),
-        (templates, docker, helm, archives, schemas, websockets, hooks, git, builds, standbys),
+        (templates, docker, helm, archives, schemas, websockets, messages, watches, searches, files),
+        (hooks, git, builds, standbys),
     )
     for make in makers
 }
