@@ -82,15 +82,16 @@ extension RawConnection {
         }
     }
 
-    @Test func `a followed line arrives at once and the source ends when the client goes away`() async throws {
+    @Test(arguments: [true, false])
+    func `a line arrives immediately, and the source ends when the client leaves`(follows: Bool) async throws {
         let ended = Mutex(false)
         let (lines, source) = AsyncThrowingStream.makeStream(of: [AppLogLine].self, throwing: (any Error).self)
         source.onTermination = { _ in ended.withLock { $0 = true } }
         try await withServer(handler: logs { lines }) { server async throws in
-            let socket = server.socket, follow = follow
+            let socket = server.socket
             let connection = try await onThread {
                 let connection = try RawConnection(socket)
-                try connection.send(follow)
+                try connection.send("GET /v1/apps/web/logs?follow=\(follows) HTTP/1.1\r\nHost: h\r\n\r\n")
                 _ = try connection.head()
                 return connection
             }

@@ -26,32 +26,33 @@ package struct ClusterLogs: Sendable {
             let tasks = try await state.read { [selection] in try selection.choices(in: $0)?.map(\.task) }
             selection.follow = !selection.isAtRest(tasks ?? [], now: Clock.now())
         }
-        var now = try await sources(selection) ?? []
+        let share = try await LogMemory.share(of: selection, in: state)
+        var now = try await sources(selection, share) ?? []
         if now.isEmpty, selection.isPrevious {
             now = [LogSource(id: "none", notice: "no previous container: the task has not been restarted")]
         }
         var rest = selection
         rest.tail = nil
-        let later: @Sendable () async throws -> [LogSource]? = { [rest] in try await sources(rest, isLater: true) }
-        let share = try await LogMemory.share(of: selection, in: state)
+        let later: @Sendable () async throws -> [LogSource]? = { [rest] in try await sources(rest, share, isLater: true)
+        }
         return LogMerger.merge(now, follow: selection.follow, share: share, later: later)
     }
 
     /// What was asked of the web proxies of all nodes.
     private func read(_ wanted: LogSelection.Requests, _ selection: LogSelection) async throws -> LogLines {
+        let share = try await LogMemory.share(of: selection, in: state)
         let sources: @Sendable (LogSelection) async throws -> [LogSource] = { [own, state, local, calls] selection in
             let nodes = try await state.read { try $0.meta().level >= .level5 ? $0.nodes() : [] }
             return try [local.source(wanted, selection)]
                 + nodes.filter { $0.id != own }.map { node in
                     LogSource(id: "node \(node.id.raw)") {
-                        RemoteLogs(node: node, selection: selection, calls: calls).stream()
+                        RemoteLogs(node: node, selection: selection, calls: calls, share: share).stream()
                     }
                 }
         }
         var rest = selection
         rest.tail = nil
         let later: @Sendable () async throws -> [LogSource]? = { [rest] in try await sources(rest) }
-        let share = try await LogMemory.share(of: selection, in: state)
         var lines = LogMerger.merge(try await sources(selection), follow: selection.follow, share: share, later: later)
         // Each node gave so many.
         if let tail = selection.tail { lines = LastLines.last(tail, of: lines, share: share) }
@@ -68,7 +69,9 @@ package struct ClusterLogs: Sendable {
 
     /// A source for each task here, and one for each other node that has some. Nil when nothing that is named is there any
     /// more.
-    private func sources(_ selection: LogSelection, isLater: Bool = false) async throws -> [LogSource]? {
+    private func sources(_ selection: LogSelection, _ share: String?, isLater: Bool = false) async throws
+        -> [LogSource]?
+    {
         let (found, nodes, level) = try await state.read {
             (
                 try isLater ? selection.choicesToCome(in: $0) : selection.choices(in: $0), try $0.nodes(),
@@ -94,7 +97,7 @@ package struct ClusterLogs: Sendable {
                             + "available with `hivemind app logs NAME`")
                 }
                 return LogSource(id: "node \(id.raw)") {
-                    RemoteLogs(node: node, selection: selection, calls: calls).stream()
+                    RemoteLogs(node: node, selection: selection, calls: calls, share: share).stream()
                 }
             }
     }

@@ -5,8 +5,8 @@ internal import Model
 internal import Replication
 internal import Store
 
-/// Lines another node has, fetched page by page. Never throws: a line of its own says that a node does not answer, and
-/// the lines of the others still come.
+/// Lines another node has, fetched page by page. It throws only if the namespace exceeds its memory.
+/// A notice reports a node that does not answer, so that the lines of the other nodes still arrive.
 struct RemoteLogs: Sendable {
     /// For one page, the waiting of the other node included.
     static let pageDeadline = Duration.seconds(4)
@@ -15,13 +15,17 @@ struct RemoteLogs: Sendable {
     /// Waiting here for the reader.
     static let pagesMax = 2
 
+    /// A page counts against the memory of its namespace while it waits.
+    private typealias Pages = AsyncThrowingStream<(lines: [AppLogLine], memory: LogMemory?), any Error>
+
     let node: NodeRow
     let selection: LogSelection
     let calls: NodeCalls
+    /// From `LogMemory`.
+    let share: String?
 
     func stream() -> LogLines {
-        let (stream, output) = AsyncThrowingStream.makeStream(
-            of: [AppLogLine].self, throwing: (any Error).self, bufferingPolicy: .bufferingOldest(Self.pagesMax))
+        let (stream, output) = Pages.makeStream(bufferingPolicy: .bufferingOldest(Self.pagesMax))
         let work = Task {
             var progress = Progress()
             var isTold = false
@@ -40,11 +44,14 @@ struct RemoteLogs: Sendable {
             output.finish()
         }
         output.onTermination = { _ in work.cancel() }
-        return stream
+        return LogLines {
+            var pages = stream.makeAsyncIterator()
+            return try await pages.next()?.lines
+        }
     }
 
     /// What a neighbour has in the place of the lines, unless some have been read already, and why they do not come.
-    private func giveRest(_ progress: inout Progress, _ output: LogLines.Continuation, missing why: String) async {
+    private func giveRest(_ progress: inout Progress, _ output: Pages.Continuation, missing why: String) async {
         let text = { @Sendable [node, selection] (copy: CopiedLogs.Copy?) -> String in
             let begin = "cannot get logs from node `\(node.name)`"
             if let copy { return "\(begin); \(copy.words)" + (selection.follow ? "; newer lines will follow" : "") }
@@ -54,14 +61,14 @@ struct RemoteLogs: Sendable {
         do {
             if progress.resume.isEmpty {
                 for try await lines in CopiedLogs(node: node.id, selection: selection, calls: calls).lines(text) {
-                    try await Self.give(lines, output)
+                    try await give(lines, output)
                     for line in lines where line.notice == nil { progress.take(line) }
                 }
             } else {
-                try await Self.give([AppLogLine(notice: text(nil), at: Clock.now())], output)
+                try await give([AppLogLine(notice: text(nil), at: Clock.now())], output)
             }
             // Nobody waits for what it has stored.
-            try await Self.give([], output)
+            try await give([], output)
         } catch {
             return  // Nobody reads any more.
         }
@@ -71,8 +78,13 @@ struct RemoteLogs: Sendable {
         (error as? Problem)?.detail ?? (error as? PeerError)?.message ?? "\(error)"
     }
 
-    private static func give(_ lines: [AppLogLine], _ output: LogLines.Continuation) async throws {
-        while case .dropped = output.yield(lines) { try await Task.sleep(for: .milliseconds(20)) }
+    private func give(_ lines: [AppLogLine], _ output: Pages.Continuation) async throws {
+        let memory = LogMemory(of: share)
+        do { try memory?.add(lines) } catch {
+            output.finish(throwing: error)
+            throw CancellationError()
+        }
+        while case .dropped = output.yield((lines, memory)) { try await Task.sleep(for: .milliseconds(20)) }
     }
 
     /// What was read, so that a lost connection neither repeats lines nor loses some.
@@ -102,7 +114,7 @@ struct RemoteLogs: Sendable {
 
     /// - Returns: whether the node has said everything.
     private func follow(
-        _ progress: inout Progress, _ output: LogLines.Continuation, _ heard: () -> Void
+        _ progress: inout Progress, _ output: Pages.Continuation, _ heard: () -> Void
     ) async throws -> Bool {
         var repeated = progress.repeated
         let opened = try await calls.ask(
@@ -124,10 +136,10 @@ struct RemoteLogs: Sendable {
                         return true
                     }
                 }
-                if !lines.isEmpty { try await Self.give(lines, output) }
+                if !lines.isEmpty { try await give(lines, output) }
                 for line in lines { progress.take(line) }
                 // A node of 0.1.0 says nothing for a while when all that is stored was said.
-                if selection.follow, page.isCurrent ?? (page.lines ?? []).isEmpty { try await Self.give([], output) }
+                if selection.follow, page.isCurrent ?? (page.lines ?? []).isEmpty { try await give([], output) }
                 if page.isEnd == true { return true }
                 try Task.checkCancellation()
             }

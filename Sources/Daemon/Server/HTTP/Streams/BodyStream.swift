@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
+internal import Glibc
 internal import HummingbirdCore
 internal import Model
 package import NIOCore
@@ -18,12 +19,15 @@ package protocol BodySource: Sendable {
     var heartbeat: ByteBuffer? { get }
     /// Its route limits how many there are, so it takes no slot of the node's streams.
     var hasOwnLimit: Bool { get }
+    /// It has an end, but can work for a long time without a write, which would notice that the client has left.
+    var isSearch: Bool { get }
     /// Writes all of it. Each write waits until the connection takes it: a source never runs ahead of its client.
     func produce(to writer: BodyStreamWriter, limits: RequestLimits) async throws
 }
 
 extension BodySource {
     package var resumes: Bool { false }
+    package var isSearch: Bool { false }
     package var hasOwnLimit: Bool { false }
     package var heartbeat: ByteBuffer? { nil }
 }
@@ -47,6 +51,13 @@ struct BodyStream: Sendable {
         if source.isEndless {
             // That the client is gone is only seen on its side of the connection.
             try await request.body.consumeWithCancellationOnInboundClose { _ in try await sendUntilShutdown(writer) }
+        } else if source.isSearch {
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { try await sendUntilShutdown(writer) }
+                group.addTask { try await writer.failWhenAbandoned() }
+                defer { group.cancelAll() }
+                try await group.next()
+            }
         } else {
             try await sendUntilShutdown(writer)
         }
@@ -172,6 +183,19 @@ package final class BodyStreamWriter: @unchecked Sendable {
         guard isWanted else { return }
         defer { endTurn() }
         try await send([isWebSocket ? WebSocket.ping : heartbeat])
+    }
+
+    /// It reads nothing, because the connection may carry another request. Over TCP, a client that has left looks like
+    /// one that has only closed its sending side, so that one is served for as long as there is output.
+    fileprivate func failWhenAbandoned() async throws {
+        while true {
+            try await Task.sleep(for: .seconds(1))
+            guard channel?.isActive != false else { throw CancellationError() }
+            guard turn.withLock({ !$0.isTaken && ContinuousClock.now - $0.lastAt > .seconds(3) }),
+                let socket = channel as? any SocketOptionProvider, let info = try? await socket.getTCPInfo().get()
+            else { continue }
+            guard Int(info.tcpi_state) == Int(TCP_ESTABLISHED) else { throw CancellationError() }
+        }
     }
 
     private func send(_ parts: [ByteBuffer]) async throws {

@@ -15,6 +15,7 @@ struct LogStream: BodySource {
 
     var contentType: String { isEvents ? "text/event-stream" : "application/x-ndjson" }
     var isEndless: Bool { follow }
+    var isSearch: Bool { true }
     /// From the time of the last line.
     var resumes: Bool { follow }
     /// Lines of JSON have no place for one: each reader, those of 0.1.0 too, takes all that comes for JSON. There the kernel notices.
