@@ -41,6 +41,19 @@ import Testing
         #expect(!none && free)
     }
 
+    @Test func `a layer that many nodes download delays another layer by one second`() {
+        var slots = BlobSlots()
+        let start = ContinuousClock.now
+        func enter(_ member: Int, layer: Int, after milliseconds: Int) -> Bool {
+            slots.enter(
+                .init(member: MemberID(member), digest: Self.digest(layer)), now: start + .milliseconds(milliseconds))
+        }
+        let large = (1...9).filter { enter($0, layer: 1, after: $0) }
+        let other = [900, 1_100].map { enter(1, layer: 2, after: $0) }
+        let resumed = [9, 1].filter { enter($0, layer: 1, after: 1_200) }
+        #expect(large == Array(1...8) && other == [false, true] && resumed == [1])
+    }
+
     @Test func `who finds no place is told so in time, and the end of a blob makes room`() async throws {
         let served = ServedBlobs(patience: .zero, slots: BlobSlots(silenceMax: .seconds(600)))
         let blob = [UInt8](0..<20)

@@ -64,17 +64,29 @@ struct BlobSlots {
 
     /// A node that asks for nothing for so long has all it wants, or is gone.
     let silenceMax: Duration
-    private var asked: [Reader: ContinuousClock.Instant] = [:]
+    private var asked: [Reader: (first: ContinuousClock.Instant, last: ContinuousClock.Instant)] = [:]
+    /// The last readers that lost their slots. They take turns with the others, so that no transfer fails halfway.
+    private var paused: [Reader] = []
 
     init(silenceMax: Duration = .seconds(3)) { self.silenceMax = silenceMax }
+
+    /// After this time, a reader loses its slot to a blob that has none. So one team's large image delays no other image for long.
+    private var turn: Duration { silenceMax / 3 }
 
     /// - Returns: false when all slots are taken by others.
     mutating func enter(_ reader: Reader, now: ContinuousClock.Instant) -> Bool {
         if asked[reader] == nil {
-            asked = asked.filter { now - $0.value < silenceMax }
+            asked = asked.filter { now - $0.value.last < silenceMax }
+            if asked.count == Self.count,
+                paused.contains(reader) || !asked.keys.contains(where: { $0.digest == reader.digest }),
+                let oldest = asked.min(by: { $0.value.first < $1.value.first }), now - oldest.value.first >= turn
+            {
+                leave(oldest.key)
+                paused = paused.filter { $0 != reader }.suffix(255) + [oldest.key]
+            }
             guard asked.count < Self.count else { return false }
         }
-        asked[reader] = now
+        asked[reader] = (asked[reader]?.first ?? now, now)
         return true
     }
 

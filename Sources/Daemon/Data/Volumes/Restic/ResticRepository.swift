@@ -17,6 +17,8 @@ package struct ResticRepository: Sendable {
     private static let answerLimit = Duration.seconds(45)
     /// Of what it lists: some ten thousand snapshots.
     private static let listBytesMax = 16 << 20
+    /// Each start of restic spends about half a second of CPU time on its key.
+    private static let queries: FairSlots = FairSlots(of: "queries of restic repositories", slots: 64, perShare: 2)
 
     let place: ResticPlace
     /// Nil in the target of the cluster's backups.
@@ -239,6 +241,11 @@ package struct ResticRepository: Sendable {
     }
 
     private func runOnce(_ arguments: [String], within limit: Duration) async throws -> [UInt8] {
+        var slot: FairSlots.Slot?
+        if let secret, limit == Self.answerLimit {
+            slot = try await Self.queries.take(for: secret.namespace, within: Self.answerLimit * 3)
+        }
+        defer { slot?.release() }
         let process = try start(arguments)
         do {
             var (output, progress, end) = ([UInt8](), ResticProgress(), ContinuousClock.now + limit)
