@@ -84,8 +84,9 @@ struct HelmUninstall: AsyncParsableCommand {
 
     /// A viewer may not read the manifest, and still gets the rest of a dry run.
     private static func announceHooks(of revision: HelmRelease.Revision, _ cluster: HelmCluster) async {
-        guard let manifest = try? await HelmManifest(stored: revision, cluster) else {
-            return cluster.output.note("note: cannot read the hooks of the release")
+        let manifest: HelmManifest
+        do { manifest = try await HelmManifest(stored: revision, cluster) } catch {
+            return cluster.output.note("note: cannot read the hooks of the release: \(error)")
         }
         for hook in manifest.hooks(of: .delete) {
             let action = manifest.areHooksPaused ? "would skip paused" : "would run"
