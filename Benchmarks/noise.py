@@ -12,6 +12,7 @@ import shutil
 import socket
 import ssl
 import struct
+import subprocess
 import tarfile
 import time
 from collections.abc import Callable, Iterator
@@ -89,6 +90,20 @@ class Team:
 
     def upload(self, method: str, path: str, archive: bytes) -> Callable[[], str]:
         return lambda: str(self.send(method, path, archive, TAR)[0])
+
+    def session(self, path: str, body: object = None, data: bytes | None = None) -> Callable[[], str]:
+        """Opens a session, sends all its input, and reads its output for 15 s."""
+
+        def use() -> str:
+            status, text = self.send("POST", path, None if body is None else json.dumps(body).encode())
+            if status >= 300:
+                return str(status)
+            session = f"/v1/sessions/{json.loads(text)['id']}"
+            if data is not None:
+                self.send("POST", f"{session}/input?end=true", data, "application/octet-stream")
+            return self.follow(f"{session}/output")()
+
+        return use
 
     def watch(self, path: str, describe: Callable[[Any], str]) -> Callable[[], str]:
         def look() -> str:
@@ -438,6 +453,28 @@ def files(setting: Setting) -> Iterator[Work]:
     setting.team.call("DELETE", "/v1/apps/files")
 
 
+def uploads(setting: Setting) -> Iterator[Work]:
+    """Archives of a few kilobytes that need zstd's largest window, and tiny downloads that each start a process."""
+    team, task = setting.team, start(setting, "uploads", "touch /empty")
+    zstd = subprocess.run(
+        ["zstd", "--long=27"], input=tar({"a": b""}) + bytes(200 << 20), capture_output=True, check=True
+    )
+    upload = team.session("/v1/sessions", {"task": task, "purpose": {"write_files": {"path": "/"}}}, zstd.stdout)
+    yield [upload, team.session("/v1/sessions", {"task": task, "purpose": {"read_files": "/empty"}})] * 3 * CLIENTS
+    team.call("DELETE", "/v1/apps/uploads")
+
+
+def copies(setting: Setting) -> Iterator[Work]:
+    """A standby, downloads and consistent backups of a volume with 100,000 files."""
+    team, path = setting.team, "/v1/volumes/copied"
+    mounts = [{"type": "volume", "source": "copied", "target": "/data"}]
+    start(setting, "copied", "cd /data; seq 100000 | xargs touch", mounts=mounts)
+    team.call("PUT", f"{path}/standby", {"every_seconds": 10})
+    yield [team.session(f"{path}/files?to=read&freeze={freeze}") for freeze in ("true", "false")] * CLIENTS
+    team.call("DELETE", f"{path}/standby")
+    team.call("DELETE", "/v1/apps/copied")
+
+
 def standbys(setting: Setting) -> Iterator[Work]:
     """Volumes that share a service get their standbys together, so one request asks for 2,900 records."""
 
@@ -460,7 +497,7 @@ INPUTS = {
     for makers in (
         (yaml, compose, sql, results, plans, requests, specs, writes, releases, events, lists, projects),
         (templates, docker, helm, archives, schemas, websockets, messages, watches, searches, files),
-        (hooks, git, builds, standbys),
+        (uploads, hooks, git, builds, copies, standbys),
     )
     for make in makers
 }
