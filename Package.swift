@@ -56,9 +56,10 @@ let targets: [Target] = [
         "ContainerdAPI", "Runtime/ContainerdAPI", [.generated], data: "protos",
         uses: "GRPCCore GRPCProtobuf SwiftProtobuf"),
     module("TaskInspection", "Runtime/TaskInspection", uses: "Model"),
+    module("Workers", "Runtime/Workers", uses: "Model Programs"),
     module(
         "ContainerRuntime", "Runtime/ContainerRuntime", [.optimized, .loose],
-        uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection Crypto GRPCCore "
+        uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection Workers Crypto GRPCCore "
             + "GRPCNIOTransportHTTP2 Logging NIOCore SwiftProtobuf Yams"),
     module("ContainerNetwork", "Network", [.optimized], uses: "CNetlink CNftables Model Programs"),
     module("Volumes", "Volumes", uses: "Model Programs"),
@@ -81,7 +82,7 @@ let targets: [Target] = [
     module("SimulatedEffects", "Daemon/Node/Simulated", [.loose], uses: "Model NIOPosix"),
     module(
         "OfflineTools", "Daemon/Node/Offline", [.loose], uses: "BackupFormat ContainerRuntime Discovery Replication"),
-    module("Sessions", "Daemon/Node/Sessions", [.optimized, .loose], uses: "Replication"),
+    module("Sessions", "Daemon/Node/Sessions", [.optimized, .loose], uses: "Replication Workers"),
     module("Images", "Daemon/Node/Images", [.loose], uses: "ContainerRuntime Secrets"),
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
     module(
@@ -118,7 +119,7 @@ let targets: [Target] = [
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
 
     // Features that keep data.
-    module("VolumeDelta", "Daemon/Data/Volumes/Delta", [.optimized, .loose], uses: "CLinux Model Crypto"),
+    module("VolumeDelta", "Daemon/Data/Volumes/Delta", [.optimized, .loose], uses: "Workers Crypto"),
     module("DatabasePlan", "Daemon/Data/Databases/Plan", uses: "FeatureAPI Store"),
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
     module(

@@ -170,12 +170,12 @@ import Testing
             mkdir -p from/sub/old to && echo same > from/sub/same && ln from/sub/same from/twin && echo 1 > from/changed
             echo gone > from/gone && head -c 2000000 /dev/urandom > from/big && echo x > from/sub/old/x && chmod 750 from
             """, in: directory.path)
-        let memory = TreeMemory(stepSeconds: -1)
+        let memory = TreeMemory(stepSeconds: -1), loaded = TreeMemory()
         func copy(isSecond: Bool) throws -> Int {
             let root = open("\(directory.path)/from", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             defer { close(root) }
             var bytes: [UInt8] = []
-            let pass = TarWriter.Pass(memory, directory: ".first", isSecond: isSecond)
+            let pass = TarWriter.Pass(isSecond ? loaded : memory, directory: ".first", isSecond: isSecond)
             try TarWriter.write("/", in: root, pass) { piece in
                 bytes += piece
                 // Nobody minds that a program goes on meanwhile.
@@ -190,6 +190,10 @@ import Testing
             echo 2 > from/changed && rm from/gone && mv from/sub/old from/new && rm -rf from/sub/same && mkdir from/sub/same
             echo y > from/sub/same/y
             """, in: directory.path)
+        let list = open("\(directory.path)/list", O_CREAT | O_RDWR, 0o600)
+        defer { close(list) }
+        memory.save(to: list)
+        loaded.load(from: list)
         let second = try copy(isSecond: true)
         // Memory as a disk does not say what changed: there all of it comes twice.
         let expected: Range<Int> = memory.isUsable ? 0..<100_000 : 2_000_000..<2_100_000

@@ -21,6 +21,9 @@ class ChildrenTests(unittest.TestCase):
         self.assertEqual(found("Sources/Daemon/Apps/A.swift", START), [2])
         self.assertEqual(found("Sources/Daemon/Apps/A.swift", "internal import Yams\n"), [1])
 
+    def test_unpacking_an_archive_in_the_daemon_is_found(self):
+        self.assertEqual(found("Sources/Daemon/Apps/A.swift", "try TarReader.read(to: path)\n"), [1])
+
     def test_the_runner_an_exception_and_the_cli_pass(self):
         for folder in ["Daemon/Core/Support/Runner", "Daemon/Node/Upgrade", "CLI"]:
             self.assertEqual(found(f"Sources/{folder}/A.swift", START), [], folder)

@@ -2,7 +2,7 @@
 internal import Glibc
 
 /// Why files cannot be copied.
-public struct ArchiveError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct ArchiveError: Error, Hashable, Codable, Sendable, CustomStringConvertible {
     public var message: String
     /// As the kernel gave it; 0 for an archive that is wrong.
     public var number: Int32

@@ -10,7 +10,7 @@ public struct TarReader {
     /// Fills the buffer as far as there is something; 0 at the end.
     public typealias Input = (UnsafeMutableRawBufferPointer) throws(ArchiveError) -> Int
 
-    public struct Options: Sendable {
+    public struct Options: Codable, Sendable {
         /// What is in a directory comes, not the directory itself.
         public var isContent: Bool
         /// Sets user and group as the stream says; else files belong to whoever makes them.

@@ -138,7 +138,7 @@ public struct TarWriter {
             linked[identity] = path
             if path.bytes.count > 1 << 10 { longPathBytes += path.bytes.count }
             guard longPathBytes <= Self.longPathBytesMax else {
-                throw ArchiveError("too many files with hard links have paths of more than 1 KiB")
+                throw ArchiveError("too many files with hard links have paths of more than 1 KiB; shorten the paths")
             }
         }
         if type != S_IFSOCK { header.attributes = try FileAttribute.all(of: name, in: directory, path) }

@@ -46,19 +46,28 @@ public final class TreeMemory: Sendable {
         files.withLock { $0[Self.hash(path)] == Self.hash(info) }
     }
 
-    private static func hash(_ path: some Sequence<UInt8>) -> Int {
-        var hasher = Hasher()
-        for byte in path { hasher.combine(byte) }
-        return hasher.finalize()
+    /// For a second copy in another process. That copy sends the files again whose entries did not fit on the disk.
+    public func save(to file: Int32) {
+        let entries = files.withLock { $0.map { ($0.key, $0.value) } }
+        _ = entries.withUnsafeBytes { pwrite(file, $0.baseAddress, $0.count, 0) }
+    }
+
+    public func load(from file: Int32) {
+        let size = MemoryLayout<(Int, Int)>.stride
+        var entries = [(Int, Int)](repeating: (0, 0), count: max(0, lseek(file, 0, SEEK_END)) / size)
+        let count = entries.withUnsafeMutableBytes { pread(file, $0.baseAddress, $0.count, 0) }
+        files.withLock { $0 = Dictionary(entries.prefix(max(0, count) / size)) { $1 } }
+    }
+
+    /// FNV-1a, because `Hasher` differs between processes.
+    private static func hash(_ bytes: some Sequence<UInt8>) -> Int {
+        var hash: UInt64 = 0xcbf2_9ce4_8422_2325
+        for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
+        return Int(truncatingIfNeeded: hash)
     }
 
     private static func hash(_ info: stat) -> Int {
-        var hasher = Hasher()
-        hasher.combine(UInt64(info.st_dev))
-        hasher.combine(UInt64(info.st_ino))
-        hasher.combine(Int64(info.st_size))
-        hasher.combine(Int(info.st_ctim.tv_sec))
-        hasher.combine(Int(info.st_ctim.tv_nsec))
-        return hasher.finalize()
+        let facts = (UInt64(info.st_dev), UInt64(info.st_ino), Int64(info.st_size), info.st_ctim)
+        return withUnsafeBytes(of: facts) { hash($0) }
     }
 }

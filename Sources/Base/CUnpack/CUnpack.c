@@ -3,7 +3,6 @@
 
 #include <dlfcn.h>
 #include <errno.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include <zlib.h>
@@ -76,20 +75,6 @@ struct buffer {
     size_t size, position;
 };
 
-// A frame chooses its window, up to 128 MiB. Streams with a larger window than zstd's default share a limit.
-enum { USUAL_STREAM = 3 << 20, LARGE_STREAMS_MAX = 136 << 20 };
-static atomic_size_t large_streams;
-
-static int count_stream(size_t size, size_t *counted) {
-    if (size <= USUAL_STREAM || size <= *counted) return 0;
-    size_t total = large_streams;
-    do {
-        if (total + size - *counted > LARGE_STREAMS_MAX) return ENOMEM;
-    } while (!atomic_compare_exchange_weak(&large_streams, &total, total + size - *counted));
-    *counted = size;
-    return 0;
-}
-
 static int unzstd(struct ends *ends) {
     void *library = dlopen("libzstd.so.1", RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) return ENOSYS;
@@ -98,27 +83,23 @@ static int unzstd(struct ends *ends) {
     size_t (*decompress)(void *, struct buffer *, struct buffer *) =
         (size_t(*)(void *, struct buffer *, struct buffer *))dlsym(library, "ZSTD_decompressStream");
     unsigned (*is_error)(size_t) = (unsigned (*)(size_t))dlsym(library, "ZSTD_isError");
-    size_t (*size_of)(void *) = (size_t(*)(void *))dlsym(library, "ZSTD_sizeof_DStream");
-    if (!create || !release || !decompress || !is_error || !size_of) return ENOSYS;
+    if (!create || !release || !decompress || !is_error) return ENOSYS;
     void *stream = create();
     if (stream == NULL) return ENOMEM;
     int status = 0;
     // Bytes still wanted for this part; 0 between two.
     size_t wanted = 1;
-    size_t counted = 0;
     ssize_t count = 0;
     while (status == 0 && (count = take(ends)) > 0) {
         struct buffer in = {ends->in, (size_t)count, 0}, out;
         do {
             out = (struct buffer){ends->out, CHUNK, 0};
             wanted = decompress(stream, &out, &in);
-            status = is_error(wanted) ? EBADMSG : count_stream(size_of(stream), &counted);
-            if (status == 0) status = put(ends, out.position);
+            status = is_error(wanted) ? EBADMSG : put(ends, out.position);
         } while (status == 0 && (in.position < in.size || (wanted != 0 && out.position == out.size)));
     }
     if (count < 0) status = errno;
     release(stream);
-    large_streams -= counted;
     return status != 0 ? status : wanted == 0 ? 0 : EBADMSG;
 }
 

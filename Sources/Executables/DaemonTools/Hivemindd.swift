@@ -3,6 +3,7 @@ internal import APIClient
 internal import APIModel
 internal import ArgumentParser
 internal import Console
+internal import ContainerRuntime
 internal import DaemonSupport
 internal import DaemonVerbs
 internal import Glibc
@@ -11,6 +12,8 @@ internal import ProjectDeploys
 internal import Projects
 internal import Standby
 internal import Templates
+internal import VolumeDelta
+internal import Workers
 
 /// The root command of `hivemindd`. Every verb has the same path as in `hivemind`, which passes its arguments on unchanged.
 struct Hivemindd: AsyncParsableCommand {
@@ -86,6 +89,7 @@ package func runDaemonProgram() async -> Never {
     TemplateWorker.serveIfChild(TemplateReader.answer)
     CallerInput(.daemon).serveIfChild()
     Watchdog.serveIfChild()
+    Worker.serveIfChild([ArchiveJob.self, SenderWorker.Job.self, MirrorWorker.Job.self, ManifestJob.self])
     let status = await Hivemindd.execute(Array(CommandLine.arguments.dropFirst()))
     fflush(nil)
     _exit(status)

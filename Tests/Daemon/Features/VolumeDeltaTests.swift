@@ -40,14 +40,15 @@ import VolumeDelta
         for round in 0..<15 {
             try write()
             let receiver = try DeltaReceiver(ids, version: "v\(round)", store: store)
-            let sender = try DeltaSender(Array(zip(paths, receiver.bases)), store: store, check: {}) { chunk in
+            let sender = try SenderWorker(Array(zip(paths, receiver.bases)), store: store, share: nil, check: {}) {
+                chunk in
                 try receiver.feed(Array(chunk.prefix(21)))
                 try receiver.feed(Array(chunk.dropFirst(21)))
             }
             _ = try sender.precopy()
             for _ in 0...round % 2 {
                 try write()
-                try sender.capture(within: .seconds(600))
+                _ = try sender.capture(within: .seconds(600))
             }
             let instant = try paths.map(Self.contents)
             try write()

@@ -10,38 +10,57 @@ from pathlib import Path
 from urllib.parse import quote
 
 import scanners
+import standbys
 from kubernetes.test_resources import watching
-from nodes import eventually
+from nodes import NodeTest, eventually
 
 from security import test_shares
 
 
-class LargeFiles(test_shares.SharedNode):
-    @contextlib.contextmanager
-    def memory_limit(self):
-        process = Path(f"/proc/{self.one.process.pid}")
-        (process / "clear_refs").write_text("5")
-        yield
-        peak = int((process / "status").read_text().split("VmHWM:")[1].split()[0])
-        self.assertLess(peak, 200_000, "the daemon's peak memory in kB")
+@contextlib.contextmanager
+def memory_limit(node):
+    process = Path(f"/proc/{node.process.pid}")
+    (process / "clear_refs").write_text("5")
+    yield
+    peak = int((process / "status").read_text().split("VmHWM:")[1].split()[0])
+    assert peak < 200_000, f"the daemon of {node.name} has used {peak} kB"
 
+
+def fill(folder, count):
+    """Creates many long names. Most are hard links, which are quick to create."""
+    for number in range(count):
+        path = f"{folder}/{number:0250}"
+        if number % 50_000 == 0:
+            Path(first := path).touch()
+        else:
+            os.link(first, path)
+
+
+class LargeStandby(NodeTest):
+    def test_a_huge_volume_is_copied_and_failed_over_with_little_memory(self):
+        spare, home = self.real_cluster(2).nodes
+        home.cli("volume", "create", "sql")
+        fill(standbys.files(home), 400_000)
+        with memory_limit(spare):
+            with memory_limit(home):
+                spare.cli("volume", "standby", "sql", "--every", "1h", timeout=600)
+            home.kill()
+            standbys.wait_lost(spare)
+            spare.cli("volume", "failover", "sql", "--yes", timeout=600)
+            eventually(lambda: len(os.listdir(standbys.files(spare))) == 400_000, "the files")
+
+
+class LargeFiles(test_shares.SharedNode):
     def full_volume(self, namespace, count):
-        """Creates the volume `data` with many long names. Most are hard links, which are quick to create."""
         self.one.api("PUT", f"/v1/volumes/data?namespace={namespace}")
         self.addCleanup(self.one.discard, "volume", "rm", "data", "--yes", "-n", namespace)
         self.deploy(namespace, "-v", "data:/data")
-        folder = self.one.data / f"volumes/{namespace}/data/data"
-        for number in range(count):
-            path = f"{folder}/{number:0250}"
-            if number % 50_000 == 0:
-                Path(first := path).touch()
-            else:
-                os.link(first, path)
+        fill(self.one.data / f"volumes/{namespace}/data/data", count)
 
     def test_a_huge_list_of_users_is_read_with_little_memory(self):
         files = {"etc/passwd": "ann:x:7:7::/:\n" + "#\n" * (4 << 20), "etc/group": "g:x:9:ann," + "a," * (4 << 20)}
         scanners.import_image(self.one, "users:1", scanners.busybox() | files)
-        with self.memory_limit():
+        with memory_limit(self.one):
             self.deploy("users", "--user", "ann", image="users:1")
             self.assertIn("ann", self.one.cli("top", "web", "-n", "users").stdout)
         self.assertRegex(
@@ -52,12 +71,21 @@ class LargeFiles(test_shares.SharedNode):
         self.full_volume("names", 600_000)
         archive = self.one.directory / "names.tar"
         self.addCleanup(archive.unlink, missing_ok=True)
-        with self.memory_limit():
+        with memory_limit(self.one):
             listing = self.one.api("GET", "/v1/volumes/data/files?namespace=names")
-            self.one.cli("volume", "backup", "data", "-n", "names", "--no-freeze", archive, timeout=600)
+            self.one.cli("volume", "backup", "data", "-n", "names", "--freeze", archive, timeout=600)
         self.assertEqual(listing["count"], 600_000)
         self.assertEqual([int(item["name"]) for item in listing["items"]], list(range(1000)))
         self.assertEqual(self.one.run("sh", "-c", f"tar -tf {archive} | uniq | wc -l").stdout, "600001\n")
+
+    def test_uploads_with_the_largest_zstd_window_run_at_the_same_time_with_little_memory(self):
+        archive = self.one.directory / "zeros.tar.zst"
+        script = f"cd {archive.parent}; truncate -s 300M zeros; tar -c zeros | zstd --long=27 >{archive}; rm zeros"
+        self.one.run("sh", "-c", script)
+        with memory_limit(self.one), ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda name: self.one.cli("volume", "import", name, archive, "-n", "windows"), "abcd"))
+        for name in "abcd":
+            self.assertEqual((self.one.data / f"volumes/windows/{name}/data/zeros").stat().st_size, 300 << 20)
 
     def test_many_measurements_of_a_volume_wait_for_each_other(self):
         self.full_volume("sizes", 20_000)
@@ -72,7 +100,7 @@ class LargeFiles(test_shares.SharedNode):
         self.one.api("PUT", "/v1/resource-definitions/ticks", {"kind": "Tick", "schema": {}})
         for number in range(40):
             self.one.api("PUT", f"/v1/resources/ticks/t{number}", {"spec": {"n": [[0]] * 40_000}})
-        with self.memory_limit():
+        with memory_limit(self.one):
             names = [item["metadata"]["name"] for item in self.one.api("GET", "/v1/resources/ticks")["items"]]
             self.assertEqual(names, sorted(f"t{number}" for number in range(40)))
             for _ in range(3):

@@ -9,7 +9,7 @@ from .tree import Violation
 
 DAEMON = "Sources/Daemon/"
 RUNNER = "Core/Support/Runner/"
-# The files and folders that may start a program themselves, by their path below Sources/Daemon.
+# The files and folders that are exempt, by their path below Sources/Daemon.
 EXCEPTIONS = {
     "Apps/Builds/BuildDirectory.swift": "only an administrator chooses a builder of the node, or imports through Docker",
     "Apps/Builds/BuilderImage.swift": "it assembles an image from the node's own packages",
@@ -18,11 +18,13 @@ EXCEPTIONS = {
     "Data/Standby/Controller/Fencing/Watchdog.swift": "the watchdog must outlive the daemon",
     "Data/Volumes/Restic/ResticProcess.swift": "a backup streams for hours, and must release its lock when it is stopped",
     "Node/Upgrade/": "only an administrator starts an upgrade",
+    "Server/Docker/Writing/Storage/ClassicBuild.swift": "it unpacks only the context of an administrator",
     "Wiring/StandInStart.swift": "the DNS server must outlive the daemon",
 }
 RULES = (
     (re.compile(r"\b(ProgramStart(\.command)?|posix_spawnp?|popen)\("), "start a child process with `Runner` (ADR 40)"),
     (re.compile(r"\bimport Yams\b"), "parse YAML in a child process, through `CallerInput` (ADR 40)"),
+    (re.compile(r"\b(TarReader\.(read|survey)|TreeCopy\.copy|hm_unpack)\("), "use an `ArchiveJob` (ADR 40)"),
 )
 
 

@@ -94,7 +94,7 @@ package struct NodeVolumes: Sendable {
     func replaceFiles(of key: ObjectKey, data: DataID?) async throws -> any ContainerSession {
         // The directory of a lost volume may hold other data.
         _ = try await volumes.ensure(key)
-        let session = try await runtime.openFiles(below: try await volumes.stage(key), .write)
+        let session = try await runtime.openFiles(of: key, below: try await volumes.stage(key), .write)
         return VolumeReplacement(session) {
             // Somebody may have started it meanwhile: a running container keeps the files it has.
             try await state.read { try $0.checkUnused(key) }

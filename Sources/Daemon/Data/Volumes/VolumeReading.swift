@@ -16,7 +16,7 @@ struct VolumeReading: Sendable {
         let path = try await path(of: key)
         // Below level 6 the stream may go to a node that cannot read sparse files.
         let sparse = try await state.read { try $0.meta().level } >= .level6
-        let session = try await runtime.openFiles(below: copy ?? path, purpose, sparse: sparse)
+        let session = try await runtime.openFiles(of: key, below: copy ?? path, purpose, sparse: sparse)
         // This node deletes nothing before its state says so: what is open now was never empty for that.
         do { try await check(key) } catch {
             await session.close()

@@ -51,7 +51,7 @@ package final class VolumeRestorer: Service {
         let files: any ContainerSession, label: DataLabel?
         do {
             label = try await prepare(key, data: data)
-            files = try await runtime.openFiles(below: try await volumes.stage(key), .write)
+            files = try await runtime.openFiles(of: key, below: try await volumes.stage(key), .write)
         } catch {
             await abandon(key)
             throw error

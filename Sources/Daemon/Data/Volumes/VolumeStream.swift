@@ -49,7 +49,7 @@ package struct VolumeStream: Sendable {
             ? try await local.openVolume(key, purpose)
             : try await RemoteSession(VolumeCall.openVolume(key, purpose), on: node, local.calls)
         let sink: any ContainerSession
-        do { sink = try await local.runtime.openFiles(below: directory, .write) } catch {
+        do { sink = try await local.runtime.openFiles(of: key, below: directory, .write) } catch {
             await source.close()
             throw error
         }

@@ -3,6 +3,8 @@ package import Logging
 package import Model
 package import Raft
 package import Replication
+internal import Store
+internal import Workers
 
 /// Calls that open and control sessions in a node's containers.
 package enum SessionCall: NodeCall {
@@ -26,11 +28,16 @@ package protocol SessionAnswer: Codable, Sendable {
 
 extension SessionCall {
     package static func register(with calls: NodeCalls, runtime: any Runtime, sessions: ServedSessions) {
-        calls.register(Self.self) { call, member in
+        calls.register(Self.self) { [state = calls.state] call, member in
             switch call {
             case .openSession(let spec):
+                let task = try await state.read { view in
+                    try spec.container.parts.flatMap { try view.task($0.task.pod) }
+                }
                 let session: any ContainerSession
-                do { session = try await runtime.open(spec) } catch {
+                do {
+                    session = try await Worker.$share.withValue(task?.app.namespace) { try await runtime.open(spec) }
+                } catch {
                     throw Problem(classifying: error, absent: .notFound)
                 }
                 return Answer(session: try await sessions.add(session, for: member))

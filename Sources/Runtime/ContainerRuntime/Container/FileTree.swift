@@ -36,7 +36,7 @@ enum FileTree {
         }
         guard try isUnfilled(volume) else { return }
         guard mknodat(volume, marker, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw failure("write", path) }
-        do throws(ArchiveError) { try TreeCopy.copy(from: source, to: volume) } catch {
+        do throws(ArchiveError) { try ArchiveJob.copyDirectory.perform(on: [source, volume], for: nil) } catch {
             throw failure(error.message + " in `\(path)`", number: error.number)
         }
         var info = stat()

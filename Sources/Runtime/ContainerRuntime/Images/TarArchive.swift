@@ -131,10 +131,14 @@ final class TarArchive: Sendable {
         }
         let free = Int64(clamping: disk.f_bavail).multipliedReportingOverflow(by: Int64(clamping: disk.f_frsize))
         let room = (free.overflow ? .max : free.partialValue) - reserveBytes
-        let status = hm_unpack(format, descriptor, file, min(bytesMax, max(0, room)))
-        if status == 0 { return file }
+        let job = ArchiveJob.decompress(isGzip: format == HM_UNPACK_GZIP, bytesMax: min(bytesMax, max(0, room)))
+        let failure: ArchiveError
+        do {
+            try job.perform(on: [descriptor, file], for: nil)
+            return file
+        } catch { failure = error }
         close(file)
-        switch status {
+        switch failure.number {
         case EBADMSG: throw invalid("is corrupt or truncated and cannot be decompressed", hint: "save the image again")
         case ENOSYS:
             throw invalid(
@@ -145,7 +149,7 @@ final class TarArchive: Sendable {
             throw ImageError(
                 .noSpace, "the archive does not fit on the disk when decompressed",
                 hint: "free up disk space in the data directory")
-        default: throw invalid("cannot be decompressed: \(String(cString: strerror(status)))")
+        default: throw invalid("cannot be decompressed: \(failure.message)")
         }
     }
 

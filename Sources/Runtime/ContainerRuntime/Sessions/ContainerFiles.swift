@@ -6,6 +6,7 @@ internal import Glibc
 internal import Model
 internal import Programs
 internal import Synchronization
+internal import Workers
 
 /// The files a running container sees, its volumes among them, or those below a directory. No link in them leads out.
 struct ContainerFiles: Sendable {
@@ -53,7 +54,8 @@ struct ContainerFiles: Sendable {
 
     /// What is at `path`, as a tar stream.
     /// - Throws: `mountSourceMissing` when there is nothing.
-    func reading(_ path: String, _ pass: TarWriter.Pass? = nil, sparse: Bool = false) throws(RuntimeError)
+    func reading(_ path: String, _ move: (pass: ArchiveJob.Pass, list: TreeCopies.List)? = nil, sparse: Bool = false)
+        throws(RuntimeError)
         -> PipeSession
     {
         let root = try root()
@@ -63,9 +65,12 @@ struct ContainerFiles: Sendable {
             throw Self.missing(path, -there)
         }
         close(there)
-        return try copying(root) { [self] (socket, root) throws(ArchiveError) in
-            try TarWriter.write(source: path, in: root, pass, sparse: sparse) { (bytes) throws(ArchiveError) in
-                try TarWriter.send(bytes, to: socket)
+        return try copying(root) { [self, share = Worker.share] (socket, root) throws(ArchiveError) in
+            if let move {
+                let job = ArchiveJob.packForMove(move.pass, sparse: sparse)
+                try job.perform(on: [root, socket, move.list.file], for: share)
+            } else {
+                try ArchiveJob.pack(path: path, sparse: sparse).perform(on: [root, socket], for: share)
             }
             // What is deleted file by file looks like a smaller tree.
             guard !mustStay || isStill(root) else {
@@ -92,8 +97,8 @@ struct ContainerFiles: Sendable {
             throw RuntimeError(
                 .mountSourceMissing, error.message, hint: "check that the destination directory exists")
         }
-        return try copying(root) { (socket, root) throws(ArchiveError) in
-            try TarReader.read(to: target.path, of: root, options, socket: socket)
+        return try copying(root) { [share = Worker.share] (socket, root) throws(ArchiveError) in
+            try ArchiveJob.unpack(path: target.path, options).perform(on: [socket, root], for: share)
         }
     }
 

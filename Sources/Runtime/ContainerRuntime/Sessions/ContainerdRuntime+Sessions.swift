@@ -5,6 +5,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 internal import Logging
 public import Model
+internal import Workers
 
 extension ContainerdRuntime {
     public func open(_ given: SessionSpec) async throws -> any ContainerSession {
@@ -25,8 +26,8 @@ extension ContainerdRuntime {
         return switch purpose {
         case .read: try files.reading("/", sparse: sparse)
         case .write: try files.writing(FileTarget(path: "/", isContent: true, keepsOwner: true))
-        case .copy: try files.reading("/", copies.begin(directory), sparse: sparse)
-        case .changes: try files.reading("/", copies.end(directory), sparse: sparse)
+        case .copy: try files.reading("/", (.first, copies.begin(directory, for: Worker.share)), sparse: sparse)
+        case .changes: try files.reading("/", (.second, copies.end(directory)), sparse: sparse)
         }
     }
 

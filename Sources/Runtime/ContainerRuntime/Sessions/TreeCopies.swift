@@ -1,30 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Archive
-internal import Model
+internal import Glibc
 internal import Synchronization
 
-/// Directories of which a first copy was made. Who forgets it, as a daemon that starts again, copies all of it once more.
+/// Remembers the files that the first copy of a move has sent. Without that list, the second copy sends all files again.
 final class TreeCopies: Sendable {
-    /// Of the last ones, some of which never get a second copy.
-    private static let most = 4
+    /// A `TreeMemory` in a file without a name.
+    final class List: Sendable {
+        let file: Int32
 
-    private let first = Mutex<[(directory: String, memory: TreeMemory)]>([])
-
-    func begin(_ directory: String) -> TarWriter.Pass {
-        let memory = TreeMemory()
-        first.withLock { first in
-            first.removeAll { $0.directory == directory }
-            first.append((directory, memory))
-            if first.count > Self.most { first.removeFirst() }
+        /// It stays empty without a directory, and on a disk that takes no new file.
+        fileprivate init(beside directory: String?) {
+            var name = Array("\(directory ?? "").XXXXXX".utf8CString)
+            let created = directory == nil ? -1 : mkstemp(&name)
+            if created >= 0 { unlink(name) }
+            file = created >= 0 ? created : open("/dev/null", O_RDWR)
+            _ = fcntl(file, F_SETFD, FD_CLOEXEC)
         }
-        return TarWriter.Pass(memory, directory: FilePurpose.firstCopy, isSecond: false)
+
+        deinit { close(file) }
     }
 
-    func end(_ directory: String) -> TarWriter.Pass {
-        let memory = first.withLock { first in
-            defer { first.removeAll { $0.directory == directory } }
-            return first.first { $0.directory == directory }?.memory
+    /// Some moves never reach their second copy, so newer lists replace older ones.
+    private static let perShareMax: Int = 4
+    private static let listsMax: Int = 64
+
+    private let lists: Mutex<[(directory: String, share: String?, list: List)]> = Mutex([])
+
+    func begin(_ directory: String, for share: String?) -> List {
+        let list = List(beside: directory)
+        lists.withLock { lists in
+            lists.removeAll { $0.directory == directory }
+            lists.append((directory, share, list))
+            let own = lists.indices.filter { lists[$0].share == share }
+            if own.count > Self.perShareMax { lists.remove(at: own[0]) }
+            if lists.count > Self.listsMax { lists.removeFirst() }
         }
-        return TarWriter.Pass(memory ?? TreeMemory(), directory: FilePurpose.firstCopy, isSecond: true)
+        return list
+    }
+
+    func end(_ directory: String) -> List {
+        lists.withLock { lists in lists.firstIndex { $0.directory == directory }.map { lists.remove(at: $0).list } }
+            ?? List(beside: nil)
     }
 }

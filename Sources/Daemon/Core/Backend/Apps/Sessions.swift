@@ -5,6 +5,7 @@ internal import Replication
 internal import Sessions
 internal import Store
 internal import VolumeData
+internal import Workers
 
 /// Two-way streams into running tasks, on whichever node they are.
 extension NodeBackend {
@@ -34,7 +35,9 @@ extension NodeBackend {
         var spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
         spec.sparse = sparse
         if task.node == identity.id {
-            do { return try await effects.runtime.open(spec) } catch { throw problem(for: error, absent: .notFound) }
+            do {
+                return try await Worker.$share.withValue(task.app.namespace) { try await effects.runtime.open(spec) }
+            } catch { throw problem(for: error, absent: .notFound) }
         }
         guard let node = nodes.first(where: { $0.id == task.node }) else {
             throw Problem(.notFound, "the node of task `\(id)` of app `\(task.app.name)` was removed from the cluster")

@@ -87,17 +87,20 @@ final class ChangeSession: ReadOnlySession {
             }
             sources.append((path, base))
         }
-        let sender: DeltaSender = try await blocking { [sources] in
-            try DeltaSender(sources, store: host.store, check: { try queue.check() }, send: { try queue.send($0) })
+        let sender: SenderWorker = try await blocking { [sources] in
+            try SenderWorker(
+                sources, store: host.store, share: volumes.first?.volume.namespace, check: { try queue.check() },
+                send: { try queue.send($0) })
         }
         var summary: CopySummary = CopySummary()
         if try await blocking({ try sender.precopy() }) {
+            var usesReflinks = false
             // A container that restarts at this moment must not cost the whole transfer.
             for attempt in 1...4 {
                 summary.delayMilliseconds = Clock.monotonic() - start
                 do {
                     summary.cost.frozenMilliseconds = try await host.fence.freezing(volumes.map(\.volume)) { _ in
-                        try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
+                        usesReflinks = try await blocking { try sender.capture(within: NodeFence.freezeLimit) }
                     }
                     break
                 } catch let problem as Problem where problem.code == .busy {
@@ -106,7 +109,7 @@ final class ChangeSession: ReadOnlySession {
                     try queue.check()
                 }
             }
-            summary.cost.method = sender.usesReflinks ? .reflink : .freeze
+            summary.cost.method = usesReflinks ? .reflink : .freeze
         }
         try await blocking { try sender.finish(as: request.version) }
         return summary

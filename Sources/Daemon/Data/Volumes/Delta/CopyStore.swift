@@ -68,7 +68,7 @@ package final class CopyStore: Sendable {
         // On a full disk the ledger can be written only afterwards. A copy without a manifest is not used.
         let folder: OpenFile = try directory(part, id)
         try folder.remove("manifest")
-        for name in try folder.names() { try folder.remove(name) }
+        try folder.removeAll()
         if part == .copies { try forget(id) }
         try OpenFile(directory: path).open(part.rawValue)?.remove(id)
     }
@@ -78,8 +78,7 @@ package final class CopyStore: Sendable {
         let copy: StoredCopy = try StoredCopy(id, in: self)
         guard try state(of: id) != nil else { throw DeltaError.damaged }
         for name in ["tree", "tree.new"] { try copy.directory.remove(name) }
-        try TreeBuilder.build(
-            try copy.manifest(), objects: copy.objects, in: try copy.directory.ensureDirectory("tree.new"))
+        try ManifestJob(step: .buildTree, base: copy.base, store: path).perform()
         try copy.directory.syncFileSystem()
         try checked(renameat(copy.directory.raw, "tree.new", copy.directory.raw, "tree"), "rename a directory")
     }
@@ -92,6 +91,7 @@ package final class CopyStore: Sendable {
         try checked(rename("\(path)/\(Part.copies.rawValue)/\(id)/tree", target), "move the copy to `\(target)`")
         let root: OpenFile = try OpenFile(directory: target)
         let status: FileStatus = try root.status()
-        return try !root.names().isEmpty || status.raw.st_uid != getuid() || status.raw.st_mode & 0o7777 != 0o755
+        return try !root.names(countMax: 1).isEmpty || status.raw.st_uid != getuid()
+            || status.raw.st_mode & 0o7777 != 0o755
     }
 }

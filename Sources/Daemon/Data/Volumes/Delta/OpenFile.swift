@@ -8,6 +8,8 @@ package struct DeltaError: ReasonError {
 
     init(_ code: Reason.Code, _ message: String, hint: String? = nil) { reason = Reason(code, message, hint: hint) }
 
+    init(_ reason: Reason) { self.reason = reason }
+
     init(_ action: String, number: Int32) {
         let isFull: Bool = number == ENOSPC || number == EDQUOT
         self.init(
@@ -95,13 +97,23 @@ final class OpenFile: Sendable {
     /// Removes a directory with its contents. A missing name is no error.
     func remove(_ name: [UInt8]) throws {
         if unlinkat(raw, name.terminated, 0) == 0 || errno == ENOENT { return }
-        if let inner = try open(name, O_RDONLY | O_DIRECTORY) {
-            for child in try inner.names() { try inner.remove(child) }
-        }
+        try open(name, O_RDONLY | O_DIRECTORY)?.removeAll()
         try checked(unlinkat(raw, name.terminated, AT_REMOVEDIR), "delete a directory")
     }
 
+    func removeAll() throws {
+        // Some file systems skip names while others are being deleted.
+        while try forEachName(countMax: .max, { try remove($0) }) > 0 {}
+    }
+
     func names(countMax: Int = .max) throws -> [[UInt8]] {
+        var names: [[UInt8]] = []
+        _ = try forEachName(countMax: countMax) { names.append($0) }
+        return names
+    }
+
+    /// - Returns: the number of names.
+    private func forEachName(countMax: Int, _ body: ([UInt8]) throws -> Void) throws -> Int {
         let copy: Int32 = try checked(fcntl(raw, F_DUPFD_CLOEXEC, 0), "read a directory")
         guard let stream = fdopendir(copy) else {
             defer { close(copy) }
@@ -109,15 +121,17 @@ final class OpenFile: Sendable {
         }
         defer { closedir(stream) }
         rewinddir(stream)
-        var names: [[UInt8]] = []
+        var count = 0
         while true {
             errno = 0
-            guard names.count < countMax, let entry = readdir(stream) else {
+            guard count < countMax, let entry = readdir(stream) else {
                 try checked(-errno, "read a directory")
-                return names
+                return count
             }
             let name: [UInt8] = withUnsafeBytes(of: &entry.pointee.d_name) { Array($0.prefix { $0 != 0 }) }
-            if name.count > 2 || name.contains(where: { $0 != UInt8(ascii: ".") }) { names.append(name) }
+            guard name.count > 2 || name.contains(where: { $0 != UInt8(ascii: ".") }) else { continue }
+            try body(name)
+            count += 1
         }
     }
 

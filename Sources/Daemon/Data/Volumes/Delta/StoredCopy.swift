@@ -20,29 +20,16 @@ final class StoredCopy {
     private var written: Set<Int> = []
     private var current: (object: Int, file: OpenFile)?
 
-    /// Applies the journal of a committed version, and discards an incomplete version.
-    init(_ id: String, in store: CopyStore) throws {
-        directory = try store.directory(.copies, id)
+    init(_ base: CopyState, in store: CopyStore) throws {
+        directory = try store.directory(.copies, base.id)
         objects = try directory.ensureDirectory("objects")
-        base = try store.state(of: id) ?? CopyState(id: id)
-        let journals: [[UInt8]] = try directory.names().filter { $0.starts(with: Self.journalPrefix.utf8) }
-        if !journals.isEmpty {
-            var entries: [[UInt8]: TreeEntry] = try manifest()
-            if let file = try directory.open(Self.journalPrefix + base.name) {
-                try ByteReader.replay(file) { try apply($0, to: &entries) }
-                try syncObjects()
-                var writer: ByteWriter = ByteWriter()
-                for (path, entry) in entries { writer.put(record: .entry(path: path, entry)) }
-                try directory.replace("manifest", with: writer.bytes)
-            }
-            let used: Set<Int> = Set(entries.values.map(\.numbers.object))
-            for name in try objects.names() where !used.contains(Int(String(decoding: name, as: UTF8.self)) ?? -1) {
-                try objects.remove(name)
-            }
-            try objects.sync()
-            for name in journals { try directory.remove(name) }
-            try directory.sync()
-        }
+        self.base = base
+    }
+
+    /// Opens a copy at the version that the ledger names.
+    convenience init(_ id: String, in store: CopyStore) throws {
+        try self.init(try store.state(of: id) ?? CopyState(id: id), in: store)
+        if try !journals().isEmpty { try ManifestJob(step: .applyJournal, base: base, store: store.path).perform() }
         if try directory.open("manifest") == nil {
             try store.forget(id)
             base = CopyState(id: id)
@@ -50,8 +37,31 @@ final class StoredCopy {
         if base == CopyState(id: id) {
             // After a failover, the objects that are left are the files of a live volume. They must not be reused.
             try directory.remove("manifest")
-            for name in try objects.names() { try objects.remove(name) }
+            try objects.removeAll()
         }
+    }
+
+    /// Applies the journal of a committed version, and discards an incomplete version.
+    func applyJournal() throws {
+        var entries: [[UInt8]: TreeEntry] = try manifest()
+        if let file = try directory.open(Self.journalPrefix + base.name) {
+            try ByteReader.replay(file) { try apply($0, to: &entries) }
+            try syncObjects()
+            var writer: ByteWriter = ByteWriter()
+            for (path, entry) in entries { writer.put(record: .entry(path: path, entry)) }
+            try directory.replace("manifest", with: writer.bytes)
+        }
+        let used: Set<Int> = Set(entries.values.map(\.numbers.object))
+        for name in try objects.names() where !used.contains(Int(String(decoding: name, as: UTF8.self)) ?? -1) {
+            try objects.remove(name)
+        }
+        try objects.sync()
+        for name in try journals() { try directory.remove(name) }
+        try directory.sync()
+    }
+
+    private func journals() throws -> [[UInt8]] {
+        try directory.names().filter { $0.starts(with: Self.journalPrefix.utf8) }
     }
 
     func manifest() throws -> [[UInt8]: TreeEntry] {

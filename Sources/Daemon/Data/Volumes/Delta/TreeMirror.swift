@@ -8,7 +8,7 @@ internal import Model
 /// It compares bytes with the copy and keeps no block hashes, so its memory does not depend on the size of the files.
 /// All calls block. `@unchecked Sendable`: its owner makes one call at a time.
 package final class TreeMirror: @unchecked Sendable {
-    package struct Pass: Sendable {
+    package struct Pass: Codable, Sendable {
         /// False if nothing has changed since the previous pass. The copy then shows the directory at one instant.
         package var hasChanges: Bool
         /// How long the pass would have taken during a freeze.

@@ -148,11 +148,13 @@ package struct VolumeSnapshots: Sendable {
     // MARK: - The copy
 
     private func copy(_ plans: [SnapshotPlan], to scratch: [ObjectKey]) async throws -> [VolumeSource] {
-        var mirrors: [TreeMirror] = []
+        var volumes: [(source: String, directory: String, bytes: Int)] = []
         for (plan, key) in zip(plans, scratch) {
             let (source, target) = (try await reading.path(of: plan.key), try await reading.volumes.ensure(key).path)
-            mirrors.append(
-                try await Self.blocking { _ in try TreeMirror(of: source, in: target, bytes: Int(plan.bytes ?? 0)) })
+            volumes.append((source, target, Int(plan.bytes ?? 0)))
+        }
+        let mirrors = try await Self.blocking { [volumes, share = plans.first?.key.namespace] _ in
+            try MirrorWorker(volumes, share: share)
         }
         let limits: [Duration] = plans.map(\.freezeLimit)
         let limit: Duration = (plans.contains(where: \.isManaged) ? limits.min() : limits.max()) ?? .zero
@@ -161,13 +163,13 @@ package struct VolumeSnapshots: Sendable {
         for plan in plans { try await reading.check(plan.key) }
         return plans.indices.map { index in
             VolumeSource(
-                key: plans[index].key, snapshot: (scratch[index], mirrors[index].path),
+                key: plans[index].key, snapshot: (scratch[index], mirrors.paths[index]),
                 consistency: plans[index].consistent(frozenMilliseconds: frozen))
         }
     }
 
     /// - Returns: the length of the freeze; nil if the files were at rest, so that none was needed.
-    private func capture(_ keys: [ObjectKey], _ mirrors: [TreeMirror], within limit: Duration) async throws -> Int64? {
+    private func capture(_ keys: [ObjectKey], _ mirrors: MirrorWorker, within limit: Duration) async throws -> Int64? {
         let tooSlow: Problem = Problem(
             .timeout, "the files that are in use cannot be read within a freeze of \(limit.components.seconds) s",
             hint: "put the data directory on XFS or Btrfs, which copy large files instantly")
@@ -200,15 +202,14 @@ package struct VolumeSnapshots: Sendable {
 
     /// - Parameter end: when the freeze is over; nil if the apps are running.
     private static func update(
-        _ mirrors: [TreeMirror], until end: ContinuousClock.Instant?, _ tooSlow: Problem
+        _ mirrors: MirrorWorker, until end: ContinuousClock.Instant?, _ tooSlow: Problem
     ) async throws -> [TreeMirror.Pass] {
         try await blocking { cancellation in
-            try mirrors.map { mirror in
-                try mirror.update(isFrozen: end != nil) {
-                    if cancellation.isRequested.load(ordering: .relaxed) { throw CancellationError() }
-                    if let end, ContinuousClock.now > end { throw tooSlow }
-                }
+            let passes = try mirrors.update(until: end) {
+                if cancellation.isRequested.load(ordering: .relaxed) { throw CancellationError() }
             }
+            guard let passes else { throw tooSlow }
+            return passes
         }
     }
 

@@ -11,6 +11,7 @@ internal import HTTPAPI
 internal import Model
 internal import NodeAgent
 internal import Store
+internal import Workers
 
 /// Copies files from and to a container, also before its first start and after its exit.
 struct ContainerArchive: Sendable {
@@ -91,9 +92,7 @@ struct ContainerArchive: Sendable {
         let deadline = ContinuousClock.now + .seconds(CPUShare.current == nil ? 3_600 : 120)
         let fault: String? = await Thread.value {
             do throws(ArchiveError) {
-                _ = try TarReader.survey(file: file, for: [], followsLinks: false) { _ in
-                    if ContinuousClock.now > deadline { lseek(file, 0, SEEK_END) }
-                }
+                try ArchiveJob.check(deadline: deadline).perform(on: [file], for: nil)
             } catch {
                 return error.message
             }
@@ -110,7 +109,8 @@ struct ContainerArchive: Sendable {
         let session: any ContainerSession
         do {
             session =
-                if let root { try root.writing(target) } else {
+                if let root { try Worker.$share.withValue(handle.row.app.namespace) { try root.writing(target) } } else
+                {
                     try await handle.backend.openSession(.writeFiles(target), in: handle.row.id)
                 }
         } catch {
@@ -120,7 +120,7 @@ struct ContainerArchive: Sendable {
         }
         try await Self.closing(session) {
             if let owner {
-                try await Self.send(file, through: owner, to: session)
+                try await self.send(file, through: owner, to: session)
             } else {
                 lseek(file, 0, SEEK_SET)
                 var buffer: [UInt8] = [UInt8](repeating: 0, count: 256 << 10)
@@ -170,9 +170,8 @@ struct ContainerArchive: Sendable {
         return String(decoding: rest.prefix(Int(source.entry.sizeBytes)), as: UTF8.self)
     }
 
-    /// A thread decompresses the archive into a socket, so it needs no second file.
-    private static func send(_ file: Int32, through owner: OwnerRewriter, to session: any ContainerSession) async throws
-    {
+    /// A worker decompresses the archive into a socket, so it needs no second file.
+    private func send(_ file: Int32, through owner: OwnerRewriter, to session: any ContainerSession) async throws {
         // The thread may outlive a failed copy, so it gets its own descriptor and offset.
         let own: Int32 = Glibc.open("/proc/self/fd/\(file)", O_RDONLY | O_CLOEXEC)
         var pair: [Int32] = [-1, -1]
@@ -182,20 +181,9 @@ struct ContainerArchive: Sendable {
         }
         let (reading, writing): (Int32, Int32) = (pair[0], pair[1])
         defer { close(reading) }
-        Thread.spawn {
+        Thread.spawn { [share = handle.row.app.namespace] in
             // After any failure, the receiver reports a truncated archive.
-            _ = try? TarReader.survey(file: own, for: []) { piece in
-                var sent: Int = 0
-                while sent < piece.count {
-                    let count: Int = Glibc.send(
-                        writing, piece.baseAddress?.advanced(by: sent), piece.count - sent, Int32(MSG_NOSIGNAL))
-                    if count < 0, errno != EINTR {
-                        shutdown(writing, Int32(SHUT_WR))
-                        return
-                    }
-                    sent += max(0, count)
-                }
-            }
+            try? ArchiveJob.sendPlain.perform(on: [own, writing], for: share)
             close(own)
             close(writing)
         }
@@ -223,7 +211,7 @@ struct ContainerArchive: Sendable {
         let session: any ContainerSession
         do {
             session =
-                if let root { try root.reading(path) } else {
+                if let root { try Worker.$share.withValue(handle.row.app.namespace) { try root.reading(path) } } else {
                     try await handle.backend.openSession(.readFiles(path), in: handle.row.id)
                 }
         } catch {
