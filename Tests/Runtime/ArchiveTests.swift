@@ -240,7 +240,9 @@ import Testing
             "mkdir -p a to && head -c 900000 /dev/urandom >a/f && tar -C a -cf t . && \(pack) t >p", in: directory.path)
         let packed = try #require(readFile("\(directory.path)/p"))
         // Cut off, it is an error, and the sender is not left waiting.
-        for bytes in [packed, Array(packed.dropLast(packed.count / 2))] {
+        let withoutChecksum = pack == "cat" ? [] : [Array(packed.dropLast(2))]
+        let padded = packed + [UInt8](repeating: 0, count: 10_240)
+        for bytes in [packed, padded, Array(packed.dropLast(packed.count / 2))] + withoutChecksum {
             var pair: [Int32] = [-1, -1]
             socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0, &pair)
             let (ours, theirs) = (pair[0], pair[1])
@@ -258,7 +260,7 @@ import Testing
             #expect(status == 0)
             let root = open(directory.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
             defer { for file in [theirs, root] { close(file) } }
-            if bytes.count == packed.count {
+            if bytes.count >= packed.count {
                 try TarReader.read(to: "/to", of: root, .init(), socket: theirs)
                 try shell("cmp a/f to/f", in: directory.path)
             } else {

@@ -68,7 +68,15 @@ extension TarReader {
             throw ArchiveError(
                 "cannot start a thread to decompress the archive: \(String(cString: strerror(status)))", errno: status)
         }
-        do throws(ArchiveError) { return try work(input(of: plain)) } catch {
+        do throws(ArchiveError) {
+            let value = try work(input(of: plain))
+            // The checksum follows the end of the tar stream.
+            let status = outcome.status.withLock { $0 }
+            guard status == 0 else {
+                throw ArchiveError("cannot decompress the archive: \(String(cString: strerror(status)))", errno: status)
+            }
+            return value
+        } catch {
             // The thread must be through with the socket, which is its owner's again.
             shutdown(socket, Int32(SHUT_RD))
             // The rest of a file may decompress to terabytes.

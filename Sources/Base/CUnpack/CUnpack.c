@@ -93,6 +93,8 @@ static int unzstd(struct ends *ends) {
     while (status == 0 && (count = take(ends)) > 0) {
         struct buffer in = {ends->in, (size_t)count, 0}, out;
         do {
+            // bsdtar pads its output with zeros, and no frame starts with one.
+            if (wanted == 0 && ends->in[in.position] == 0) break;
             out = (struct buffer){ends->out, CHUNK, 0};
             wanted = decompress(stream, &out, &in);
             status = is_error(wanted) ? EBADMSG : put(ends, out.position);
