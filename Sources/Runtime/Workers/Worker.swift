@@ -86,7 +86,7 @@ package final class Worker: Sendable {
         guard process?.hasExceededMemory == true else {
             return Reason(
                 .volumeFailed, "the process that worked on the files was killed or crashed",
-                hint: "check the node's free memory and the daemon's log, then try again")
+                hint: "check the free memory and `dmesg` on the node with the files, then try again")
         }
         return Reason(
             .volumeFailed,

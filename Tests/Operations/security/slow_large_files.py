@@ -4,7 +4,9 @@
 import contextlib
 import os
 import random
+import signal
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import quote
@@ -15,6 +17,7 @@ from kubernetes.test_resources import watching
 from nodes import NodeTest, eventually
 
 from security import test_shares
+from security.test_workers import workers
 
 
 @contextlib.contextmanager
@@ -86,6 +89,26 @@ class LargeFiles(test_shares.SharedNode):
             list(pool.map(lambda name: self.one.cli("volume", "import", name, archive, "-n", "windows"), "abcd"))
         for name in "abcd":
             self.assertEqual((self.one.data / f"volumes/windows/{name}/data/zeros").stat().st_size, 300 << 20)
+
+    def test_a_download_whose_worker_is_killed_leaves_no_incomplete_file(self):
+        self.deploy("download", "-v", "data:/data", "--stop-timeout", "1s")
+        source = self.one.data / "volumes/download/data/data/large"
+        source.write_bytes(b"x" * (400 << 20))
+        self.addCleanup(source.unlink)
+        (target := self.one.directory / "download").mkdir()
+        with ThreadPoolExecutor(1) as pool:
+            copy = pool.submit(self.one.cli, "cp", "-n", "download", "web:/data/large", target, code=1)
+            while not (found := workers(self.one)):
+                self.assertFalse(copy.done())
+            # The worker runs in short steps, so that it cannot finish before it is killed.
+            worker = found.pop()
+            while not any(target.iterdir()):
+                for step in (signal.SIGCONT, signal.SIGSTOP):
+                    os.kill(worker, step)
+                    time.sleep(0.002)
+            os.kill(worker, signal.SIGKILL)
+            self.assertIn("was killed or crashed", copy.result().stderr)
+        self.assertEqual(list(target.iterdir()), [])
 
     def test_many_measurements_of_a_volume_wait_for_each_other(self):
         self.full_volume("sizes", 20_000)

@@ -68,7 +68,7 @@ package struct VolumeStream: Sendable {
         _ key: ObjectKey, _ source: any ContainerSession, from origin: String, into sink: any ContainerSession,
         complaint: String? = nil, isFirst: Bool = false, count: @escaping @Sendable (Int) -> Void
     ) async throws -> Outcome {
-        let complaint = complaint ?? "cannot write to volume `\(key)`"
+        let complaint = complaint ?? "cannot write the files of volume `\(key)`"
         let traffic = Traffic()
         let result: Result<Outcome, any Error>
         do {

@@ -105,6 +105,7 @@ package final class RemoteSession: ContainerSession {
             task = nil
         }
         // A node that does not hear of it ends the session by itself, soon.
-        _ = try? await calls.ask(SessionCall.session(number, .close), of: node, deadline: Self.answerLimit)
+        // A cancelled task would not send the call.
+        await Task { _ = try? await order(.close) }.value
     }
 }

@@ -114,7 +114,7 @@ package struct CopyCommand: AsyncParsableCommand {
             let isThere = access(terminal.absolutePath(path), F_OK) == 0
             throw CLIError(.general, error.message, hint: isThere ? Self.partial : "nothing was copied")
         } catch is ArchiveError {}
-        guard code == 0 else { throw faults.error(hint: Self.partial) }
+        guard code == 0 else { throw faults.error(hint: "\(Self.partial), and the last one may be incomplete") }
     }
 
     private func fetch(_ inside: String, _ path: String, _ task: TaskID, _ client: Client, _ terminal: Terminal)
@@ -137,12 +137,13 @@ package struct CopyCommand: AsyncParsableCommand {
             // A write to standard output can block, so there the signal must still end the process.
             if pump == nil { code = try await receive() } else { code = try await terminal.untilInterrupted(receive) }
             if code == 0 { try await pump?.finish() }
-        } catch let error as ArchiveError { throw CLIError(.general, error.message) }
-        guard let code else {
-            // The pump removes the incomplete file when its stream ends early.
+        } catch {
             try? await pump?.finish()
-            throw CLIError(.interrupted, "the copy was interrupted", hint: Self.partial)
+            throw (error as? ArchiveError).map { CLIError(.general, $0.message) } ?? error
         }
+        // The pump removes the incomplete file when its stream ends early.
+        if code != 0 { try? await pump?.finish() }
+        guard let code else { throw CLIError(.interrupted, "the copy was interrupted", hint: Self.partial) }
         guard code == 0 else { throw faults.error(hint: Self.partial) }
     }
 

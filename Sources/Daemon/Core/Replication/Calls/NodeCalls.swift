@@ -87,7 +87,10 @@ package final class NodeCalls: Sendable {
         switch PeerReply.piece(answer) {
         case .bytes(let bytes): return bytes
         case .absent:
-            throw Problem(.notFound, "the session no longer exists on node `\(node.name)`", hint: "start a new session")
+            throw Problem(
+                .notFound,
+                "the stream from node `\(node.name)` has ended: its daemon has restarted, or was unreachable",
+                hint: "run the command again")
         case nil: throw PeerError(.protocolFault, "cannot read the session response from node `\(node.name)`")
         }
     }
