@@ -61,7 +61,7 @@ import Testing
 
     @Test func `more workers give a share hardly more CPU time`() {
         // Linux divides the weight by 1.25 for each step.
-        let weights = (1...48).map { Double($0) / pow(1.25, Double(WorkerShares.niceness(workersInShare: $0))) }
+        let weights = (1...24).map { Double($0) / pow(1.25, Double(WorkerShares.niceness(workersInShare: $0))) }
         #expect(weights.allSatisfy { (0.5...1.2).contains($0 / weights[0]) }, "\(weights)")
     }
 

@@ -7,9 +7,9 @@ enum WorkerShares {
         var bytes: Int
     }
 
-    /// Three steps halve a process's weight, so a share has about the same weight with any number of workers.
+    /// Three steps halve a process's weight, so a share keeps about the same weight until its workers reach 19.
     static func niceness(workersInShare count: Int, areUrgent: Bool = false) -> Int32 {
-        Int32(min(19, (areUrgent ? 0 : 2) + 3 * (Int.bitWidth - max(0, count - 1).leadingZeroBitCount)))
+        Int32(min(19, (areUrgent ? 0 : 5) + 3 * (Int.bitWidth - max(0, count - 1).leadingZeroBitCount)))
     }
 
     /// The indices of the workers to kill: each time, the largest one of the share that uses the most memory.

@@ -43,7 +43,7 @@ class Workers(test_shares.SharedNode):
         noisy = [self.start_copy("noisy")[0] for _ in range(4)]
         quiet, output = self.start_copy("quiet")
         own = os.getpriority(os.PRIO_PROCESS, self.one.process.pid)
-        expected = [min(19, own + steps) for steps in (2, 8, 8, 8, 8)]
+        expected = [min(19, own + steps) for steps in (5, 11, 11, 11, 11)]
         eventually(lambda: [os.getpriority(os.PRIO_PROCESS, pid) for pid in (quiet, *noisy)] == expected, "priorities")
         self.assertEqual(Path(f"/proc/{quiet}/oom_score_adj").read_text(), "1000\n")
 

@@ -120,6 +120,9 @@ package final class CPUShare: TaskExecutor {
         return try await slots.take(for: share.name, within: patience)
     }
 
+    /// Counts the start of a process against the running request's share, which cannot measure it.
+    package static func countProcessStart() { current?.budget.withLock { $0.spend(.milliseconds(40), now: .now) } }
+
     /// Call before an expensive step of a request, while it holds nothing that others need.
     static func waitForBudget() async throws { try await current?.sleepUntilDue() }
 

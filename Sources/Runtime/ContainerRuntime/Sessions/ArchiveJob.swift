@@ -36,12 +36,25 @@ package enum ArchiveJob: WorkerJob {
 
     package func run(_ daemon: WorkerLink, files: [Int32]) throws {
         var failure: ArchiveError?
-        do { try work(on: files) } catch { failure = error }
+        var unsent: [UInt8] = []
+        func flush() throws(ArchiveError) {
+            defer { unsent.removeAll(keepingCapacity: true) }
+            guard !unsent.isEmpty else { return }
+            try unsent.withUnsafeBytes { all in
+                Result { () throws(ArchiveError) in try TarWriter.send(all, to: files[1]) }
+            }.get()
+        }
+        // Each write wakes the daemon, so small files are sent together.
+        let send: TarWriter.Output = { (bytes) throws(ArchiveError) in
+            unsent += bytes
+            if unsent.count >= 64 << 10 { try flush() }
+        }
+        do { try work(on: files, send) } catch { failure = error }
+        do { try flush() } catch { failure = failure ?? error }
         try daemon.send(failure)
     }
 
-    private func work(on files: [Int32]) throws(ArchiveError) {
-        let send: TarWriter.Output = { (bytes) throws(ArchiveError) in try TarWriter.send(bytes, to: files[1]) }
+    private func work(on files: [Int32], _ send: @escaping TarWriter.Output) throws(ArchiveError) {
         switch self {
         case .pack(let path, let sparse): try TarWriter.write(source: path, in: files[0], sparse: sparse, to: send)
         case .packForMove(let step, let sparse):

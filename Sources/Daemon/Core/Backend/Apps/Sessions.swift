@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 package import Model
 internal import Orchestrator
 internal import Replication
@@ -31,6 +32,10 @@ extension NodeBackend {
                 "task `\(id)` of app `\(task.app.name)` is not running: its state is "
                     + "\(task.status.state.rawValue)",
                 hint: "run `hivemind why task \(id)` to see the cause")
+        }
+        switch purpose {
+        case .run, .readFiles, .writeFiles: CPUShare.countProcessStart()
+        case .attach, .join, .port: break
         }
         var spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
         spec.sparse = sparse

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -61,6 +62,7 @@ package enum SessionRoutes {
                 }
                 if purpose == .write { try await backend.permit(toOverwrite: key) }
                 let freeze: Bool? = request.query["freeze"] == nil ? nil : try request.flag("freeze")
+                CPUShare.countProcessStart()
                 let open = { try await backend.openVolume(key, purpose, freeze: freeze) }
                 let (session, node) =
                     try await purpose == .write && request.flag("stop")
