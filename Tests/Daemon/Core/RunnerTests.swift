@@ -59,6 +59,23 @@ import Testing
         }
     }
 
+    @Test(arguments: ["team", "other"])
+    func `a second program of a namespace gets a lower priority if it keeps computing`(holder: String) async throws {
+        try await withTemporaryDirectory("runner") { directory async throws in
+            let runner = Runner(of: "tests", slots: 2, perShare: 2, patience: nil)
+            let slot = try await runner.slots.take(for: holder, within: nil)
+            defer { slot.release() }
+            // Fields 14 and 15 are the CPU time in ticks, and field 19 is the nice value.
+            let own = getpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0)
+            let expected = min(19, own + (holder == "team" ? 15 : 8))
+            let end = holder == "team" ? "${19} = \(expected)" : "$((${14} + ${15})) -ge 30"
+            let script = "until read s </proc/$$/stat; set -- $s; [ \(end) ]; do :; done; echo ${19}"
+            let job = RunnerJob(["sh", "-c", script], in: directory.path, limits: Self.limits)
+            let outcome = try await runner.run(job, for: "team")
+            #expect(outcome.text == "\(expected)\n")
+        }
+    }
+
     @Test(arguments: [false, true])
     func `no process outlives a job that ends or is cancelled`(isTrusted: Bool) async throws {
         try await withTemporaryDirectory("runner") { directory async throws in

@@ -45,6 +45,8 @@ package struct FairQueue: Sendable {
 
     package init(limits: Limits) { self.limits = limits }
 
+    func runningCount(of share: String) -> Int { shares[share]?.running.count ?? 0 }
+
     /// Pass each ticket to `leave` in the end, whether it runs or still waits.
     package mutating func enter(_ name: String) -> Entry {
         counter += 1

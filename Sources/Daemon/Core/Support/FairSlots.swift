@@ -44,6 +44,8 @@ package final class FairSlots: Sendable {
 
     package var waitingCount: Int { state.withLock { $0.queue.waitingCount } }
 
+    func runningCount(of share: String) -> Int { state.withLock { $0.queue.runningCount(of: share) } }
+
     /// Runs `body` while it holds a slot. The parameters and errors are those of `take`.
     package func withSlot<Value>(
         for share: String, within patience: Duration?, isolation: isolated (any Actor)? = #isolation,

@@ -41,9 +41,10 @@ package final class Runner: Sendable {
         try await CPUShare.waitForBudget()
         try Task.checkCancellation()
         let job: RunnerJob = try makeJob()
+        let arguments = job.launcherArguments(for: share, running: slots.runningCount(of: share))
         let cancellation = Cancellation()
         let result: Result<RunOutcome, any Error> = await withTaskCancellationHandler {
-            await Thread.value { Result { try Self.supervise(job, for: share, cancellation) } }
+            await Thread.value { Result { try Self.supervise(job, arguments, cancellation) } }
         } onCancel: {
             cancellation.isSet.store(true, ordering: .relaxed)
         }
@@ -53,7 +54,7 @@ package final class Runner: Sendable {
 
     /// Enforces the limits on time and output; the launcher enforces the others. The thread must last as long as the child,
     /// because the kernel signals the launcher when the thread that started it ends.
-    private static func supervise(_ job: RunnerJob, for share: String, _ cancellation: Cancellation) throws
+    private static func supervise(_ job: RunnerJob, _ arguments: [String], _ cancellation: Cancellation) throws
         -> RunOutcome
     {
         let input = try ProgramPipe(), output = try ProgramPipe(), log = try ProgramPipe(), report = try ProgramPipe()
@@ -65,7 +66,7 @@ package final class Runner: Sendable {
         ]
         // This path is the running program, also after an upgrade has replaced its file.
         let pid: Int32 = try ProgramStart(
-            "/proc/self/exe", job.launcherArguments(for: share), environment: environment, files: files,
+            "/proc/self/exe", arguments, environment: environment, files: files,
             company: .session
         ).begin()
         // The input's reading end stays open, so that a write raises no SIGPIPE.

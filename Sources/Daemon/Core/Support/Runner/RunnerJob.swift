@@ -57,9 +57,12 @@ package struct RunnerJob: Sendable {
     }
 
     /// The arguments that Launcher.c describes. Each share has its own user, and so its own count of processes.
-    func launcherArguments(for share: String) -> [String] {
+    /// - Parameter running: the number of the share's jobs, including this one.
+    func launcherArguments(for share: String, running: Int) -> [String] {
         let user: UInt64 = isTrusted ? 0 : Self.firstUser + StableHash.of(share.utf8) % (1 << 24)
-        let numbers: [Int] = [Int(getpid()), Int(user), limits.memoryBytes, limits.diskBytes, limits.processes]
+        let numbers: [Int] = [
+            Int(getpid()), Int(user), limits.memoryBytes, limits.diskBytes, limits.processes, running,
+        ]
         let paths: [String] = visiblePaths.filter { $0.hasPrefix("/") }
         return ["--launch"] + numbers.map { String($0) } + [directory] + paths + command
     }

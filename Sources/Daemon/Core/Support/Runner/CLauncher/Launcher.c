@@ -2,8 +2,9 @@
 // Starts one program for the runner, and ends it at a limit (docs/decisions/0040-one-runner.md). The daemon starts its own
 // executable with these arguments:
 //
-//   --launch PARENT USER MEMORY DISK PROCESSES DIRECTORY [PATH...] (--exec PROGRAM [ARGUMENT...] | --call NAME | --call-as-root NAME)
+//   --launch PARENT USER MEMORY DISK PROCESSES JOBS DIRECTORY [PATH...] (--exec PROGRAM [ARGUMENT...] | --call NAME | --call-as-root NAME)
 //
+// JOBS is the number of running jobs of the same namespace and kind.
 // USER is 0 to keep the daemon's user and file system. DIRECTORY may be empty. The paths stay visible. After `--call`, the
 // child continues into `main`. This is C because it must run before the Swift runtime starts: fork and unshare need a
 // process with one thread.
@@ -57,6 +58,13 @@ static pid_t start_child(void) {
     return child;
 }
 
+static void write_if_possible(const char *path, const char *text) {
+    int file = open(path, O_WRONLY | O_CLOEXEC);
+    if (file < 0) return;
+    dprintf(file, "%s", text);
+    close(file);
+}
+
 // MARK: - Limits
 
 /// Returns the name of the exceeded limit, or NULL.
@@ -70,7 +78,16 @@ static const char *check_disk(void) {
     return is_full ? "free_space" : NULL;
 }
 
-static _Noreturn void watch(pid_t program) {
+/// For a namespace's further programs, once they prove expensive. Nine at this priority weigh as much as one function.
+static void demote_program(void) {
+    int own = getpriority(PRIO_PROCESS, 0);
+    // Only the priority of a process group applies to all threads. The watcher must keep measuring.
+    setpriority(PRIO_PGRP, 0, own + 15);
+    setpriority(PRIO_PROCESS, 0, own);
+    write_if_possible("/proc/self/autogroup", "15");
+}
+
+static _Noreturn void watch(pid_t program, bool may_demote) {
     const char *exceeded = NULL;
     int code = -1, status;
     long long begun = milliseconds(), disk_due = begun + 100;
@@ -81,6 +98,10 @@ static _Noreturn void watch(pid_t program) {
             if (ended == program) code = exit_code(status);
         }
         struct launcher_usage usage = launcher_processes(0);
+        if (may_demote && usage.cpu_milliseconds > 100) {
+            demote_program();
+            may_demote = false;
+        }
         long long now = milliseconds();
         if (usage.processes > processes_max) {
             exceeded = "processes";
@@ -105,13 +126,6 @@ static void lower_limit(int resource, rlim_t value) {
     struct rlimit limit;
     if (getrlimit(resource, &limit) == 0 && limit.rlim_max < value) value = limit.rlim_max;
     if (setrlimit(resource, &(struct rlimit){value, value}) != 0) launcher_fail("call", "setrlimit");
-}
-
-static void write_if_possible(const char *path, const char *text) {
-    int file = open(path, O_WRONLY | O_CLOEXEC);
-    if (file < 0) return;
-    dprintf(file, "%s", text);
-    close(file);
 }
 
 /// The kernel's limits bound what a program can take between two measurements. They are higher than the watched ones, because
@@ -188,7 +202,7 @@ static bool enter_namespaces(void) {
 
 /// glibc passes the arguments of `main` to constructors. The priority puts this one before those of the Swift runtime.
 __attribute__((constructor(101))) static void launch(int count, char **words) {
-    if (count < 10 || strcmp(words[1], "--launch") != 0) return;
+    if (count < 11 || strcmp(words[1], "--launch") != 0) return;
     sigemptyset(&awaited);
     sigaddset(&awaited, SIGCHLD);
     sigaddset(&awaited, SIGTERM);
@@ -204,8 +218,8 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     memory_max = atoll(words[4]);
     disk_max = atoll(words[5]);
     processes_max = atoll(words[6]);
-    directory = words[7];
-    int end = 8;
+    directory = words[8];
+    int end = 9;
     while (end < count - 2 && words[end][0] == '/') end++;
     const char *mode = words[end];
     bool executes = strcmp(mode, "--exec") == 0;
@@ -217,7 +231,7 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     if (user && enter_namespaces()) {
         char **paths = calloc(end, sizeof *paths);
         if (!paths) launcher_fail("call", "calloc");
-        launcher_enter_root(memcpy(paths, words + 8, (end - 8) * sizeof *paths), directory, user);
+        launcher_enter_root(memcpy(paths, words + 9, (end - 9) * sizeof *paths), directory, user);
     } else if (executes || *directory) {
         // Without its own mounts, another user could not reach a directory inside the data directory.
         user = 0;
@@ -225,7 +239,7 @@ __attribute__((constructor(101))) static void launch(int count, char **words) {
     if (user && *directory) hand_over_directory(user);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     pid_t program = start_child();
-    if (program > 0) watch(program);
+    if (program > 0) watch(program, executes && atoi(words[7]) > 1);
 
     if (chdir(*directory ? directory : "/") != 0) launcher_fail("enter", directory);
     limit_program(user != 0, atoi(niceness));

@@ -14,7 +14,7 @@ void launcher_enter_root(char *const *paths, const char *directory, uid_t user);
 
 /// The sum over all other processes of this PID namespace, or of this session.
 struct launcher_usage {
-    long long processes, memory_bytes;
+    long long processes, memory_bytes, cpu_milliseconds;
 };
 
 /// Also sends `signal` to each process, unless it is 0.

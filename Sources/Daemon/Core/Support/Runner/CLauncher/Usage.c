@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 /// Leaves out mapped files, such as git's packs, because the kernel can drop their pages.
@@ -29,8 +30,15 @@ static long long memory_bytes(pid_t process) {
     return kilobytes * 1024;
 }
 
+static long long cpu_milliseconds(pid_t process) {
+    clockid_t clock;
+    struct timespec used;
+    if (clock_getcpuclockid(process, &clock) != 0 || clock_gettime(clock, &used) != 0) return 0;
+    return used.tv_sec * 1000LL + used.tv_nsec / 1000000;
+}
+
 struct launcher_usage launcher_processes(int signal) {
-    struct launcher_usage usage = {0, 0};
+    struct launcher_usage usage = {0, 0, 0};
     pid_t own = getpid();
     DIR *entries = opendir("/proc");
     if (!entries) launcher_fail("open", "/proc");
@@ -38,8 +46,12 @@ struct launcher_usage launcher_processes(int signal) {
         pid_t process = atoi(entry->d_name);
         if (process <= 0 || process == own || (own != 1 && getsid(process) != own)) continue;
         usage.processes++;
-        if (signal) kill(process, signal);
-        else usage.memory_bytes += memory_bytes(process);
+        if (signal) {
+            kill(process, signal);
+            continue;
+        }
+        usage.memory_bytes += memory_bytes(process);
+        usage.cpu_milliseconds += cpu_milliseconds(process);
     }
     closedir(entries);
     return usage;
