@@ -52,11 +52,18 @@ import Testing
         let change = Change.deleteApp(AppChange(app: ObjectKey(namespace: "slow-writer", name: "a")))
         try await CPUShare.run(for: "slow-writer") {
             let start = ContinuousClock.now
-            CPUShare.measure(change) { Self.compute(for: .milliseconds(605)) }
+            CPUShare.measure(change) { Self.compute(for: .milliseconds(305)) }
             try await CPUShare.current?.takeWriteSlot().release()
-            // Eight times 0.6 s, less the 3 s that an idle share has saved.
+            // Sixteen times 0.3 s, less the 3 s that an idle share has saved.
             #expect(ContinuousClock.now - start > .milliseconds(1_700))
         }
+    }
+
+    @Test func `many process starts delay the next request of their namespace`() async throws {
+        let start = ContinuousClock.now
+        // They count as 4 s, and an idle share has saved at most 3 s.
+        try await CPUShare.run(for: "starter") { for _ in 0..<100 { CPUShare.countProcessStart() } }
+        try await CPUShare.run(for: "starter") { #expect(ContinuousClock.now - start > .milliseconds(900)) }
     }
 
     @Test func `handlers that block delay only their own namespace`() async throws {

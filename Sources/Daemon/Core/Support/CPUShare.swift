@@ -49,8 +49,9 @@ package final class CPUShare: TaskExecutor {
     /// bound the queue.
     private let starts: FairSlots = CPUShare.slots(1)
     private let reads: FairSlots = CPUShare.slots(2)
-    /// One thread applies the changes of all namespaces, however many CPUs the node has.
-    private let writeBudget: Mutex<CPUBudget> = Mutex(CPUBudget(factor: 8, now: .now))
+    /// One thread applies the changes of all namespaces, however many CPUs the node has. A deploy waits for it
+    /// several times.
+    private let writeBudget: Mutex<CPUBudget> = Mutex(CPUBudget(factor: 16, now: .now))
     private let writes: FairSlots = CPUShare.slots(2)
 
     private init(_ name: String) { self.name = name }
