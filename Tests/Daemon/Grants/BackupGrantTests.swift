@@ -213,6 +213,20 @@ import Testing
         return service
     }
 
+    @Test(arguments: [false, true])
+    func `a declared backup keeps its author when an admin replaces its volume`(changesTarget: Bool) async throws {
+        try await WorkScene.run { scene in
+            try await Self.prepare(scene)
+            var service = Self.declaring(endpoint: try StoredWorkCase.closedURL())
+            if changesTarget { service.automation?.backups?[0].rule.before = "sync" }
+            try await scene.deploy(service, by: scene.team)
+            service.mounts = [MountSpec(source: .volume("clone"), target: "/data")]
+            if changesTarget { service.automation?.backups?[0].rule.directory += "/other" }
+            try await scene.deploy(service, by: scene.admin)
+            #expect(try await scene.grant("backup", "clone").storedBy == "ci")
+        }
+    }
+
     @Test func `a rollback to a team's earlier endpoint does not get the grant of a take-over`() async throws {
         try await WorkScene.run { scene in
             try await Self.prepare(scene)

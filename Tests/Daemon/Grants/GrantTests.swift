@@ -88,6 +88,29 @@ import Testing
         }
     }
 
+    @Test func `a declared schedule keeps its author until an admin changes its command`() async throws {
+        try await WorkScene.run { scene in
+            func service(_ name: String, _ entrypoint: String, _ command: String, onNode: Bool = false) -> ServiceSpec {
+                var (service, schedule) = (
+                    WorkScene.web(onNode: onNode), DeclaredSchedule(name: name, schedule: "@yearly")
+                )
+                (service.entrypoint, service.automation, schedule.command) = (
+                    [entrypoint], ServiceAutomation(), [command]
+                )
+                service.automation?.schedules = [schedule]
+                return service
+            }
+            try await scene.deploy(service("first", "/a", "report"), by: scene.team)
+            let privileged = service("second", "/b", "report", onNode: true)
+            let rejected = try await scene.admin.deploy(privileged, query: "?namespace=team")
+            #expect(try rejected.json(Problem.self).hint?.contains("take schedule/first") == true)
+            try await scene.deploy(service("second", "/b", "report"), by: scene.admin)
+            #expect(try await scene.grant("schedule", "second").storedBy == "ci")
+            try await scene.deploy(service("third", "/b", "other"), by: scene.admin)
+            #expect(try await scene.grant("schedule", "third").storedBy == "boss")
+        }
+    }
+
     @Test func `an edit by a token with other limits leaves the work with the limits of both`() async throws {
         try await WorkScene.run { scene in
             let other = try await scene.server.client("ops", without: [.forward])

@@ -293,6 +293,25 @@ extension WorkScene {
         }
     }
 
+    @Test func `an admin's new keys for a team's bucket keep its grant, and another target does not`() async throws {
+        try await WorkScene.run { scene in
+            let team = try await scene.teamGrant().grant
+            try await scene.createDatabase(backedUpBy: team)
+            let stored = try await scene.database()
+            func holder(after edit: (inout DatabaseRepository) -> Void) async throws -> String? {
+                var (rule, admin) = (try #require(stored.state.backup), team)
+                (admin.name, admin.namespace) = ("boss", nil)
+                edit(&rule.repository)
+                return try await scene.backend.state.read { [rule, admin, grants = scene.backend.grants] in
+                    try stored.state.grant(for: rule, by: admin, of: stored.volume, grants, in: $0)?.name
+                }
+            }
+            #expect(try await holder { $0.bucket.credentials = "rotated" } == "ci")
+            #expect(try await holder { $0.bucket.endpoint = "https://s3.localhost" } == "boss")
+            #expect(try await holder { $0.url = "s3://b/other" } == "boss")
+        }
+    }
+
     @Test func `a deleted database raises no alert about its backups`() async throws {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)

@@ -128,6 +128,19 @@ class Sources(TemplateTest):
         self.add("limited", folder)
         deploy("host")
 
+    def test_a_new_key_in_the_url_keeps_the_limits_of_a_source(self):
+        repo = self.keep(Repository())
+        template = {"type": 1, "title": "host", "image": "web:1", "privileged": True}
+        (repo.directory / "p.json").write_text(json.dumps({"version": "3", "templates": [template]}))
+        url = repo.serve_http(static=True, tls=True).replace("shop.git", "p.json")
+        trust = {"SSL_CERT_FILE": str(repo.directory / "ca.pem")}
+        self.one = self.enterContext(Node("--min-healthy", "0s", tls=True, env=trust))
+        no_secrets = self.as_token("--role", "operator", "--without", "secret")
+        self.one.cli("template", "source", "add", "team", f"{url}?token=old", env=no_secrets)
+        self.one.cli("template", "source", "add", "team", f"{url}?token=new")
+        denial = self.one.cli("template", "deploy", "team/host", "--name", "host", code=5).stderr
+        self.assertIn("a limited token stored", denial)
+
     def test_another_app_is_replaced_only_on_request_and_secrets_outlast_an_app(self):
         self.add("team", self.folder("again", {"wiki.yaml": WIKI}))
         self.add("copy", self.one.directory / "again")

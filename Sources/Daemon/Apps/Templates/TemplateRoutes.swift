@@ -97,6 +97,7 @@ package enum TemplateRoutes {
     }
 
     /// The same location keeps its limits, because the update of a folder stores it again.
+    /// A URL counts without its query, which may hold a key.
     private static func authorLimits(of source: TemplateSource, storedBy caller: Caller, _ backend: NodeBackend)
         async throws -> CallerLimits?
     {
@@ -104,7 +105,7 @@ package enum TemplateRoutes {
         let old: TemplateSource? = try await backend.state.read {
             try $0.get(TemplateSource.records, source.view.name)?.value
         }
-        let author: Caller = try caller.narrowed(to: old?.location == source.location ? old?.limits : nil)
+        let author: Caller = try caller.narrowed(to: old?.view.location == source.view.location ? old?.limits : nil)
         return author.isRestricted ? author.limits : nil
     }
 

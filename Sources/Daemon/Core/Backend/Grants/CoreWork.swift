@@ -15,6 +15,8 @@ package struct CoreWork: Sendable {
     /// The schedule, the app or the volume. A declared backup may have the placeholder for replicas in its name.
     let key: ObjectKey
     let content: Content
+    /// What identifies a declaration after a deploy has changed its key, such as its commands and its target.
+    private(set) var choices: [[String]] = []
 
     package init(_ key: ObjectKey, _ content: Content) {
         self.key = key
@@ -32,11 +34,21 @@ package struct CoreWork: Sendable {
         var found = service.operatorName == nil ? commands.map { CoreWork(app, .hook($0, of: service)) } : []
         guard let automation = service.automation else { return found }
         for item in automation.schedules ?? [] {
-            found.append(CoreWork(key(item.name), .schedule(item.job(of: service, in: app.name).service)))
+            let job = item.job(of: service, in: app.name).service
+            var work = CoreWork(key(item.name), .schedule(job))
+            let own = (item.entrypoint ?? []) + (item.command ?? []),
+                whole = (job.entrypoint ?? []) + (job.command ?? [])
+            work.choices = own.isEmpty ? [["name", item.name], ["service", service.name]] : [["run"] + own]
+            work.choices.append(whole.isEmpty ? ["image", job.image] : ["run"] + whole)
+            found.append(work)
         }
         // These rules are not marked as `declared`: a declaration has only its own key.
         for item in automation.backups ?? [] {
-            if let volume = service.volume(at: item.mount) { found.append(CoreWork(key(volume), .backup(item.rule))) }
+            guard let volume = service.volume(at: item.mount) else { continue }
+            var work = CoreWork(key(volume), .backup(item.rule))
+            work.choices = [["target", item.rule.directory]]
+            for case let hook? in [item.rule.before, item.rule.after] { work.choices.append(["hook", hook]) }
+            found.append(work)
         }
         if let command = automation.autoscale?.command {
             found.append(CoreWork(app, .autoscale(service: service.name, command: command)))

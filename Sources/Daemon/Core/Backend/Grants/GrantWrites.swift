@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import HTTPAPI
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 extension NodeBackend {
     /// The grants of the work in a caller's change.
@@ -51,7 +51,19 @@ extension NodeBackend {
     }
 }
 
+private typealias GrantedWork = (work: CoreWork, grant: StoredGrant)
+
 extension Grants {
+    /// The grant of work that the holder of `new` stores again. It never has more permissions than `old`.
+    package func renewing(_ old: StoredGrant?, with new: StoredGrant?, for namespace: String, in view: StateView) throws
+        -> StoredGrant?
+    {
+        guard var kept = old, let new else { return old ?? new }
+        guard new.exceeds(try narrowed(kept, for: namespace, in: view)) else { return new }
+        kept.addLimits(of: new)
+        return kept
+    }
+
     /// The caller becomes the owner of its work, unless that would raise the permissions of another user's work.
     fileprivate func records(for impact: ChangeImpact, by context: RequestContext, in view: StateView) throws
         -> [ChangeRecords.Item]
@@ -68,6 +80,12 @@ extension Grants {
             used = keys
             return keys.contains(key)
         }
+        func narrowerGrant(at key: ObjectPart) throws -> StoredGrant? {
+            guard let old = try view.get(StoredGrant.records, key)?.value else { return nil }
+            return sender.exceeds(try narrowed(old, for: key.object.namespace, in: view)) ? old : nil
+        }
+        let stored = try impact.storedWork(in: view)
+        let predecessors = try impact.predecessors(of: stored, in: view) { try narrowerGrant(at: $0.ownKey) }
         /// An edit of one command of a backup gives it a new key, but keeps the rest of what its author chose.
         func versions(of work: CoreWork) throws -> [CoreWork] {
             guard work.kind == .backup else { return [work] }
@@ -76,25 +94,25 @@ extension Grants {
             return [work] + all.filter { $0.isSameBackup(as: work) }
         }
         var found: [ObjectPart: StoredGrant] = [:]
-        for work in try impact.storedWork(in: view) {
+        for work in stored {
             let key = work.ownKey
             if case .backup(let rule) = work.content {
                 try view.permit(own, changingBackupsOf: work.key, to: rule.directory)
             }
-            var (item, chosen) = (try work.item(in: view, cache), own)
+            var item = try work.item(in: view, cache)
             // A deploy changes the workloads too, so only the use of its work can be judged against them.
             if case .deployment = impact.work { item.judge = { try work.judgeContent($0) } }
             if context.caller.isRestricted { try item.judge(context.caller) }
-            for record in try versions(of: work).map({ try $0.grantKey(in: view) }) {
-                guard let old = try view.get(StoredGrant.records, record)?.value,
-                    sender.exceeds(try narrowed(old, for: work.key.namespace, in: view)), try isInUse(record)
-                else { continue }
-                // Each may have a permission that the other lacks, and the work is now that of both.
-                chosen = old
-                chosen.addLimits(of: own)
-                try keep(chosen, for: item, context, in: view)
-                break
+            var earlier: [GrantedWork] = try versions(of: work).compactMap { version in
+                let record = try version.grantKey(in: view)
+                guard let old = try narrowerGrant(at: record), try isInUse(record) else { return nil }
+                return (work, old)
             }
+            earlier += predecessors[key] ?? []
+            // Each may have a permission that the others lack, and the work is now that of all of them.
+            var chosen = earlier.first?.grant ?? own
+            for other in earlier.map(\.grant) + [own] { chosen.addLimits(of: other) }
+            if let first = earlier.first { try keep(chosen, for: item, listedAs: first.work, context, in: view) }
             found[key] = chosen
         }
         return try found.sorted { $0.key.recordName < $1.key.recordName }.map { try StoredGrant.records.put($0, $1) }
@@ -122,18 +140,23 @@ extension Grants {
         }
     }
 
-    private func keep(_ grant: StoredGrant, for item: WorkItem, _ context: RequestContext, in view: StateView) throws {
+    /// - Parameter listed: the work that can be taken over if the change is rejected.
+    private func keep(
+        _ grant: StoredGrant, for item: WorkItem, listedAs listed: CoreWork, _ context: RequestContext,
+        in view: StateView
+    ) throws {
         let fact = "\(item.work.text) keeps the permissions of `\(grant.name)`, who stored it"
         let holder = try resolve(grant, in: view, now: Clock.now()).caller
         // The backups of per-replica volumes are listed, and taken over, under each volume or under their database.
-        let hint: String =
-            ReplicaVolumes.isOwn(item.work.key.name)
-            ? "review it, then take it over under its name in `hivemind auth grant ls --namespace \(item.work.key.namespace)`"
-            : item.work.takeOverHint
-        do { try item.judge(holder) } catch let problem as Problem where problem.code == .forbidden {
-            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: hint)
+        func hint(_ work: StoredWork) -> String {
+            ReplicaVolumes.isOwn(work.key.name)
+                ? "review it, then take it over under its name in `hivemind auth grant ls --namespace \(work.key.namespace)`"
+                : work.takeOverHint
         }
-        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint)") }
+        do { try item.judge(holder) } catch let problem as Problem where problem.code == .forbidden {
+            throw Problem(.conflict, "\(fact): \(problem.detail)", hint: hint(listed.work(grant: grant)))
+        }
+        if item.work.ending != .continuesSilently { context.warn("\(fact); to change that, \(hint(item.work))") }
     }
 }
 
@@ -184,6 +207,34 @@ extension ChangeImpact {
     fileprivate var mayMountVolumes: Bool {
         guard case .services(let services) = deployment else { return true }
         return services.contains { !$0.volumeNames.isEmpty }
+    }
+
+    /// For each new declaration, those that it replaces. A deploy can change a declaration's name, volume or entrypoint,
+    /// and with that its key, although it still does what its author chose.
+    fileprivate func predecessors(of stored: [CoreWork], in view: StateView, grant: (CoreWork) throws -> StoredGrant?)
+        throws -> [ObjectPart: [GrantedWork]]
+    {
+        // The work of an earlier release still has its own grants.
+        guard case .deployment(let app) = work, case .services = deployment else { return [:] }
+        let current = try view.services(of: app).filter { !$0.removed }.flatMap { CoreWork.all(of: $0.spec, in: app) }
+        let (before, after) = (Set(current.map(\.ownKey)), Set(stored.map(\.ownKey)))
+        var byChoice: [[String]: GrantedWork] = [:]
+        var (wide, narrow): (Set<[[String]]>, Set<[[String]]>) = ([], [])
+        for removed in current where !after.contains(removed.ownKey) {
+            guard let old = try grant(removed) else {
+                wide.insert(removed.choices)
+                continue
+            }
+            narrow.insert(removed.choices)
+            for choice in removed.choices { byChoice[choice, default: (removed, old)].grant.addLimits(of: old) }
+        }
+        var found: [ObjectPart: [GrantedWork]] = [:]
+        // The successor of an admin's own declaration may have a command in common with a team's.
+        wide.subtract(narrow)
+        for added in stored where !before.contains(added.ownKey) && !wide.contains(added.choices) {
+            found[added.ownKey, default: []] += added.choices.compactMap { byChoice[$0] }
+        }
+        return found
     }
 
     fileprivate func storedWork(in view: StateView) throws -> [CoreWork] {

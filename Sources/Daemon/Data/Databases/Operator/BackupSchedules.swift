@@ -55,10 +55,10 @@ struct BackupSchedules: Sendable {
         let current: DatabaseBackupRule? = DatabaseBackupRule(declaredBy: database.service.spec)
         // A deploy with another token renews the grant of an unchanged declaration.
         if state.backup?.declared == true, let current, state.meets(current), let declaration = current.declaration,
-            let renewed = try grants.grant(ofDeclared: declaration, of: database.volume, in: view),
-            state.backupGrant.map({ renewed.exceeds($0) }) != true
+            let renewed = try grants.grant(ofDeclared: declaration, of: database.volume, in: view)
         {
-            state.backupGrant = renewed
+            state.backupGrant = try grants.renewing(
+                state.backupGrant, with: renewed, for: database.volume.namespace, in: view)
         }
         // The query reads all declarations of the namespace.
         if current.map(state.meets) ?? (state.backup?.declared != true) { return }
@@ -75,7 +75,7 @@ struct BackupSchedules: Sendable {
             rule.repository.authority = old.authority
         }
         rule.repository = try rule.repository.completed(for: database, by: grant, grants, in: view)
-        state.declare(rule, grant: grant)
+        state.declare(rule, grant: try state.grant(for: rule, by: grant, of: database.volume, grants, in: view))
     }
 
     private static func isTestDue(_ state: DatabaseState) throws -> Bool {

@@ -24,7 +24,7 @@ struct DatabaseGrants: StoredWorkSource {
                             state[keyPath: field] = grant
                             // The grant of a requested backup replaces this one once the bucket is checked.
                             if field == \DatabaseState.backupGrant, let requested = state.order?.rule,
-                                requested.repository == state.backup?.repository
+                                state.backsUp(to: requested.repository)
                             {
                                 state.orderGrant = grant
                             }
@@ -86,5 +86,20 @@ struct DatabaseGrants: StoredWorkSource {
                 "this deploy gives \(name) privileges that `\(grant.name)` lacks, who chose the bucket of its backups",
                 hint: "turn off its backups, or check the bucket: \(backups(of: stored, grant).takeOverHint)")
         }
+    }
+}
+
+extension DatabaseState {
+    /// Other keys or another CA do not change who gets the data.
+    fileprivate func backsUp(to target: DatabaseRepository) -> Bool {
+        backup?.repository.url == target.url && backup?.repository.bucket.endpoint == target.bucket.endpoint
+    }
+
+    /// The grant of a rule that `user` stores. A wider user does not take over a target that another has chosen.
+    func grant(
+        for rule: DatabaseBackupRule?, by user: StoredGrant?, of volume: ObjectKey, _ grants: Grants, in view: StateView
+    ) throws -> StoredGrant? {
+        guard let rule, backsUp(to: rule.repository) else { return user }
+        return try grants.renewing(backupGrant, with: user, for: volume.namespace, in: view)
     }
 }

@@ -158,12 +158,11 @@ package enum DatabaseRoutes {
                 // A backup to the same bucket still gives the data to the caller that chose it.
                 let keepsBucket: Bool = order.rule != nil && order.rule?.repository == state.backup?.repository
                 let grant: StoredGrant? = try await backend.currentGrant()
-                let owner: StoredGrant? = try await backend.state.read { [old = state.backupGrant] view in
-                    try old.map { try backend.grants.narrowed($0, for: database.volume.namespace, in: view) }
+                let renewed = try await backend.state.read { [state] view in
+                    try state.grant(for: order.rule, by: grant, of: database.volume, backend.grants, in: view)
                 }
-                let exceedsOwner: Bool = owner.flatMap { grant?.exceeds($0) } ?? true
-                let keepsOwner: Bool = exceedsOwner || !choosesBucket || state.protectsBackups(from: grant)
-                state.orderGrant = keepsBucket && keepsOwner ? state.backupGrant : grant
+                let keepsOwner = state.backupGrant == nil || !choosesBucket || state.protectsBackups(from: grant)
+                state.orderGrant = keepsBucket && keepsOwner ? state.backupGrant : renewed
             }
             for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
                 _ = try await backend.secret(database.key(name))
