@@ -136,7 +136,8 @@ extension NodeBackend {
 
     static func unknownToken(_ id: String) -> Problem {
         Problem(
-            .notFound, "no API token \(Validation.shown(id))", hint: "run `hivemind auth token ls` to list the tokens")
+            .notFound, "no API token \(Validation.shown(id))",
+            hint: "use the token's ID, not its name; `hivemind auth token ls` shows it")
     }
 }
 
