@@ -8,6 +8,7 @@ internal import Logging
 public import Model
 internal import SwiftProtobuf
 internal import Synchronization
+internal import Workers
 
 /// Keys of the labels on our container records.
 enum ContainerLabel {
@@ -178,7 +179,9 @@ extension ContainerdRuntime {
             return prepared
         }
         let mounts = try await prepareSnapshot(container.task, image: image)
-        let users = try await look(container, program, image: image, mounts: mounts, seeds: seeds)
+        let users = try await Worker.$share.withValue(container.app.namespace) {
+            try await look(container, program, image: image, mounts: mounts, seeds: seeds)
+        }
         try await createRecord(container, image: image, users: users)
         return mounts
     }

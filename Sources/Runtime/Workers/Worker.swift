@@ -18,7 +18,7 @@ package struct WorkerError: ReasonError {
 ///
 /// All calls block, and its owner makes one at a time.
 package final class Worker: Sendable {
-    /// The namespace for which the running task opens files through `Runtime`.
+    /// The namespace for which the running task or thread works on files.
     @TaskLocal package static var share: String?
     private static let argument: String = "--file-worker"
     private static let firstFile: Int32 = 3
@@ -30,7 +30,7 @@ package final class Worker: Sendable {
 
     /// - Parameters:
     ///   - files: they must stay open until the worker has stopped.
-    ///   - share: a namespace. Nil gives the worker its own share, for work that already has few slots for each namespace.
+    ///   - share: a namespace. Nil gives the worker its own share, for the work of an administrator.
     package init<Job: WorkerJob>(_ job: Job, files: [Int32] = [], share: String?) throws(WorkerError) {
         do {
             let (own, other) = try WorkerLink.pair()

@@ -49,6 +49,24 @@ import Testing
         for other in others { #expect(other.digest != original.digest) }
     }
 
+    @Test func `a namespace measures one volume at a time, and delays no other`() async throws {
+        try await withTemporaryDirectory("walks") { directory async throws in
+            let volumes = SimulatedVolumes(directory: directory.path), hasEnded = Noted<Bool>(false)
+            let (busy, other) = (ObjectKey(namespace: "walker", name: "a"), ObjectKey(namespace: "idler", name: "a"))
+            for key in [busy, other] { _ = try await volumes.ensure(key) }
+            let slot = try await VolumeData.NodeVolumes.walks.take(for: busy.namespace, within: nil)
+            let waiting = Task {
+                defer { hasEnded.value = true }
+                return try await volumes.usedBytesInTurn(busy)
+            }
+            try await eventually("the measurement waits") { VolumeData.NodeVolumes.walks.waitingCount > 0 }
+            #expect(try await volumes.usedBytesInTurn(other) == 0)
+            #expect(!hasEnded.value)
+            slot.release()
+            #expect(try await waiting.value == 0)
+        }
+    }
+
     @Test func `only scratch volumes count as left over`() {
         #expect(ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "test-restore-x-1")))
         #expect(ScratchVolumes.isLeftover(ObjectKey(namespace: "hivemind-scratch", name: "snapshot-x-1")))

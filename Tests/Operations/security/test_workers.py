@@ -2,6 +2,7 @@
 """Child processes pack and unpack files. slow_large_files.py measures the daemon's memory meanwhile."""
 
 import contextlib
+import gzip
 import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
@@ -35,6 +36,28 @@ class Workers(test_shares.SharedNode):
             self.one.run, "sh", "-c", f"curl -sm 100 --unix-socket {self.one.socket} {url} | cat -v"
         )
         return eventually(lambda: workers(self.one) - before, "a worker").pop(), output
+
+    def test_an_image_import_uses_the_share_of_its_namespace(self):
+        self.pool = self.enterContext(ThreadPoolExecutor(2))
+        self.deploy("importer", "--stop-timeout", "1s")
+        copy = self.start_copy("importer")[0]
+        self.addCleanup(os.kill, copy, signal.SIGKILL)
+        # Decompressing these 8 GiB takes much longer than finding the worker.
+        (archive := self.one.directory / "zeros.gz").write_bytes(gzip.compress(bytes(1 << 20)) * 8192)
+        made = self.one.json("auth", "token", "create", "--role", "operator", "--namespace", "importer")
+        flags = ["--server", f"https://{self.one.address}:{self.one.api_port}", "--ca-digest", made["authority_digest"]]
+        result = self.pool.submit(self.one.cli, "image", "import", archive, *flags, "--token", made["token"], code=1)
+        eventually(lambda: workers(self.one) - {copy} or result.done(), "the worker of the import")
+        self.assertFalse(result.done() and result.result().stderr)
+        (worker,) = workers(self.one) - {copy}
+        os.kill(worker, signal.SIGSTOP)
+        try:
+            expected = min(19, os.getpriority(os.PRIO_PROCESS, self.one.process.pid) + 8)
+            eventually(lambda: os.getpriority(os.PRIO_PROCESS, worker) == expected, "the priority of two workers")
+        finally:
+            os.kill(worker, signal.SIGKILL)
+        self.assertIn("was killed or crashed", result.result().stderr)
+        self.assertNotIn("docker save", result.result().stderr)
 
     def test_workers_share_the_cpus_and_end_with_an_error_or_with_the_daemon(self):
         self.pool = self.enterContext(ThreadPoolExecutor(8))

@@ -11,7 +11,7 @@ package import Store
 /// Reads, replaces and clones the volumes of this node.
 package struct NodeVolumes: Sendable {
     /// Each takes seconds in a large volume, and continues when its client has left.
-    private static let walks: FairSlots = FairSlots(of: "listings and measurements of volumes", slots: 8, perShare: 1)
+    static let walks: FairSlots = FairSlots(of: "listings and measurements of volumes", slots: 8, perShare: 1)
 
     package let calls: NodeCalls
     package let runtime: any Runtime

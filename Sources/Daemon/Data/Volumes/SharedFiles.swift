@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import DaemonSupport
 internal import Model
 internal import Workers
 
@@ -10,5 +11,16 @@ extension Runtime {
         try await Worker.$share.withValue(key.namespace) {
             try await openFiles(below: directory, purpose, sparse: sparse)
         }
+    }
+}
+
+extension VolumeDriver {
+    /// Measures one volume of a namespace at a time, because the daemon itself reads every directory.
+    func usedBytesInTurn(_ key: ObjectKey) async throws -> Int64? {
+        // A disk that hangs keeps its slot, and must not stop the backups of other volumes.
+        let slot = try? await NodeVolumes.walks.take(for: key.namespace, within: .seconds(60))
+        defer { slot?.release() }
+        try Task.checkCancellation()
+        return try await usedBytes(key)
     }
 }

@@ -44,7 +44,7 @@ struct TestRestore: Sendable {
     /// For a backup whose size nobody knows the volume is the best guess. One that is gone or cannot be measured does not keep its
     /// backup from being tried: that is when it is needed.
     private func guessedBytes(of key: ObjectKey) async throws -> Int64 {
-        do { return try await volumes.usedBytes(key) ?? 0 } catch {
+        do { return try await volumes.usedBytesInTurn(key) ?? 0 } catch {
             if Task.isCancelled || error is CancellationError { throw error }
             log.warning(
                 "cannot check the free disk space; testing the backup anyway",
@@ -62,14 +62,14 @@ struct TestRestore: Sendable {
         do {
             let reading = try await open()
             let sink: any ContainerSession
-            do { sink = try await runtime.openFiles(below: directory, .write) } catch {
+            do { sink = try await runtime.openFiles(of: key, below: directory, .write) } catch {
                 await reading.close()
                 throw error
             }
             let source = SummarizedSession(reading)
             try await VolumeStream.pour(
                 key, source, from: "the backup location", into: sink, complaint: complaint, count: count)
-            let restored = try await readBack(directory, complaint: complaint)
+            let restored = try await readBack(directory, of: key, complaint: complaint)
             // Other programs write the same files in other ways, or pack them.
             let isOwn = file.sha256 != nil
             guard !isOwn || restored.digest == source.digest else {
@@ -92,8 +92,8 @@ struct TestRestore: Sendable {
         return proof
     }
 
-    private func readBack(_ directory: String, complaint: String) async throws -> SummarizedSession {
-        let session = SummarizedSession(try await runtime.openFiles(below: directory, .read, sparse: true))
+    private func readBack(_ directory: String, of key: ObjectKey, complaint: String) async throws -> SummarizedSession {
+        let session = SummarizedSession(try await runtime.openFiles(of: key, below: directory, .read, sparse: true))
         let result: Result<VolumeStream.Outcome, any Error>
         do {
             result = .success(try await VolumeStream.outcome(of: session))

@@ -34,7 +34,7 @@ struct VolumeBackupRun: Sendable {
         try await permit()
         let data: DataID? = try await dataID(of: key)
         // One that is too large to be measured in time is tried.
-        let size = try? await volumes.usedBytes(key)
+        let size = try? await volumes.usedBytesInTurn(key)
         if !VolumeBackupOrder.isSealed(order.directory) { try await checkRoom(for: key, size, in: order.directory) }
         // Before anything runs in the app: a place that denies is no reason to disturb it.
         let file = try await places.begin(

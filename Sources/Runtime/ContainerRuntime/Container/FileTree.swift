@@ -3,6 +3,7 @@ internal import Archive
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Workers
 
 /// Copies a directory of an image into an empty volume. Blocks; works below open directories only.
 enum FileTree {
@@ -36,7 +37,8 @@ enum FileTree {
         }
         guard try isUnfilled(volume) else { return }
         guard mknodat(volume, marker, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw failure("write", path) }
-        do throws(ArchiveError) { try ArchiveJob.copyDirectory.perform(on: [source, volume], for: nil) } catch {
+        do throws(ArchiveError) { try ArchiveJob.copyDirectory.perform(on: [source, volume], for: Worker.share) } catch
+        {
             throw failure(error.message + " in `\(path)`", number: error.number)
         }
         var info = stat()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Dispatch
 internal import Programs
+internal import Workers
 
 /// Runs work that blocks (file trees, archives, logs) on Dispatch's threads instead of the cooperative pool's.
 enum Blocking {
@@ -9,7 +10,9 @@ enum Blocking {
     /// For work whose length a team controls. It gets its own thread, because `run` has only about one for each CPU.
     static func runLong<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in
-            let job: @Sendable () -> Void = { continuation.resume(returning: work()) }
+            let job: @Sendable () -> Void = { [share = Worker.share] in
+                continuation.resume(returning: Worker.$share.withValue(share, operation: work))
+            }
             if PlainThread.start(job) != 0 { queue.async(execute: job) }
         }
     }

@@ -6,6 +6,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Glibc
 internal import Model
 internal import Synchronization
+internal import Workers
 
 /// The table of contents of a tar file on disk, with random access to its files. Blocking.
 ///
@@ -134,7 +135,7 @@ final class TarArchive: Sendable {
         let job = ArchiveJob.decompress(isGzip: format == HM_UNPACK_GZIP, bytesMax: min(bytesMax, max(0, room)))
         let failure: ArchiveError
         do {
-            try job.perform(on: [descriptor, file], for: nil)
+            try job.perform(on: [descriptor, file], for: Worker.share)
             return file
         } catch { failure = error }
         close(file)
@@ -149,6 +150,7 @@ final class TarArchive: Sendable {
             throw ImageError(
                 .noSpace, "the archive does not fit on the disk when decompressed",
                 hint: "free up disk space in the data directory")
+        case EIO: throw ImageError(.internal, "cannot decompress the archive: \(failure.message)")
         default: throw invalid("cannot be decompressed: \(failure.message)")
         }
     }

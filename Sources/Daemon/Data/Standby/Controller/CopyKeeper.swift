@@ -175,7 +175,7 @@ actor CopyKeeper {
         _ group: [StoredStandby], from source: NodeRow, index: UInt64
     ) async throws -> StandbyRecord.Copy {
         let version: String = newID()
-        let receiver: DeltaReceiver = try await blocking { [host] in
+        let receiver: DeltaReceiver = try await blocking(for: group.first?.volume) { [host] in
             try DeltaReceiver(group.map(\.record.id), version: version, store: host.store)
         }
         let start: ClockReading = NodeClocks.own
@@ -185,7 +185,7 @@ actor CopyKeeper {
         let result: Result<CopySummary, any Error>
         do { result = .success(try await Self.receive(session, receiver)) } catch { result = .failure(error) }
         await session.close()
-        try await blocking { try receiver.settle() }
+        try await blocking(for: group.first?.volume) { try receiver.settle() }
         var summary: CopySummary = try result.get()
         summary.cost.durationMilliseconds = Clock.monotonic() - start.uptimeMilliseconds
         return StandbyRecord.Copy(
@@ -226,7 +226,9 @@ actor CopyKeeper {
 
     /// The trees are built first, so that a damaged copy or a full disk leaves the volumes where they are.
     private nonisolated func takeOver(_ group: [StoredStandby], _ book: LeaseBook) async throws {
-        for member in group { try await blocking { [host] in try host.store.prepareTree(of: member.record.id) } }
+        for member in group {
+            try await blocking(for: member.volume) { [host] in try host.store.prepareTree(of: member.record.id) }
+        }
         let change: ChangeRecords? = try await host.state.read { [host] view in
             try StandbyGroup(of: group[0].volume, view).takeover(by: host.node, book, view, now: NodeClocks.own)
         }
@@ -243,7 +245,7 @@ actor CopyKeeper {
             let id: String = member.record.id
             guard try await blocking({ try store.state(of: id) }) != nil else { continue }
             let staged: String = try await host.driver.stage(member.volume)
-            if try await blocking({ try store.moveTree(of: id, to: staged) }) {
+            if try await blocking(for: member.volume, { try store.moveTree(of: id, to: staged) }) {
                 try await host.driver.replaceByStaged(member.volume)
             } else {
                 try await host.driver.delete(member.volume)

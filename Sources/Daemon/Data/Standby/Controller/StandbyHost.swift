@@ -7,6 +7,7 @@ internal import StandbyPlan
 package import Store
 internal import VolumeData
 internal import VolumeDelta
+internal import Workers
 
 /// The standby copies and leases of this node. It exists before the agent, whose starts it can delay.
 package struct StandbyHost: Sendable {
@@ -99,6 +100,10 @@ private struct GatedVolumes: VolumeDriver {
     func usedBytes(_ key: ObjectKey) async throws -> Int64? { try await base.usedBytes(key) }
 }
 
-func blocking<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
-    try await DaemonSupport.Thread.value { Result { try work() } }.get()
+/// - Parameter volume: its namespace's share gets the workers that `work` starts.
+func blocking<Value: Sendable>(for volume: ObjectKey? = nil, _ work: @escaping @Sendable () throws -> Value)
+    async throws -> Value
+{
+    try await DaemonSupport.Thread.value { Result { try Worker.$share.withValue(volume?.namespace, operation: work) } }
+        .get()
 }

@@ -11,7 +11,7 @@ package struct ManifestJob: WorkerJob {
 
     /// Blocks.
     func perform() throws {
-        do { _ = try Worker.run(self, share: nil, isUrgent: step == .buildTree) as Bool } catch {
+        do { _ = try Worker.run(self, share: Worker.share, isUrgent: step == .buildTree) as Bool } catch {
             throw DeltaError(error.reason)
         }
     }

@@ -130,7 +130,10 @@ package struct VolumeSnapshots: Sendable {
             hasHook: request.hasHook, isManaged: tasks.contains { $0.spec.operatorName != nil })
         guard request.freeze != false else { return plan }
         plan.database = try await database(in: request.key)
-        plan.bytes = try? await reading.volumes.usedBytes(request.key)
+        // A hook may have locked the app, and its backup has had a turn before the hook.
+        plan.bytes =
+            try? await all.contains(where: \.hasHook)
+            ? reading.volumes.usedBytes(request.key) : reading.volumes.usedBytesInTurn(request.key)
         // Each file of Redis is complete by itself.
         guard let database = plan.database, ![.redis, .redisSnapshot].contains(database) else { return plan }
         for other in Set(tasks.flatMap(\.writableVolumes)).subtracting(all.map(\.key)).sorted() {

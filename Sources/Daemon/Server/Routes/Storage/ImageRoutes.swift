@@ -5,6 +5,7 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Workers
 
 package enum ImageRoutes {
     /// An import keeps the archive's names and manifests in memory, up to 64 MiB. The request's deadline ends the wait.
@@ -38,9 +39,11 @@ package enum ImageRoutes {
                 defer { slot.release() }
                 let scope = try await ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
-                let list = try await backend.importImages(archive: archive, name: request.query["name"]) { name in
-                    try check(name)
-                    return try scope.stored(name)
+                let list = try await Worker.$share.withValue(request.caller.shareName) {
+                    try await backend.importImages(archive: archive, name: request.query["name"]) { name in
+                        try check(name)
+                        return try scope.stored(name)
+                    }
                 }
                 request.audit(name: list.items.map(\.name).joined(separator: ", "))
                 return try .json(list, index: list.index)

@@ -82,26 +82,25 @@ struct ContainerArchive: Sendable {
             let file: Int32 = Glibc.open(spooled, O_RDONLY | O_CLOEXEC)
             guard file >= 0 else { throw DockerError(500, "cannot read the uploaded archive") }
             defer { close(file) }
-            try await CPUShare.scan { try await Self.check(file) }
+            try await CPUShare.scan { try await Self.check(file, for: handle.row.app.namespace) }
             try await use(file)
         }
     }
 
-    private static func check(_ file: Int32) async throws {
+    private static func check(_ file: Int32, for share: String) async throws {
         // A few megabytes can decompress to a terabyte.
         let deadline = ContinuousClock.now + .seconds(CPUShare.current == nil ? 3_600 : 120)
-        let fault: String? = await Thread.value {
-            do throws(ArchiveError) {
-                try ArchiveJob.check(deadline: deadline).perform(on: [file], for: nil)
-            } catch {
-                return error.message
+        let fault: ArchiveError? = await Thread.value {
+            do throws(ArchiveError) { try ArchiveJob.check(deadline: deadline).perform(on: [file], for: share) } catch {
+                return error
             }
             return nil
         }
         guard ContinuousClock.now <= deadline else {
             throw DockerError(400, "the archive takes too long to read; copy its files in several parts")
         }
-        if let fault { throw DockerError(400, "invalid archive: \(fault)") }
+        if let fault, fault.number == EIO { throw DockerError(500, "cannot check the archive: \(fault.message)") }
+        if let fault { throw DockerError(400, "invalid archive: \(fault.message)") }
     }
 
     private func extract(_ file: Int32, to target: FileTarget, _ root: StoppedRoot?) async throws {
@@ -294,7 +293,9 @@ struct ContainerArchive: Sendable {
                         kind: .bind(source: volume.path), target: entry.target, readOnly: entry.readOnly,
                         seedsFromImage: !volume.isSeeded && entry.subPath == nil))
             }
-            return try await runtime.openRoot(of: task.id, task.spec, mounts: mounts)
+            return try await Worker.$share.withValue(task.app.namespace) {
+                try await runtime.openRoot(of: task.id, task.spec, mounts: mounts)
+            }
         } catch { throw handle.backend.problem(for: error) }
     }
 
