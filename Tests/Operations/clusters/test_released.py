@@ -27,6 +27,8 @@ class LatestRelease(UpgradeTest):
         (files(home) / "old").write_text("before the upgrade")
         first.cli("volume", "standby", "sql", "--every", "1h", "--node", spare.name, "--no-wait")
         sync(first)
+        job = {"service": {"name": "report", "image": "example/web:1"}}
+        first.api("PUT", "/v1/crons/report", {"schedule": "@yearly", "spec": job})
         old_level = first.api("GET", "/v1/cluster")["feature_level"]
 
         with Load(api_calls(cluster)):
@@ -37,6 +39,7 @@ class LatestRelease(UpgradeTest):
 
         self.assertEqual(first.api("GET", "/v1/resources/widgets/blue"), widget)
         eventually(lambda: first.api("GET", "/v1/apps/web")["replicas"]["ready"] == 3, "the replicas")
+        self.assertIn("auth grant take schedule/report", " ".join(first.cli("doctor", code=None).stdout.split()))
         first.cli("app", "update", "web", "--image", "example/web:2")
         first.cli("cluster", "set", "--down-after", "3s")
         home.kill()

@@ -48,6 +48,20 @@ class DatabaseTest(NodeTest):
         eventually(lambda: self.nodes.info().get("primary_node", old.name) != old.name, "another primary")
 
 
+class RevokedToken(NodeTest):
+    def test_a_database_fails_over_after_the_token_that_created_it_is_revoked(self):
+        nodes = self.enterContext(DatabaseCluster())
+        made = nodes[0].json("auth", "token", "create", "--role", "operator", "--namespace", "default")
+        login = ["--server", f"https://{nodes[0].address}:{nodes[0].api_port}", "--token", made["token"]]
+        nodes.create("--replicas", "3", *login, "--ca-digest", made["authority_digest"])
+        old = nodes.roles()["primary"]
+        nodes.sql("CREATE TABLE kept AS SELECT 1 AS n")
+        nodes[0].cli("auth", "token", "revoke", made["id"])
+        nodes.cut_power(old)
+        eventually(lambda: nodes.info().get("primary_node", old.name) != old.name, "another primary")
+        eventually(lambda: nodes.sql("UPDATE kept SET n = 2 RETURNING n") == "2", "a write")
+
+
 class Faults(DatabaseTest):
     def test_an_isolated_primary_acknowledges_nothing_even_if_patroni_is_frozen(self):
         old = self.roles["primary"]
