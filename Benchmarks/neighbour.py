@@ -3,7 +3,7 @@
 # mypy: allow-untyped-calls
 """Measures one namespace's deploys and backups while another sends expensive input: `Benchmarks/run neighbour`.
 
-INPUTS="yaml sql" chooses among the inputs of noise.py, and SECONDS_EACH=20 sets how long each is sent.
+INPUTS="yaml sql" chooses among the inputs of noise.py, and SECONDS_EACH=20 sets the shortest time that each is sent.
 """
 
 import collections
@@ -32,6 +32,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "Tests/Operations"))
 nodes, git_servers = importlib.import_module("nodes"), importlib.import_module("git_servers")
 SECONDS = float(os.environ.get("SECONDS_EACH", "20"))
 RATIO_MAX, MEGABYTES_MAX, VOLUME_MEGABYTES, DEADLINE = 2, 200, 64, 60
+SCHEDULE_CHECK_SECONDS = 2
 CERTIFICATE, KEY = f"{DIRECTORY}/bucket.pem", f"{DIRECTORY}/bucket.key"
 
 
@@ -64,7 +65,7 @@ def serve_bucket(address: str) -> str:
     return f"https://{address}:{server.server_port}"
 
 
-def seconds_until(start: Callable[[], object], is_done: Callable[[], object]) -> float:
+def seconds_until(start: Callable[[], object] = lambda: None, is_done: Callable[[], object] = lambda: True) -> float:
     """Infinite if a request fails or the deadline passes."""
     began = time.monotonic()
     try:
@@ -83,6 +84,7 @@ class Shop:
 
     def __init__(self, team: Team, image: str) -> None:
         self.team, self.node, self.image, self.count = team, team.node, image, 0
+        self.requested_at = self.checked_at = 0.0
         self.constraint = f"node.hostname=={self.node.name}"
         flags = ["--image", image, "--constraint", self.constraint, "--volume", "data:/data"]
         self.node.cli("app", "deploy", "store", "-n", "shop", *flags)
@@ -106,21 +108,29 @@ class Shop:
     def backup(self) -> float:
         """A run of the schedule, which shares the node's slots with other schedules. A directory needs an admin."""
         path, folder = "/v1/volumes/data/backups", self.node.directory / "backups"
-        rule, before = {"schedule": "0 3 1 1 *", "keep": 2, "directory": str(folder)}, set(folder.glob("*.tar"))
+        rule, before = {"schedule": "0 3 1 1 *", "keep": 2, "directory": str(folder)}, set(folder.iterdir())
 
         def is_done() -> bool:
             return bool(set(folder.glob("*.tar")) - before) and not self.team.call("GET", path).get("running_since")
 
         # The names of backups have whole seconds.
-        time.sleep(1)
-        return seconds_until(lambda: self.node.api("PUT", f"{path}?namespace=shop&now=true", rule), is_done)
+        time.sleep(max(0, self.requested_at + 2 - time.monotonic()))
+        self.requested_at = time.monotonic()
+        request = seconds_until(start=lambda: self.node.api("PUT", f"{path}?namespace=shop&now=true", rule))
+        stored_at = time.monotonic()
+        wait = seconds_until(is_done=lambda: set(folder.iterdir()) - before)
+        # The node checks for due backups at fixed times, which the first backup reveals. The wait for the next check
+        # does not count, because it would hide the other steps.
+        self.checked_at = self.checked_at or time.monotonic()
+        delay = max(0, wait - (self.checked_at - stored_at) % SCHEDULE_CHECK_SECONDS)
+        return request + delay + seconds_until(is_done=is_done)
 
-    def measure(self, seconds: float) -> tuple[list[float], list[float]]:
+    def measure(self, seconds: float, rounds: int = 6) -> tuple[list[float], list[float]]:
         deploys: list[float] = []
         backups: list[float] = []
         end = time.monotonic() + seconds
-        while not deploys or time.monotonic() < end:
-            deploys.append(self.deploy())
+        while len(backups) < rounds or time.monotonic() < end:
+            deploys += [self.deploy() for _ in range(3)]
             backups.append(self.backup())
         return deploys, backups
 
@@ -223,7 +233,7 @@ def main() -> int:
         columns = ["input", "n", "deploy, ms: median (max)", "ratio", "backup, ms: median (max)", "ratio", "elections"]
         columns += ["daemon, MB", "answers to the noisy namespace", "aim"]
         print(f"| {' | '.join(columns)} |\n{'|---' * len(columns)}|", flush=True)
-        shop.measure(0)
+        shop.measure(0, rounds=1)
         before, times = term(cluster), shop.measure(SECONDS)
         usual = [statistics.median(values) for values in times]
         results = [row("none", times, usual, term(cluster) - before, peak_megabytes(cluster), "-")]
