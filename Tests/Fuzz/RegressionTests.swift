@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import BaseText
+import Compose
 import Dockerfiles
 import FeatureAPI
 import FoundationEssentials
@@ -41,6 +42,13 @@ extension Parsers {
         try Watchdog.run("a pattern of braces") { _ in
             for _ in 0..<10 { _ = try JSONSchema(["pattern": .text(pattern)]) }
         }
+    }
+
+    @Test func `nested variables of a template do not each search for their end`() throws {
+        let text = String(repeating: "${A:-", count: 100_000)
+        try Watchdog.run("nested variables") { _ in try accept(if: TemplateSyntax.references(in: text).count == 100_000)
+        }
+        #expect(TemplateSyntax.references(in: "${A:-${B:-b}c} ${C:-{d}").map(\.text) == ["${B:-b}c", "b", "{d"])
     }
 
     @Test func `long lists take linear time`() throws {

@@ -33,6 +33,13 @@ package enum TemplateSyntax {
     package static func references(in text: String) -> [Reference] {
         var found: [Reference] = []
         var rest: ArraySlice<UInt8> = Array(text.utf8)[...]
+        // One pass finds what `Interpolation.closing` would, because nested references would each search their default.
+        var (open, closing, lastClosing): ([Int], [Int: Int], [Int]) = ([], [:], [])
+        for (index, byte) in rest.enumerated() {
+            if byte == UInt8(ascii: "{") { open.append(index) }
+            if byte == UInt8(ascii: "}"), let start = open.popLast() { closing[start] = index }
+            lastClosing.append(byte == UInt8(ascii: "}") ? index : lastClosing.last ?? -1)
+        }
         while let byte: UInt8 = rest.popFirst() {
             guard byte == UInt8(ascii: "$") else { continue }
             if rest.first == byte {
@@ -43,7 +50,8 @@ package enum TemplateSyntax {
             let name: ArraySlice<UInt8> = Interpolation.name(rest.dropFirst(isBraced ? 1 : 0))
             guard !name.isEmpty else { continue }
             var reference: Reference = Reference(name: String(decoding: name, as: UTF8.self))
-            if isBraced, let end: Int = try? Interpolation.closing(rest.prefix(4_096)), end > name.endIndex {
+            let end = min(closing[rest.startIndex] ?? .max, lastClosing[rest.prefix(4_096).endIndex - 1])
+            if isBraced, end > name.endIndex {
                 var tail: ArraySlice<UInt8> = rest[name.endIndex..<end]
                 if tail.first == UInt8(ascii: ":") { tail.removeFirst() }
                 reference.sign = tail.popFirst().map { Character(Unicode.Scalar($0)) }
