@@ -35,6 +35,12 @@ class Databases(NodeTest):
         # Less than the minute for which the operator waits for an unfinished deploy.
         eventually(lambda: self.one.http("GET", "/v1/secrets/brief.password")[0] == 404, "the removal", within=45)
 
+    def test_the_command_that_deletes_kept_data_names_the_namespace(self):
+        self.create("kept", "--replicas", "1", "--namespace", "red")
+        eventually(lambda: self.one.api("GET", "/v1/volumes/kept-data-1?namespace=red"), "the volume")
+        done = self.one.cli("database", "delete", "kept", "--namespace", "red", "--yes")
+        self.assertIn("volume rm kept-data-1 --namespace red", done.stderr)
+
     def test_bad_input_and_dry_runs_create_nothing(self):
         for flags in (
             ["--engine", "oracle"],

@@ -127,14 +127,14 @@ package struct DownCommand: AsyncParsableCommand {
         if !anonymous.isEmpty {
             output.note(
                 "the next `up` creates new anonymous volumes; to delete the old ones: "
-                    + "hivemind volume rm \(anonymous.joined(separator: " "))")
+                    + "hivemind volume rm \(anonymous.joined(separator: " "))\(output.context)")
         }
         if !kept.isEmpty {
             output.note(
                 volumes
                     ? "deleted with all their data: \(own.joined(separator: ", "))"
                     : "the app's data is kept in \(kept.joined(separator: ", ")); to delete it: hivemind volume rm "
-                        + "\(kept.joined(separator: " "))")
+                        + "\(kept.joined(separator: " "))\(output.context)")
         }
         for volume in foreign where volumes {
             output.note("note: volume `\(volume.name)` is kept: it belongs to project `\(volume.project ?? "")`")

@@ -97,7 +97,9 @@ struct RepositoryOptions: ParsableArguments {
         guard let url, url.hasPrefix(BucketPlace.scheme), let credentials else {
             throw CLIError.usage(
                 "a bucket requires \(flag) s3://BUCKET/PREFIX and --credentials",
-                hint: "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
+                hint: credentials != nil
+                    ? "add \(flag) s3://BUCKET/PREFIX, also if the bucket stays the same"
+                    : "run `hivemind secret set NAME <~/.aws/credentials`, then add --credentials NAME")
         }
         let authority: String? = try caFile.map { path in
             guard let data = FileManager.default.contents(atPath: path) else {

@@ -67,7 +67,8 @@ struct DatabaseDelete: AsyncParsableCommand {
         if volumes { try await Self.delete(names, client) }
         try output.show(json: reply.body, names: [view.name]) { _ in "database `\(view.name)` deleted\n" }
         if !volumes, !names.isEmpty {
-            output.note("its data is kept; to delete it: hivemind volume rm \(names.joined(separator: " "))")
+            output.note(
+                "its data is kept; to delete it: hivemind volume rm \(names.joined(separator: " "))\(output.context)")
         }
     }
 
