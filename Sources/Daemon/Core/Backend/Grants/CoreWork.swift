@@ -15,7 +15,7 @@ package struct CoreWork: Sendable {
     /// The schedule, the app or the volume. A declared backup may have the placeholder for replicas in its name.
     let key: ObjectKey
     let content: Content
-    /// What identifies a declaration after a deploy has changed its key, such as its commands and its target.
+    /// The commands, target or names that identify a declaration after a deploy has changed its key.
     private(set) var choices: [[String]] = []
 
     package init(_ key: ObjectKey, _ content: Content) {
