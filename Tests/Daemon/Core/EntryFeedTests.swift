@@ -47,6 +47,31 @@ import Testing
 
     private func at(_ index: UInt64, _ term: UInt64 = 4) -> LogPosition { LogPosition(index: index, term: term) }
 
+    @Test func `recent entries need no log file, and are sent only after they are applied`() async throws {
+        let directory = try TemporaryDirectory()
+        defer { directory.remove() }
+        let source = try await Source(directory.path + "/log", entries: [])
+        defer { source.writer.shutdown() }
+        source.feed.recent.append(Self.entries(3...5))
+        source.feed.recent.append(Self.entries(6...9))
+        source.proposals.replaced(through: 7)
+        #expect(await source.feed.outcome(after: at(3), waitMilliseconds: 0) == .entries(Self.entries(4...7)))
+        #expect(await source.feed.outcome(after: at(3, 2), waitMilliseconds: 0) == .diverged)
+    }
+
+    @Test func `recent entries are limited and have no gaps`() {
+        let recent = RecentEntries()
+        recent.append(Self.entries(1...3))
+        recent.append(Self.entries(5...6))
+        #expect(recent.entries(in: 3..<6) == nil && recent.entries(in: 5..<8) == nil)
+        #expect(recent.entries(in: 5..<7) == Self.entries(5...6))
+        let last = UInt64(RecentEntries.countMax) + 5
+        recent.append(Self.entries(7...last))
+        #expect(recent.entries(in: 5..<6) == nil && recent.entries(in: 6..<last + 1) == Self.entries(6...last))
+        recent.append(Self.entries(last + 1...last + 1, bytes: RecentEntries.bytesMax + 1))
+        #expect(recent.entries(in: last..<last + 1) == nil && recent.entries(in: last + 1..<last + 2) == nil)
+    }
+
     @Test func `only what is applied is told, in pieces of bounded size`() async throws {
         let directory = try TemporaryDirectory()
         defer { directory.remove() }

@@ -284,7 +284,10 @@ package final class CoreOwner: Sendable {
                 begin: { [self] in try beginLog(at: $0, $1) }))
         consensus.connect(
             ConsensusOwner.Sinks(
-                committed: { [stateOwner, consensus] in stateOwner.put($0, canWait: !consensus.status.isLeader) },
+                committed: { [stateOwner, consensus, feed] committed in
+                    if consensus.size.isLarge { feed.recent.append(committed.entries) }
+                    stateOwner.put(committed, canWait: !consensus.status.isLeader)
+                },
                 install: { [stateOwner] in stateOwner.put(.install($0)) },
                 leadership: { [stateOwner, leaderFeed] in
                     stateOwner.put(.event(.leadership($0)))

@@ -102,6 +102,7 @@ package struct EntryFeed: Sendable {
     /// Of one answer, unless one entry alone takes more.
     package static let answerBytesMax = 1 << 20
 
+    let recent: RecentEntries = RecentEntries()
     private let writer: LogWriter
     private let proposals: Proposals
 
@@ -148,7 +149,8 @@ package struct EntryFeed: Sendable {
 
     /// Nil when the range is not in the log, or the log cannot be read now.
     private func read(_ range: Range<UInt64>) async -> [Entry]? {
-        await withCheckedContinuation { continuation in
+        if let entries = recent.entries(in: range) { return entries }
+        return await withCheckedContinuation { continuation in
             writer.read(range, bytesMax: Self.answerBytesMax) { result in
                 switch result {
                 case .success(let entries): continuation.resume(returning: entries)
