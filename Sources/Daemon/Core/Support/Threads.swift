@@ -57,6 +57,19 @@ package enum Thread {
         precondition(status == 0, "no thread: errno \(status)")
     }
 
+    /// - Parameter name: at most 15 bytes, which `top -H` and debuggers show.
+    package static func spawn(named name: String, _ run: @escaping @Sendable () -> Void) {
+        spawn {
+            // Swift cannot call `pthread_setname_np` or `prctl`.
+            let file = open("/proc/thread-self/comm", O_WRONLY | O_CLOEXEC)
+            if file >= 0 {
+                _ = write(file, name, name.utf8.count)
+                close(file)
+            }
+            run()
+        }
+    }
+
     package static func value<Value: Sendable>(_ make: @escaping @Sendable () -> Value) async -> Value {
         await withCheckedContinuation { continuation in spawn { continuation.resume(returning: make()) } }
     }

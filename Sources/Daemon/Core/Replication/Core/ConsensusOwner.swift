@@ -170,7 +170,7 @@ package final class ConsensusOwner: Sendable {
 
     package func start() {
         hasBegun.store(true, ordering: .relaxed)
-        Thread.spawn { self.loop() }
+        Thread.spawn(named: "raft") { self.loop() }
     }
 
     /// Ends the thread after what is in its mailbox.

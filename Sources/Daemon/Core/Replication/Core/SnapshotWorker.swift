@@ -48,7 +48,7 @@ package final class SnapshotWorker: Sendable {
 
     package func start() {
         hasBegun.store(true, ordering: .relaxed)
-        Thread.spawn { [self] in
+        Thread.spawn(named: "state-snapshot") { [self] in
             defer { ended.raise() }
             while true {
                 let (jobs, isClosed) = mailbox.take(waitMilliseconds: 60_000)

@@ -139,7 +139,7 @@ package final class StateOwner: @unchecked Sendable {
 
     package func start() {
         hasBegun.store(true, ordering: .relaxed)
-        Thread.spawn { self.loop() }
+        Thread.spawn(named: "state-apply") { self.loop() }
     }
 
     package func stop() {

@@ -16,7 +16,7 @@ package final class StateReader: Sendable {
     /// The thread ends with the reader, after what was asked.
     package init(_ state: StateMachine) {
         let mailbox = mailbox
-        Thread.spawn {
+        Thread.spawn(named: "state-read") {
             while true {
                 let (jobs, isClosed) = mailbox.take(waitMilliseconds: 60_000)
                 if isClosed, jobs.isEmpty { return }
