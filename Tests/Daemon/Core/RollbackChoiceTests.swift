@@ -57,6 +57,14 @@ import Testing
         #expect(try RollbackChoice.choose(nil, among: try releases(images), of: key).number == number)
     }
 
+    @Test func `the suggested rollback names the namespace`() throws {
+        let all = try releases(["one", "two", "three!"])
+        let problem = #expect(throws: Problem.self) {
+            try RollbackChoice.choose(nil, among: all, of: ObjectKey(namespace: "red", name: "web"))
+        }
+        #expect(problem?.hint?.contains("rollback web --to N --namespace red") == true)
+    }
+
     @Test(arguments: [["one", "two", "three!"], ["one", "two", "three!", "four!"]])
     func `an app that has gone back by itself goes no further, and says what is current`(images: [String]) throws {
         let all = try releases(images)

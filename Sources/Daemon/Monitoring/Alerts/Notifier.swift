@@ -2,6 +2,7 @@
 package import APIModel
 internal import BaseText
 internal import DaemonSupport
+internal import Findings
 internal import FoundationEssentials
 internal import HTTPClient
 package import Logging
@@ -215,7 +216,7 @@ extension JobEndView {
         if let hint = end.job?.reason?.hint { hints.append(hint) }
         let model = InstallationJob.model(of: id)
         if end.state == .failed, model != nil || end.job?.startedAt != nil {
-            let scope = end.key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(end.key.namespace)"
+            let scope = end.key.namespaceFlag
             hints.append("hivemind job logs \(id)\(scope)")
         }
         let hint: String? = hints.isEmpty ? nil : hints.joined(separator: "; ")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import Findings
 internal import HTTPAPI
 internal import Logs
 package import Model
@@ -205,7 +206,7 @@ enum RollbackChoice {
     static func choose(_ number: Int?, among releases: [ReleaseRow], of key: ObjectKey, own: Set<FileKey> = [])
         throws(Problem) -> ReleaseRow
     {
-        let hint = "run `hivemind app history \(key.name)` to list the releases"
+        let hint = "run `hivemind app history \(key.name)\(key.namespaceFlag)` to list the releases"
         if let number {
             guard let release = releases.first(where: { $0.number == number }) else {
                 let kept = releases.map { String($0.number) }.reversed().joined(separator: ", ")
@@ -219,7 +220,8 @@ enum RollbackChoice {
             throw Problem(
                 .conflict,
                 "app `\(key)` was already rolled back from release \(left); the current release is \(present)",
-                hint: "run `hivemind app rollback \(key.name) --to N` to roll back further; \(hint)")
+                hint: "run `hivemind app rollback \(key.name) --to N\(key.namespaceFlag)` to roll back further; \(hint)"
+            )
         }
         let worked = releases.dropFirst().filter { $0.rollout?.state == .succeeded }
         let present = releases.first?.inForce ?? []
@@ -265,8 +267,8 @@ enum RollbackChoice {
             throw Problem(
                 .conflict, "\(name) has no recorded successful run, and a rollback does not run it",
                 hint:
-                    "deploy that release again to run the command, or run `hivemind app history \(key.name)` to find "
-                    + "a successful release"
+                    "deploy that release again to run the command, or run `hivemind app history "
+                    + "\(key.name)\(key.namespaceFlag)` to find a successful release"
             )
         }
     }

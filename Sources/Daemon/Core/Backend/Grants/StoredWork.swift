@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Findings
 package import HTTPAPI
 package import Model
 package import Store
@@ -37,9 +38,9 @@ package struct StoredWork: Hashable, Sendable {
 
     /// The hint of every error and alert about this work's grant.
     package var takeOverHint: String {
-        let scope = key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
         let selection = part.map { " --part \(Self.quoted($0))" } ?? ""
-        return "review it, then take it over: hivemind auth grant take \(kind)/\(key.name)\(selection)\(scope)"
+        return
+            "review it, then take it over: hivemind auth grant take \(kind)/\(key.name)\(selection)\(key.namespaceFlag)"
     }
 
     /// A tenant chooses the part, and an admin pastes the command into a shell.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import Findings
 internal import FoundationEssentials
 package import Model
 internal import Orchestrator
@@ -209,7 +210,7 @@ extension NodeBackend {
         throw Problem(
             .conflict, "`hivemind cluster backup` manages the backups of volume `\(key)` to `\(place)`",
             hint: "use another target; an admin can leave the volume out: hivemind cluster backup exclude \(key.name)"
-                + (key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"))
+                + key.namespaceFlag)
     }
 
     /// Whether a path is one of the volume's own backups in the target of the cluster's backups.

@@ -2,6 +2,7 @@
 internal import Crypto
 internal import DatabasePlan
 internal import FeatureAPI
+internal import Findings
 internal import FoundationEssentials
 internal import Model
 internal import Replication
@@ -199,7 +200,7 @@ struct ImportPlan: Sendable {
                 keptVolumes.insert(ObjectKey(namespace: volume.namespace, name: kept))
                 report.notes.append(
                     "database `\(key)` had data but no app: its files come back in volume `\(kept)`; to run it, deploy it, "
-                        + "then run `hivemind database restore \(key.name)\(RestoreFacts.scope(of: key))`")
+                        + "then run `hivemind database restore \(key.name)\(key.namespaceFlag)`")
                 continue
             }
             report.databases.append(

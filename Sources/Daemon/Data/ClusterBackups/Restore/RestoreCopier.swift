@@ -4,6 +4,7 @@ package import Backend
 package import Control
 internal import DaemonSupport
 internal import FeatureAPI
+internal import Findings
 internal import Model
 internal import Orchestrator
 package import Replication
@@ -91,7 +92,7 @@ package struct RestoreCopier: Controller {
             return "repair the target, or import the image with `hivemind image import`"
         }
         let empty: String =
-            part.volume?.database.map { "hivemind database restore \($0) --empty\(RestoreFacts.scope(of: part.key))" }
+            part.volume?.database.map { "hivemind database restore \($0) --empty\(part.key.namespaceFlag)" }
             ?? VolumeRecovery.command("restore", part.key, "--empty")
         return "for an older backup add --to-time TIME; to start without the data: \(empty)"
     }

@@ -3,6 +3,7 @@ internal import APIModel
 internal import Backend
 internal import Databases
 internal import FeatureAPI
+internal import Findings
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -56,7 +57,7 @@ struct RestoreFacts {
     private func fact(ofApp key: ObjectKey) async throws -> RestorePlan.Fact {
         let app: AppView = try await backend.app(key)
         let reason: Reason = app.reason ?? Reason(.waiting, "its replicas are not ready")
-        let why: String = "run `hivemind why \(key.name)\(Self.scope(of: key))`"
+        let why: String = "run `hivemind why \(key.name)\(key.namespaceFlag)`"
         let cause: Reason = Reason(reason.code, reason.message, hint: reason.hint ?? why)
         switch app.status {
         case .stopped: return .stopped
@@ -115,7 +116,7 @@ struct RestoreFacts {
     private func advance(_ part: RestorePart, _ database: RestorePart.Database, isLost: Bool) async throws
         -> RestorePlan.Fact
     {
-        let (key, scope): (ObjectKey, String) = (part.key, Self.scope(of: part.key))
+        let (key, scope): (ObjectKey, String) = (part.key, part.key.namespaceFlag)
         let app: AppView = try await backend.app(ObjectKey(namespace: key.namespace, name: database.app))
         if isLost, let service = app.services.first(where: { $0.name == database.service }),
             service.replicas.running == 0
@@ -140,9 +141,5 @@ struct RestoreFacts {
             case .done(let result): return .present(result?.reachedAt)
             }
         } catch let problem as Problem where !problem.isTransient { return .lost(Reason(restoreFailure: problem)) }
-    }
-
-    static func scope(of key: ObjectKey) -> String {
-        key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import FeatureAPI
+internal import Findings
 internal import Model
 internal import Orchestrator
 internal import Store
@@ -33,10 +34,6 @@ struct RiskFacts: Sendable {
 
     /// A backup is never as new as the data.
     private func age(_ time: Timestamp) -> Int64 { max(1, (now - time) / 1_000) }
-
-    private static func scope(_ key: ObjectKey) -> String {
-        key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
-    }
 
     private func copies(_ files: [VolumeBackupFile], recovery: String) -> [HeldData.Copy] {
         files.map { file in
@@ -97,7 +94,7 @@ struct RiskFacts: Sendable {
     /// - Parameter files: the backups of its replicas' volumes, newest first.
     func database(_ view: DatabaseView, files: [VolumeBackupFile]) -> HeldData {
         let key: ObjectKey = ObjectKey(namespace: view.namespace, name: view.name)
-        let restore: String = "hivemind database restore \(view.name)\(Self.scope(key))"
+        let restore: String = "hivemind database restore \(view.name)\(key.namespaceFlag)"
         var data: HeldData = HeldData(kind: .database, key: key, volumes: view.members.map(\.volume), needsBackup: true)
         let primaryFirst: [DatabaseView.Member] =
             view.members.filter { $0.role == .primary } + view.members.filter { $0.role != .primary }
@@ -117,13 +114,13 @@ struct RiskFacts: Sendable {
         }
         data.copies += copies(files, recovery: Self.clusterRestore)
         data.backupCommand =
-            isAdmin ? clusterCommand : "hivemind database backup \(view.name) \(Self.bucket)\(Self.scope(key))"
+            isAdmin ? clusterCommand : "hivemind database backup \(view.name) \(Self.bucket)\(key.namespaceFlag)"
         if view.replicas < 2, nodes.count > 1 {
             let target: String = view.app == view.service ? view.app : "\(view.app)/\(view.service)"
-            data.copyCommand = "hivemind app scale \(target) \(min(3, nodes.count))\(Self.scope(key))"
+            data.copyCommand = "hivemind app scale \(target) \(min(3, nodes.count))\(key.namespaceFlag)"
         }
         if view.lost == true { data.rescue = restore }
-        let info: String = "hivemind database info \(view.name)\(Self.scope(key))"
+        let info: String = "hivemind database info \(view.name)\(key.namespaceFlag)"
         if let fault = view.targets?.compactMap(\.fault).first {
             data.warning = Reason(.volumeFailed, "its backups fail: \(fault)", hint: info)
         } else if let error = view.verification?.error {
@@ -149,7 +146,7 @@ struct RiskFacts: Sendable {
             kind: .directory, key: ObjectKey(namespace: app.namespace, name: path),
             copies: [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")],
             exclusion: "app `\(app.name)` writes to this path of its node, and backups include only volumes",
-            backupCommand: "hivemind volume import NAME \(path)\(Self.scope(app))")
+            backupCommand: "hivemind volume import NAME \(path)\(app.namespaceFlag)")
     }
 
     /// Nil if a majority of the voters, or no node at all, outlives the dying nodes.
