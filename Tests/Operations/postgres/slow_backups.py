@@ -335,6 +335,9 @@ class Restores(BackupTest):
         done = up({})
         self.assertIn("loses its backups", done.stdout + done.stderr)
         eventually(lambda: "backup" not in self.nodes.info("shop-db"), "the end of the backups")
+        self.back_up("shop-db")
+        done = up({"x-hivemind": {"backup": rule}})
+        self.assertIn("replaces the manual backup settings", done.stdout + done.stderr)
 
 
 class CurrentRestores(Restores):

@@ -161,7 +161,8 @@ struct DatabaseAdmission: ServiceOperator {
 
     /// Checks that a deploy makes the operator do nothing for a caller that the caller may not do itself.
     private func permit(_ app: AppSpec, _ backend: NodeBackend) async throws {
-        let caller: Caller? = try RequestContext.required()?.caller, namespace: String = app.key.namespace
+        let context: RequestContext? = try RequestContext.required()
+        let caller: Caller? = context?.caller, namespace: String = app.key.namespace
         for spec in app.services {
             guard let pattern = DatabaseService.volume(of: spec) else { continue }
             let upgraded: ObjectKey? = Self.upgraded
@@ -173,6 +174,11 @@ struct DatabaseAdmission: ServiceOperator {
                     if let caller, let rule = DatabaseBackupRule(declaredBy: spec), !stored.state.meets(rule) {
                         let grant: StoredGrant? = try backend.grants.grant(of: caller, in: view)
                         try stored.state.permit(grant, toChangeBackupsOf: stored.databaseName)
+                        if let present = stored.state.backup, present.declared != true {
+                            context?.warn(
+                                "the declaration replaces the manual backup settings of database `\(stored.databaseName)`"
+                            )
+                        }
                     }
                     if stored.volume != upgraded {
                         let present: Database? = try stored.database(view).flatMap { $0.isDeleted ? nil : $0 }
