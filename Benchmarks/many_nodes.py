@@ -64,9 +64,13 @@ class Machine(Node):
         stack.callback(shutil.rmtree, data, ignore_errors=True)
         words = ["nsenter", f"--net=/run/netns/{self.port}", f"{BINARIES}/hivemind", "daemon", "--data-dir", data]
         words += ["--socket", socket, "--node-name", self.name, "--runtime", "simulated", "--min-healthy", "0s"]
+        # The first daily snapshot would fall into a different measurement for each size.
+        words += ["--snapshot-interval", "off"]
         # A real leader has its own CPUs. With an equal share of these, it would get a hundredth.
         words = ["nice", "-n", "-10" if number <= MEMBERS else "0", *words]
-        super().__init__(socket, process=stack.enter_context(program(self.port, *words)))
+        # The observers share one session, so that the priorities of their threads count between them.
+        process = stack.enter_context(program(self.port, *words, own_session=number <= MEMBERS))
+        super().__init__(socket, process=process)
         if number <= MEMBERS:
             self.prefer()
 
@@ -74,6 +78,13 @@ class Machine(Node):
         """Where the kernel shares CPUs among sessions, a session has a priority of its own."""
         with contextlib.suppress(FileNotFoundError):
             Path(f"/proc/{self.process.pid}/autogroup").write_text("-10")
+
+    def apply_in_background(self) -> None:
+        """All nodes apply each change at the same moment. On their own CPUs, that would not delay their heartbeats."""
+        for thread in Path(f"/proc/{self.process.pid}/task").iterdir():
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+                if (thread / "comm").read_text() == "state-apply\n":
+                    os.setpriority(os.PRIO_PROCESS, int(thread.name), 19)
 
     def get(self, path: str) -> Any:
         return self.call("GET", path)
@@ -124,6 +135,8 @@ class Cluster:
             list(joins.map(join, machines[MEMBERS:]))
         # A node counts as silent until its first report.
         eventually("all nodes report", partial(first.has_items, "/v1/nodes", "ready", self.size), PATIENCE, pause=0.25)
+        for machine in machines[MEMBERS:]:
+            machine.apply_in_background()
         self.log_starts = {machine: len(machine.log()) for machine in machines}
         # Clients call a voter that is not measured.
         self.client = machines[1]

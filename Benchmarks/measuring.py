@@ -99,10 +99,10 @@ class Node:
 
 
 @contextlib.contextmanager
-def program(name, *words, **options):
+def program(name, *words, own_session=True, **options):
     """Runs meanwhile, with its output in NAME.log. In a session of its own, as the kernel shares processors among those."""
     with open(f"{DIRECTORY}/{name}.log", "wb") as log:
-        process = subprocess.Popen(words, stdout=log, stderr=log, start_new_session=True, **options)
+        process = subprocess.Popen(words, stdout=log, stderr=log, start_new_session=own_session, **options)
     try:
         yield process
     finally:
