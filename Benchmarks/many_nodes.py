@@ -81,10 +81,14 @@ class Machine(Node):
 
     def apply_in_background(self) -> None:
         """All nodes apply each change at the same moment. On their own CPUs, that would not delay their heartbeats."""
+        is_found = False
         for thread in Path(f"/proc/{self.process.pid}/task").iterdir():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 if (thread / "comm").read_text() == "state-apply\n":
                     os.setpriority(os.PRIO_PROCESS, int(thread.name), 19)
+                    is_found = True
+        if not is_found:
+            sys.exit(f"error: {self.name} has no thread `state-apply`\nhint: build the programs of this commit")
 
     def get(self, path: str) -> Any:
         return self.call("GET", path)
