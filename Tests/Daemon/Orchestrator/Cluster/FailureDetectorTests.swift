@@ -87,3 +87,27 @@ func `a silent node is suspect after two seconds and down after five`(now: Int64
     var detector = FailureDetector(since: 0)
     #expect(detector.judge(nodes(3, .down), at: 100).isEmpty)
 }
+
+/// Returns when the last node is marked down. It falls silent at `start`, and 30% of the nodes are silent in `first`.
+private func downTime(of count: Int, first: Range<Int64>, start: Int64) -> Int64? {
+    var detector = FailureDetector(since: 0), rows = nodes(count)
+    for now in stride(from: Int64(0), to: 100_000, by: 500) {
+        for (index, row) in rows.enumerated() {
+            let isSilent = index < count * 3 / 10 ? first.contains(now) : index >= count * 9 / 10 && now > start
+            if !isSilent { detector.heard(of: row.id, at: now) }
+        }
+        for item in detector.judge(rows, at: now) {
+            for index in rows.indices where rows[index].id == item.node { rows[index].liveness = item.liveness }
+        }
+        if rows.last?.liveness == .down { return now }
+    }
+    return nil
+}
+
+@Test func `failures in quick succession count together in a large cluster`() {
+    #expect(downTime(of: 100, first: 1..<100_000, start: 6_000) == 35_000)
+    #expect(downTime(of: 100, first: 1..<4_000, start: 6_000) == 33_500, "also nodes that came back")
+    #expect(downTime(of: 100, first: 1..<100_000, start: 40_000) == 45_000, "but not old failures")
+    #expect(downTime(of: 100, first: 0..<100_000, start: 8_000) == 37_000, "nodes that failed with the last leader")
+    #expect(downTime(of: 10, first: 1..<100_000, start: 6_000) == 11_000)
+}

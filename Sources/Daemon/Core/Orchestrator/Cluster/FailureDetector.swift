@@ -34,6 +34,10 @@ public struct FailureDetector: Sendable {
     private var since: Int64
     private var judgedAt: Int64?
     private var heard: [NodeID: Int64] = [:]
+    /// For a large cluster: when each node was last silent without being down. Kept for `massMilliseconds`.
+    private var missed: [NodeID: Int64] = [:]
+    /// The nodes that had joined before this member began to lead.
+    private var inherited: Set<NodeID> = []
 
     public init(since: Int64, limits: Limits = Limits()) {
         self.since = since
@@ -51,15 +55,23 @@ public struct FailureDetector: Sendable {
     /// - Parameter isYoung: the cluster took another's place a short while ago.
     public mutating func judge(_ nodes: [NodeRow], isYoung: Bool = false, at now: Int64) -> [SetLiveness.Item] {
         if let last = judgedAt, now - last >= limits.gapMilliseconds { (since, heard) = (now, [:]) }
-        judgedAt = now
         let known = Set(nodes.map(\.id))
+        if judgedAt == nil { inherited = known }
+        judgedAt = now
         heard = heard.filter { known.contains($0.key) }
         func silence(_ node: NodeRow) -> Int64 {
             heard[node.id].map { now - $0 } ?? now - since - limits.graceMilliseconds
         }
-        let vanished = nodes.count { $0.liveness != .down && silence($0) >= limits.suspectMilliseconds }
+        let vanished = nodes.filter { $0.liveness != .down && silence($0) >= limits.suspectMilliseconds }
+        // Rescheduling adds load, which can silence more nodes. So failures in quick succession count together.
+        missed = missed.filter { known.contains($0.key) && now - $0.value < limits.massMilliseconds }
+        if ClusterSize(nodes: nodes.count).isLarge {
+            // A new node is silent until its first report, which is no failure.
+            for node in vanished where heard[node.id] != nil || inherited.contains(node.id) { missed[node.id] = now }
+        }
+        let failures = Set(missed.keys).union(vanished.map(\.id)).count
         // One of three is a third, too, and simply a lost node.
-        let isMass = vanished >= 2 && vanished * 3 >= nodes.count
+        let isMass = failures >= 2 && failures * 3 >= nodes.count
         let downAfter = isMass || isYoung ? limits.massMilliseconds : limits.downMilliseconds
         return nodes.compactMap { node in
             let silence = silence(node)
