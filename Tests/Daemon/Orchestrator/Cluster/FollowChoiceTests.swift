@@ -63,4 +63,18 @@ import Testing
         #expect(next(&choice, [first], down: [first], at: 0) == first)
         #expect(next(&choice, [], at: 0) == nil)
     }
+
+    @Test(arguments: [2_000, 9_000])
+    func `an observer asks each lost member only once before it finds a running one`(timeout: Int64) {
+        for number in 0..<50 {
+            var choice = FollowChoice(node: NodeID("node\(number)"))
+            var asked: [MemberID] = [], now: Int64 = 0
+            while let member = next(&choice, [1, 2, 3, 4, 5, 6, 7], at: now), member <= 3, asked.count < 10 {
+                asked.append(member)
+                now += timeout
+                choice.failed(member, at: now)
+            }
+            #expect(Set(asked).count == asked.count, "\(asked)")
+        }
+    }
 }

@@ -16,6 +16,7 @@ public struct FollowChoice: Sendable {
 
     private struct Fault {
         var count: Int
+        var at: Int64
         var until: Int64
     }
 
@@ -35,17 +36,23 @@ public struct FollowChoice: Sendable {
         _ members: [MemberID], down: Set<MemberID> = [], leader: MemberID? = nil, at now: Int64
     ) -> MemberID? {
         let spared: MemberID? = members.count >= Self.sparingMembers ? leader : nil
-        func rank(_ member: MemberID) -> Int { down.contains(member) ? 2 : member == spared ? 1 : 0 }
+        // A timeout outlasts the first pauses. If only those counted, two lost members would be asked in turns.
+        let isSearching = faults.values.contains { now - $0.at < Self.pauseLast }
+        let failures = isSearching ? faults.mapValues(\.at) : [:]
+        func rank(_ member: MemberID) -> (Int64, Int, UInt64, MemberID) {
+            let failedAt = failures[member] ?? .min
+            return down.contains(member)
+                ? (.max, 0, order(member), member) : (failedAt, member == spared ? 1 : 0, order(member), member)
+        }
         let known = Set(members)
         faults = faults.filter { known.contains($0.key) }
-        return members.filter { (faults[$0]?.until ?? now) <= now }
-            .min { (rank($0), order($0), $0) < (rank($1), order($1), $1) }
+        return members.filter { (faults[$0]?.until ?? now) <= now }.min { rank($0) < rank($1) }
     }
 
     public mutating func failed(_ member: MemberID, at now: Int64) {
         let count = faults[member]?.count ?? 0
         let pause = min(Self.pauseFirst << Int64(min(count, 16)), Self.pauseLast)
-        faults[member] = Fault(count: count + 1, until: now + pause)
+        faults[member] = Fault(count: count + 1, at: now, until: now + pause)
     }
 
     public mutating func answered(_ member: MemberID) { faults[member] = nil }

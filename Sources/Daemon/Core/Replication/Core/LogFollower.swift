@@ -89,7 +89,11 @@ package final class LogFollower: Sendable {
                 heardAt = Clock.monotonic()
                 timeouts = 0
                 position = await take(answer, of: member, at, &choice, link)
-                if case .entries = answer.outcome, position != nil { answering = member }
+                if case .entries = answer.outcome {
+                    // The time that this node needed to apply them is not silence of the members.
+                    heardAt = Clock.monotonic()
+                    if position != nil { answering = member }
+                }
             } catch {
                 if error.code == .timeout { timeouts += 1 }
                 log.info(
@@ -163,12 +167,8 @@ package final class LogFollower: Sendable {
             guard let last = entries.last else { return position }
             stateOwner.put(.followed(entries))
             // On a full disk it takes longer: then the same is asked again, and what is there already is skipped.
-            let end = Clock.monotonic() + Self.applyMilliseconds
-            while !(await proposals.applied(through: last.index, deadline: min(end, Clock.monotonic() + 100))) {
-                // What a node that has become a member was told here is applied when its own log says so, or never.
-                guard !Task.isCancelled, consensus.isObserver, Clock.monotonic() < end else { return nil }
-            }
-            return last.position
+            try? await proposals.watch(for: last.index, deadline: Clock.monotonic() + Self.applyMilliseconds)
+            return proposals.appliedIndex >= last.index ? last.position : nil
         case .behind:
             // It may speak of a leader that was.
             choice.failed(member, at: Clock.monotonic())
