@@ -46,6 +46,8 @@ struct LeaderPlanner {
     private var plannedApps: Set<ObjectKey> = []
     /// Of those, the ones that get tasks. The state does not show yet what these take: nothing else is placed meanwhile.
     private var placingApps: Set<ObjectKey> = []
+    /// Apps that need new tasks, and wait until `placingApps` is empty.
+    private var waitingApps: Set<ObjectKey> = []
     private var appWakes: [ObjectKey: Timestamp] = [:]
     private var refusals: [ObjectKey: Reason] = [:]
     /// Those of them that are jobs.
@@ -101,6 +103,7 @@ struct LeaderPlanner {
         queueWake = nil
         plannedApps = []
         placingApps = []
+        waitingApps = []
         appWakes = [:]
         refusals = [:]
         unplacedJobs = []
@@ -187,6 +190,10 @@ struct LeaderPlanner {
             // All that wait for room are looked at together, so that the first of them gets it.
             if unplacedJobs.contains(app) { dirtyApps.formUnion(unplacedJobs) }
         }
+        if placingApps.isEmpty {
+            dirtyApps.formUnion(waitingApps)
+            waitingApps = []
+        }
         // An app with a step under way is looked at again when that step is applied.
         let due = try inTurn(dirtyApps.subtracting(plannedApps))
         guard !due.isEmpty else { return }
@@ -228,7 +235,7 @@ struct LeaderPlanner {
                 // It is looked at again when the step under way has been applied; until then nothing new is known of
                 // it.
                 refusal = refusals[key]
-                if changes.isEmpty { dirtyApps.insert(key) }
+                if changes.isEmpty { waitingApps.insert(key) }
             } else if !step.create.isEmpty {
                 let (tasks, reason) = try assign(step.create, with: &scheduler, &cluster, nodes, now: now)
                 refusal = reason ?? refusal

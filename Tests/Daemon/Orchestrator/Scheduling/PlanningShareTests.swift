@@ -44,4 +44,27 @@ import Testing
         let expected: [Int64?] = [6_400, 12_800, 15_000, nil, 6_400]
         #expect(ends == expected)
     }
+
+    @Test func `an app that waits for another placement is not planned again until that ends`() throws {
+        var ground = try Ground(nodes: 1)
+        let (first, second) = (ObjectKey(name: "a"), ObjectKey(name: "b"))
+        let service = ServiceSpec(name: "web", image: "web:1"), readings = Atomic<Int64>(0)
+        var planner = LeaderPlanner(state: ground.state, seed: 1)
+        planner.cpuMilliseconds = { readings.add(1, ordering: .relaxed).newValue }
+        func steps() throws -> [LeaderPlanner.Step] {
+            try planner.next(appliedIndex: 0, now: ground.now).compactMap {
+                if case .change(_, let step) = $0 { step } else { nil }
+            }
+        }
+        try ground.deploy(first, [service])
+        _ = try planner.lead(true)
+        #expect(try steps() == [.app(first)])
+        try ground.deploy(second, [service])
+        planner.lookAgain(at: [second])
+        for _ in 0..<20 { #expect(try steps().isEmpty) }
+        let attempts = readings.load(ordering: .relaxed) / 2
+        #expect(attempts == 2)
+        planner.ended(.app(first), isFruitful: false, now: ground.now)
+        #expect(try steps() == [.app(second)])
+    }
 }
