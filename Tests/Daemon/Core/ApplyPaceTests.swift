@@ -42,7 +42,7 @@ import Testing
             #expect(urgent.isEmpty)
             batches.append(reports.release(at: Int64(number * 1_000 / nodes), in: size).count)
         }
-        batches.append(reports.release(at: 10_000 + size.pauseMilliseconds, in: size).count)
+        batches.append(reports.release(at: 10_000 + HeldReports.pausesMax * size.pauseMilliseconds, in: size).count)
         #expect(batches.first == 1 && batches.reduce(0, +) == 10 * nodes)
         #expect(batches.count { $0 > 0 } <= 10_000 / Int(size.pauseMilliseconds) + 6)
     }
@@ -61,5 +61,24 @@ import Testing
         for _ in 0..<1_000 { pace.countTransaction(at: 5_000) }
         #expect(pace.pause(at: 5_000) == ApplyPace.intervalMilliseconds)
         #expect(pace.pause(at: 5_000 + ApplyPace.intervalMilliseconds) == 0)
+    }
+
+    @Test(arguments: [1, 100])
+    func `only a long stream of many reports gets longer pauses`(count: Int) throws {
+        let size = ClusterSize(nodes: 100), report = try proposal(1, .recordTasks(RecordTasks(reports: [])))
+        var reports = HeldReports()
+        let times = stride(from: Int64(0), to: 30_000, by: 200).filter { now in
+            _ = reports.hold(from: Array(repeating: report, count: count), in: size)
+            return !reports.release(at: now, in: size).isEmpty
+        }
+        let gaps = zip(times.dropFirst(), times).map { $0 - $1 }
+        #expect(Set(gaps.prefix(10)) == [200])
+        #expect(Set(gaps.suffix(10)) == [count == 1 ? 200 : 1_000])
+    }
+
+    @Test func `the nodes of a large cluster poll the leader less often as they wait`() {
+        let pauses = [0, 2, 60].map { ClusterSize(nodes: 100).pollPause(after: .seconds($0)) }
+        #expect(pauses == [.milliseconds(400), .seconds(1), .seconds(2)])
+        #expect(ClusterSize(nodes: 10).pollPause(after: .seconds(60)) == .zero)
     }
 }

@@ -5,7 +5,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 package import Logging
 package import Model
-internal import Orchestrator
+package import Orchestrator
 package import Raft
 package import Replication
 internal import ServiceLifecycle
@@ -52,8 +52,7 @@ package final class LeaderDuties: Service {
         changesInput.yield()
     }
 
-    /// The shortest pause between two questions that all nodes may repeat at the same time.
-    package var pollPause: Duration { .milliseconds(2 * core.consensus.size.pauseMilliseconds) }
+    package var size: ClusterSize { core.consensus.size }
 
     // MARK: - Calls
 

@@ -38,7 +38,8 @@ package final class EndpointRelease: Service {
         await cancelWhenGracefulShutdown { [self] in
             for await index in wanted {
                 // Given up together with the tasks that wait for it: they are stopped after a bounded time all the same.
-                let end = ContinuousClock.now + .milliseconds(NodeReconciler.drainMillisecondsMax)
+                let began = ContinuousClock.now
+                let end = began + .milliseconds(NodeReconciler.drainMillisecondsMax)
                 var pauses = Self.pauses[...]
                 while !Task.isCancelled, ContinuousClock.now < end {
                     if await isReleased(index) {
@@ -46,7 +47,8 @@ package final class EndpointRelease: Service {
                         break
                     }
                     let pause = pauses.count > 1 ? pauses.removeFirst() : pauses.first
-                    try? await Task.sleep(for: max(pause ?? .milliseconds(160), duties?.pollPause ?? .zero))
+                    let shared = duties?.size.pollPause(after: .now - began) ?? .zero
+                    try? await Task.sleep(for: max(pause ?? .milliseconds(160), shared))
                 }
             }
         }

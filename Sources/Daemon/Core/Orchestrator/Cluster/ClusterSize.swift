@@ -14,6 +14,12 @@ public struct ClusterSize: Hashable, Sendable {
     /// The pause between two rounds of work that any node can cause, such as a commit of task reports.
     public var pauseMilliseconds: Int64 { isLarge ? Int64(min(2 * nodes, 200)) : 0 }
 
+    /// The shortest pause between two questions that all nodes may repeat at the same time. It grows with the wait, so
+    /// that one slow node does not make all others load the leader.
+    public func pollPause(after waited: Duration) -> Duration {
+        min(max(.milliseconds(2 * pauseMilliseconds), waited / 2), idlePause)
+    }
+
     /// The shortest pause of a feature that has no work on this node, before it reads the state again.
     public var idlePause: Duration { .milliseconds(10 * pauseMilliseconds) }
 }
