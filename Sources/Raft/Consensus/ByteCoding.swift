@@ -2,7 +2,7 @@
 
 /// Little-endian fields at the end of a byte array.
 public struct ByteWriter: Sendable {
-    public private(set) var bytes: [UInt8] = []
+    public var bytes: [UInt8] = []
 
     public init() {}
 
@@ -10,10 +10,12 @@ public struct ByteWriter: Sendable {
         bytes.reserveCapacity(bytes.count + count)
     }
 
+    @inlinable
     public mutating func put<Value: FixedWidthInteger>(_ value: Value) {
         withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
     }
 
+    @inlinable
     public mutating func put(_ block: some Collection<UInt8>) {
         bytes.append(contentsOf: block)
     }
@@ -21,12 +23,13 @@ public struct ByteWriter: Sendable {
 
 /// Little-endian fields from the front of a byte slice; nil when the bytes run out, and nothing is taken then.
 public struct ByteReader: Sendable {
-    public private(set) var rest: ArraySlice<UInt8>
+    public var rest: ArraySlice<UInt8>
 
     public init(_ bytes: ArraySlice<UInt8>) {
         rest = bytes
     }
 
+    @inlinable
     public mutating func take<Value: FixedWidthInteger>(_ type: Value.Type) -> Value? {
         let width = MemoryLayout<Value>.size
         guard rest.count >= width else { return nil }
