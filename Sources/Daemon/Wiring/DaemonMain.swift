@@ -142,7 +142,7 @@ public enum DaemonMain {
             cluster.map { $0.isFixed ? $0.members.map(\.id) : [] } ?? [identity.member]
         let state = try StateMachine(
             path: configuration.dataDirectory + "/state.sqlite", initialMembership: Membership(voters: founders),
-            meter: { try CPUShare.measure($0, apply: $1) })
+            meter: { try CPUShare.measure($0, apply: $1) }, readThreads: DiskThreads(countMax: StateMachine.readersMax))
         if cluster?.isFixed == false, identity.formerClusterID != nil {
             // The same that `cluster recover` does to the state of a survivor. `Bootstrap` proposes it, too, for whoever replays
             // the log.

@@ -15,6 +15,8 @@ public final class StateMachine: Sendable {
     /// Readers may use it at any time; only `apply` writes.
     let database: any DatabaseWriter
     let meter: ChangeMeter?
+    /// Runs the asynchronous reads. Its threads must be free to block. Without it, they run on GRDB's queues.
+    let readThreads: (any TaskExecutor)?
     private static let busySeconds: Int = 5
 
     /// Calls `apply` once and returns its result. It may measure the cost, which never affects the state.
@@ -35,10 +37,13 @@ public final class StateMachine: Sendable {
     /// - Parameter initialMembership: stands at index 0 of a cluster made new. A state that holds any entry or membership
     ///   keeps its own; a node that joins begins with none and learns it from the log.
     /// - Throws: `Failure` when the file is damaged or was written by a newer version.
-    public init(path: String?, initialMembership: Membership = Membership(voters: []), meter: ChangeMeter? = nil) throws
-    {
+    public init(
+        path: String?, initialMembership: Membership = Membership(voters: []), meter: ChangeMeter? = nil,
+        readThreads: (any TaskExecutor)? = nil
+    ) throws {
         self.path = path
         self.meter = meter
+        self.readThreads = readThreads
         var configuration = Configuration()
         configuration.prepareDatabase { db in
             // Readers keep the upper pages of a few tables; the kernel has the rest. Each of them may fill its cache.

@@ -18,10 +18,19 @@ extension StateMachine {
 
     /// Reads on a reader's thread, for callers that must not block.
     public func read<Value: Sendable>(_ body: @escaping @Sendable (StateView) throws -> Value) async throws -> Value {
-        guard let share = Self.readerShare else { return try await database.read { db in try body(StateView(db: db)) } }
-        return try await share.use { [database] in
-            try await database.read { db in try share.measure { try body(StateView(db: db)) } }
+        guard let share = Self.readerShare else { return try await readOnThread(body) }
+        return try await share.use { try await readOnThread { view in try share.measure { try body(view) } } }
+    }
+
+    /// GRDB's asynchronous read changes threads four times. Dispatch also wakes its threads in turns, so none of them ends,
+    /// and each keeps the stack and the malloc cache of its largest read.
+    private func readOnThread<Value: Sendable>(_ body: @Sendable (StateView) throws -> Value) async throws -> Value {
+        guard let readThreads else { return try await database.read { db in try body(StateView(db: db)) } }
+        func readBlocking() throws -> Value {
+            try Task.checkCancellation()
+            return try read(body)
         }
+        return try await withTaskExecutorPreference(readThreads) { try readBlocking() }
     }
 
     /// Reads the file of a state that another process may be using, and changes nothing in it.

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+import Glibc
 import Model
+import Raft
+import Store
 import TestSupport
 import Testing
 
@@ -22,6 +25,7 @@ import Testing
 
     @Test func `a large growth is returned under load too`() {
         var schedule = TrimSchedule()
+        #expect(look(&schedule, 92, busy: 90), "before it reaches 100 MB")
         #expect(look(&schedule, 150, busy: 90))
         schedule.trimmed(resident: 140 * Self.mebibyte)
         #expect(!look(&schedule, 150, busy: 90))
@@ -65,6 +69,23 @@ import Testing
                 for try await count in group { #expect(count >= 1 && count <= 4) }
             }
             try await eventually("the threads have ended") { threads.count == 0 }
+        }
+    }
+
+    @Test func `the state is read on its own threads, and the caller continues on another`() async throws {
+        try await withTemporaryDirectory("reads") { directory in
+            let threads = DiskThreads(countMax: 1, idleMilliseconds: 600_000)
+            let state = try StateMachine(path: directory.file("state.sqlite"), readThreads: threads)
+            let reader = try await threads.run { () throws(Problem) in pthread_self() }
+            for _ in 0..<20 {
+                let used = try await state.read { _ in pthread_self() }
+                #expect(used == reader && pthread_self() != reader)
+            }
+            let cancelled = Task {
+                withUnsafeCurrentTask { $0?.cancel() }
+                return try await state.read { try $0.nodes() }
+            }
+            await #expect(throws: CancellationError.self) { try await cancelled.value }
         }
     }
 }

@@ -6,7 +6,7 @@ internal import Synchronization
 /// else from working.
 ///
 /// A thread starts when there is work for it, and ends when it has been idle for a while.
-package final class DiskThreads: Sendable {
+package final class DiskThreads: TaskExecutor {
     /// The compiler does not count a type that appears only in `throws(…)` as a use of its import.
     package typealias Failure = Problem
 
@@ -19,12 +19,14 @@ package final class DiskThreads: Sendable {
         var count: Int = 0
     }
 
-    private static let countMax: Int = 4
-
+    private let countMax: Int
     private let idleMilliseconds: Int64
     private let state: Mutex<State> = Mutex(State())
 
-    package init(idleMilliseconds: Int64 = 10_000) { self.idleMilliseconds = idleMilliseconds }
+    package init(countMax: Int = 4, idleMilliseconds: Int64 = 10_000) {
+        self.countMax = countMax
+        self.idleMilliseconds = idleMilliseconds
+    }
 
     /// The number of threads, busy or idle.
     var count: Int { state.withLock { $0.count } }
@@ -40,6 +42,11 @@ package final class DiskThreads: Sendable {
         }
     }
 
+    package func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        submit { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
+
     private func submit(_ body: @escaping @Sendable () -> Void) {
         let job: Job = Job(run: body)
         let needsThread: Bool = state.withLock { state -> Bool in
@@ -48,7 +55,7 @@ package final class DiskThreads: Sendable {
                 signal.raise()
                 return false
             }
-            guard state.count < Self.countMax else { return false }
+            guard state.count < countMax else { return false }
             state.count += 1
             return true
         }

@@ -15,6 +15,8 @@ struct TrimSchedule: Hashable, Sendable {
     /// Share of one processor below which a node is idle, in percent.
     static let busyPercent: Int64 = 10
     static let growthBytes = 3 << 20
+    /// Leaves room below the 100 MB that a node should stay under.
+    static let softLimitBytes: Int = 90 << 20
     static let pauseMilliseconds: Int64 = 5_000
     static let pauseMillisecondsMax: Int64 = 120_000
 
@@ -31,7 +33,7 @@ struct TrimSchedule: Hashable, Sendable {
     mutating func isDue(resident: Int, processorMilliseconds: Int64, elapsedMilliseconds: Int64) -> Bool {
         passed += max(0, elapsedMilliseconds)
         // Large requests leave free memory in the heap that the next kind of request cannot use.
-        if resident > 100 << 20, resident - kept > 24 << 20 { return true }
+        if resident > Self.softLimitBytes, resident - kept > 24 << 20 { return true }
         guard elapsedMilliseconds > 0, processorMilliseconds * 100 < elapsedMilliseconds * Self.busyPercent,
             passed >= pause
         else { return false }
