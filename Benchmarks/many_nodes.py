@@ -27,6 +27,8 @@ MEMBERS = 7
 APPS_AT_A_TIME = 5
 BRIDGE = "many"
 PATIENCE = 600
+# The leader counts failures within this time together, and waits longer if they reach a third of the nodes.
+FAILURE_WINDOW_SECONDS = 30
 
 
 def address(number: int) -> str:
@@ -72,12 +74,15 @@ class Machine(Node):
         process = stack.enter_context(program(self.port, *words, own_session=number <= MEMBERS))
         super().__init__(socket, process=process)
         if number <= MEMBERS:
-            self.prefer()
+            self.set_session_priority()
 
-    def prefer(self) -> None:
-        """Where the kernel shares CPUs among sessions, a session has a priority of its own."""
+    def set_session_priority(self) -> None:
+        """Where the kernel shares CPUs among sessions, a member gets half as much as all observers together.
+
+        With more, seven busy members would leave the observers no time for their heartbeats.
+        """
         with contextlib.suppress(FileNotFoundError):
-            Path(f"/proc/{self.process.pid}/autogroup").write_text("-10")
+            Path(f"/proc/{self.process.pid}/autogroup").write_text("3")
 
     def apply_in_background(self) -> None:
         """All nodes apply each change at the same moment. On their own CPUs, that would not delay their heartbeats."""
@@ -121,6 +126,8 @@ class Cluster:
     def __init__(self, machines: list[Machine]) -> None:
         self.size, self.machines = len(machines), machines
         self.lost: list[Machine] = []
+        # For each role, the costs of one second without any tasks.
+        self.heartbeats: dict[str, list[float]] = {}
         first = machines[0]
         cluster = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
         eventually("the first node leads", partial(first.is_in, cluster))
@@ -213,20 +220,26 @@ def cluster_of(size: int) -> Iterator[Cluster]:
 
 
 class Costs:
-    """The CPU time and traffic of the leader and of the median follower, for each measured interval."""
+    """The CPU time and traffic of the leader and of the median follower, for each measured interval.
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.cluster = cluster
+    More nodes on the same CPUs take longer, and send more heartbeats meanwhile. So the costs of work exclude those.
+    """
+
+    def __init__(self, cluster: Cluster, is_work: bool = True) -> None:
+        self.cluster, self.excluded = cluster, cluster.heartbeats if is_work else {}
         self.values: dict[str, list[tuple[float, float]]] = {}
 
     @contextlib.contextmanager
     def interval(self) -> Iterator[None]:
         roles = self.cluster.measured()
         before = {machine: machine.usage() for machines in roles.values() for machine in machines}
+        start = time.monotonic()
         yield
+        seconds = time.monotonic() - start
         for role, machines in roles.items():
+            rates = self.excluded.get(role, [0, 0])
             cpu, traffic = (statistics.median(one.usage()[i] - before[one][i] for one in machines) for i in (0, 1))
-            self.values.setdefault(role, []).append((cpu, traffic))
+            self.values.setdefault(role, []).append((cpu - rates[0] * seconds, traffic - rates[1] * seconds))
 
     def report(self, when: str, per: str = "", seconds: float = 1) -> None:
         for role, values in self.values.items():
@@ -258,11 +271,23 @@ def report_memory(cluster: Cluster) -> None:
         cluster.report(f"{role}'s memory (RSS)", "MB", readings, aim="≤ 100")
 
 
-def idle(cluster: Cluster) -> None:
-    costs = Costs(cluster)
+def idle_costs(cluster: Cluster) -> Costs:
+    costs = Costs(cluster, is_work=False)
     with costs.interval():
         time.sleep(IDLE_SECONDS)
-    costs.report("when idle", "/s", IDLE_SECONDS)
+    return costs
+
+
+def measure_heartbeats(cluster: Cluster) -> None:
+    """Takes the lower of two readings, because the first can include the work of the last joins."""
+    first, second = idle_costs(cluster).values, idle_costs(cluster)
+    second.report("without tasks", "/s", IDLE_SECONDS)
+    for role, values in second.values.items():
+        cluster.heartbeats[role] = [min(first[role][0][i], values[0][i]) / IDLE_SECONDS for i in (0, 1)]
+
+
+def idle(cluster: Cluster) -> None:
+    idle_costs(cluster).report("when idle", "/s", IDLE_SECONDS)
     for role, machines in cluster.measured().items():
         cluster.report(f"{role}'s connections", "", [machine.connections() for machine in machines])
 
@@ -304,12 +329,13 @@ def lose_many(cluster: Cluster, tasks: int) -> None:
     others = [machine for machine in reversed(cluster.machines) if machine not in (leader, cluster.client)]
     voters = [machine for machine in others if roles[machine.name] == "voter"]
     chosen = (voters[: len(voters) // 2] + [machine for machine in others if machine not in voters])[:count]
-    before = leader.usage()[0]
     cluster.lose(chosen)
     start, what = time.monotonic(), f"loss of {len(chosen)} nodes at once"
-    cluster.wait_for_tasks(tasks)
+    costs = Costs(cluster)
+    with costs.interval():
+        cluster.wait_for_tasks(tasks)
     cluster.report(f"{what}, until all tasks run again", "s", [time.monotonic() - start])
-    cluster.report(f"leader's CPU for the {what}", "ms", [leader.usage()[0] - before])
+    costs.report(f"for the {what}")
 
 
 def report_false_alarms(cluster: Cluster) -> None:
@@ -323,6 +349,7 @@ def report_false_alarms(cluster: Cluster) -> None:
 
 def measure(size: int) -> None:
     with cluster_of(size) as cluster:
+        measure_heartbeats(cluster)
         fill(cluster)
         updates(cluster, "small", 3, "3 replicas")
         updates(cluster, "wide", size, "one replica per node")
@@ -330,6 +357,7 @@ def measure(size: int) -> None:
         idle(cluster)
         tasks = size * TASKS_PER_NODE + 3 + size
         lose_leader(cluster, tasks)
+        time.sleep(FAILURE_WINDOW_SECONDS)
         lose_many(cluster, tasks)
         report_false_alarms(cluster)
 

@@ -57,6 +57,9 @@ RESULTS = [
 ]
 GROWTH = [
     Row("Start 50 tasks for each node", printed=r"start [\d,]+ tasks"),
+    Row("Leader's CPU for that", printed="leader's CPU for starting the tasks"),
+    Row("Leader's traffic for that", printed="leader's traffic for starting the tasks"),
+    Row("Another node's CPU for that", printed="follower's CPU for starting the tasks"),
     Row("Leader's RSS", printed=r"leader's memory \(RSS\)"),
     Row("Leader's CPU when idle", printed="leader's CPU when idle"),
     Row("Leader's traffic when idle", printed="leader's traffic when idle"),
@@ -64,8 +67,13 @@ GROWTH = [
     Row("Leader's CPU for that", printed="leader's CPU for an update of 3 replicas"),
     Row("Leader's traffic for that", printed="leader's traffic for an update of 3 replicas"),
     Row("Update of one replica on each node", printed="update of one replica per node, .*"),
+    Row("Leader's CPU for that", printed="leader's CPU for an update of one replica per node"),
+    Row("Leader's traffic for that", printed="leader's traffic for an update of one replica per node"),
     Row("Loss of the leader, until a write succeeds", printed="loss of the leader, until a write succeeds"),
+    Row("Loss of the leader, until all tasks run", printed="loss of the leader, until all tasks run again"),
     Row("Loss of 30% of the nodes, until all tasks run", printed=r"loss of \d+ nodes at once, .*"),
+    Row("Leader's CPU for that", printed=r"leader's CPU for the loss of \d+ nodes at once"),
+    Row("Another node's CPU for that", printed=r"follower's CPU for the loss of \d+ nodes at once"),
     Row("Running nodes that were marked down", printed="times that a running node was marked down"),
 ]
 COMPARISONS = {"<": operator.lt, "≤": operator.le, "≥": operator.ge}
