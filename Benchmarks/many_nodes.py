@@ -100,6 +100,8 @@ class Machine(Node):
 
     def is_in(self, cluster: str) -> bool:
         """The daemon restarts when it founds or joins a cluster, so its socket may be closed."""
+        if self.process.poll() is not None:
+            sys.exit(f"error: {self.name} exited with {self.process.returncode}:\n{self.log()}")
         try:
             is_member = self.is_ready() and self.get("/v1/cluster")["id"] == cluster
             return bool(is_member and self.get("/v1/authority?consistency=local")["authorities"])

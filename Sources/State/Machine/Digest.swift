@@ -57,7 +57,7 @@ public struct StatePicture: Sendable {
 extension StateMachine {
     /// Of the state as it is now; reads all of it in one transaction, beside which commands go on.
     public func digest() throws -> StateDigest {
-        try database.read { try StateDigest(of: $0) }
+        try read { try StateDigest(of: $0.db) }
     }
 }
 

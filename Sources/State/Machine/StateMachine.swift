@@ -17,6 +17,7 @@ public final class StateMachine: Sendable {
     let meter: ChangeMeter?
     /// Runs the asynchronous reads. Its threads must be free to block. Without it, they run on GRDB's queues.
     let readThreads: (any TaskExecutor)?
+    private let gate: ReadGate = ReadGate()
     private static let busySeconds: Int = 5
 
     /// Calls `apply` once and returns its result. It may measure the cost, which never affects the state.
@@ -92,7 +93,7 @@ public final class StateMachine: Sendable {
         // In memory there is one connection, and telling it each time that it only reads makes SQLite compile every
         // statement anew.
         if path == nil { return try database.unsafeRead { db in try body(StateView(db: db)) } }
-        return try database.read { db in try body(StateView(db: db)) }
+        return try gate.pass { try database.read { db in try body(StateView(db: db)) } }
     }
 
     /// A state of a program that knows more than this one, or of one before the first release.
@@ -156,7 +157,7 @@ public final class StateMachine: Sendable {
     /// Call it before this process replaces the file. SQLite opens and deletes its side files by name, so a connection
     /// that outlives the old file can break the new one.
     public func close() throws {
-        database.interrupt()
+        gate.close { database.interrupt() }
         try database.close()
     }
 

@@ -88,4 +88,20 @@ import Testing
             await #expect(throws: CancellationError.self) { try await cancelled.value }
         }
     }
+
+    @Test func `reads that start while the state closes fail without a crash`() async throws {
+        try await withTemporaryDirectory("reads") { directory in
+            let threads = DiskThreads(countMax: StateMachine.readersMax)
+            for _ in 0..<20 {
+                let state = try StateMachine(path: directory.file("state.sqlite"), readThreads: threads)
+                let readers = (0..<StateMachine.readersMax).map { _ in
+                    Task { while (try? await state.read { try $0.nodes() }) != nil {} }
+                }
+                for _ in 0..<5 { _ = try await state.read { try $0.nodes() } }
+                try state.close()
+                for reader in readers { await reader.value }
+                await #expect(throws: StateMachine.Failure.self) { try await state.read { try $0.nodes() } }
+            }
+        }
+    }
 }

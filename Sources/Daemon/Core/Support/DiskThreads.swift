@@ -59,7 +59,7 @@ package final class DiskThreads: TaskExecutor {
             state.count += 1
             return true
         }
-        if needsThread { Thread.spawn { [self] in serve() } }
+        if needsThread { Thread.spawn(named: "disk") { [self] in serve() } }
     }
 
     private func serve() {
