@@ -23,6 +23,8 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     # A cancelled timer of Dispatch frees its memory immediately.
     "Sources/Base/Programs/": {"Glibc", "Dispatch"},
     "Sources/Raft/Consensus/": set(),
+    # It waits for GRDB's reads, which use Dispatch anyway.
+    "Sources/State/Reading/ReadGate.swift": USUAL | {"Dispatch"},
     "Sources/Daemon/Core/Orchestrator/": {"FoundationEssentials"},
     # A serial queue of Dispatch has a thread only while it has work.
     "Sources/Daemon/Core/Support/CPUShare.swift": USUAL | {"Dispatch"},

@@ -23,10 +23,16 @@ PURE = (
     "Sources/Raft/Consensus/",
     "Sources/State/",
 )
-# Snapshots work on disk. The three single files decide nothing: they answer queries or cache.
+# Snapshots work on disk. The single files decide nothing: they answer queries or cache.
 NOT_PURE = tuple(
     f"Sources/State/{name}"
-    for name in ("Snapshots/", "Reading/DecodedSpecs.swift", "Reading/Readers.swift", "Reading/SQLQuery.swift")
+    for name in (
+        "Snapshots/",
+        "Reading/DecodedSpecs.swift",
+        "Reading/ReadGate.swift",
+        "Reading/Readers.swift",
+        "Reading/SQLQuery.swift",
+    )
 )
 VAGUE_NAMES = ("Manager", "Managers", "Helper", "Helpers", "Util", "Utils", "Placeholder")
 RANDOM_CALL = re.compile(r"\.(random|randomElement|shuffled|shuffle)\s*\(([^()]*(?:\([^()]*\)[^()]*)*)\)")
