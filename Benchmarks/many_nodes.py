@@ -128,8 +128,6 @@ class Cluster:
     def __init__(self, machines: list[Machine]) -> None:
         self.size, self.machines = len(machines), machines
         self.lost: list[Machine] = []
-        # For each role, the costs of one second without any tasks.
-        self.heartbeats: dict[str, list[float]] = {}
         first = machines[0]
         cluster = first.call("POST", "/v1/cluster/init", {"advertise": first.address})["id"]
         eventually("the first node leads", partial(first.is_in, cluster))
@@ -198,6 +196,8 @@ class Cluster:
 
     def lose(self, machines: list[Machine]) -> None:
         """As in a power cut, their connections fall silent and are not closed."""
+        # Otherwise the bridge would copy each packet for a lost node to all nodes.
+        ip([f"link set {machine.port} type bridge_slave flood off" for machine in self.machines])
         ip([f"link set {machine.port} down" for machine in machines])
         for machine in machines:
             machine.process.kill()
@@ -222,14 +222,12 @@ def cluster_of(size: int) -> Iterator[Cluster]:
 
 
 class Costs:
-    """The CPU time and traffic of the leader and of the median follower, for each measured interval.
+    """The CPU time and traffic of the leader and of the median follower, for each measured interval."""
 
-    More nodes on the same CPUs take longer, and send more heartbeats meanwhile. So the costs of work exclude those.
-    """
-
-    def __init__(self, cluster: Cluster, is_work: bool = True) -> None:
-        self.cluster, self.excluded = cluster, cluster.heartbeats if is_work else {}
-        self.values: dict[str, list[tuple[float, float]]] = {}
+    def __init__(self, cluster: Cluster, when: str) -> None:
+        self.cluster, self.when, self.nodes = cluster, when, len(cluster.machines)
+        self.values: dict[tuple[str, str, str], list[float]] = {}
+        self.seconds: list[float] = []
 
     @contextlib.contextmanager
     def interval(self) -> Iterator[None]:
@@ -237,21 +235,28 @@ class Costs:
         before = {machine: machine.usage() for machines in roles.values() for machine in machines}
         start = time.monotonic()
         yield
-        seconds = time.monotonic() - start
+        self.seconds.append(time.monotonic() - start)
         for role, machines in roles.items():
-            rates = self.excluded.get(role, [0, 0])
-            cpu, traffic = (statistics.median(one.usage()[i] - before[one][i] for one in machines) for i in (0, 1))
-            self.values.setdefault(role, []).append((cpu - rates[0] * seconds, traffic - rates[1] * seconds))
+            for index, (name, unit) in enumerate([("CPU", "ms"), ("traffic", "kB")]):
+                used = statistics.median(one.usage()[index] - before[one][index] for one in machines)
+                self.values.setdefault((role, name, unit), []).append(used)
 
-    def report(self, when: str, per: str = "", seconds: float = 1) -> None:
-        for role, values in self.values.items():
-            self.cluster.report(f"{role}'s CPU {when}", f"ms{per}", [cpu / seconds for cpu, _ in values])
-            self.cluster.report(f"{role}'s traffic {when}", f"kB{per}", [traffic / seconds for _, traffic in values])
+    def rates(self) -> dict[tuple[str, str, str], float]:
+        return {key: sum(values) / sum(self.seconds) for key, values in self.values.items()}
+
+    def report(self, idle: "Costs") -> None:
+        """More nodes on the same CPUs take longer, and send more heartbeats meanwhile. So idle costs do not count."""
+        for (role, name, unit), rate in idle.rates().items():
+            # Lost nodes send the leader nothing.
+            share = self.nodes / idle.nodes if role == "leader" else 1
+            intervals = zip(self.values[role, name, unit], self.seconds, strict=True)
+            values = [used - share * rate * seconds for used, seconds in intervals]
+            self.cluster.report(f"{role}'s {name} {self.when}", unit, values)
 
 
-def fill(cluster: Cluster) -> None:
+def fill(cluster: Cluster) -> Costs:
     """One app for each node."""
-    start, costs = time.monotonic(), Costs(cluster)
+    start, costs = time.monotonic(), Costs(cluster, "for starting the tasks")
     with costs.interval():
         for first in range(0, cluster.size, APPS_AT_A_TIME):
             apps = [f"app-{number}" for number in range(first, min(first + APPS_AT_A_TIME, cluster.size))]
@@ -261,7 +266,7 @@ def fill(cluster: Cluster) -> None:
             eventually(f"{apps[-1]} runs", runs, PATIENCE, pause=0.25)
         cluster.wait_for_tasks(cluster.size * TASKS_PER_NODE)
     cluster.report(f"start {cluster.size * TASKS_PER_NODE:,} tasks", "s", [time.monotonic() - start])
-    costs.report("for starting the tasks")
+    return costs
 
 
 def report_memory(cluster: Cluster) -> None:
@@ -273,31 +278,21 @@ def report_memory(cluster: Cluster) -> None:
         cluster.report(f"{role}'s memory (RSS)", "MB", readings, aim="≤ 100")
 
 
-def idle_costs(cluster: Cluster) -> Costs:
-    costs = Costs(cluster, is_work=False)
+def idle(cluster: Cluster) -> Costs:
+    costs = Costs(cluster, "when idle")
     with costs.interval():
         time.sleep(IDLE_SECONDS)
+    for (role, name, unit), rate in costs.rates().items():
+        cluster.report(f"{role}'s {name} {costs.when}", f"{unit}/s", [rate])
+    for role, machines in cluster.measured().items():
+        cluster.report(f"{role}'s connections", "", [machine.connections() for machine in machines])
     return costs
 
 
-def measure_heartbeats(cluster: Cluster) -> None:
-    """Takes the lower of two readings, because the first can include the work of the last joins."""
-    first, second = idle_costs(cluster).values, idle_costs(cluster)
-    second.report("without tasks", "/s", IDLE_SECONDS)
-    for role, values in second.values.items():
-        cluster.heartbeats[role] = [min(first[role][0][i], values[0][i]) / IDLE_SECONDS for i in (0, 1)]
-
-
-def idle(cluster: Cluster) -> None:
-    idle_costs(cluster).report("when idle", "/s", IDLE_SECONDS)
-    for role, machines in cluster.measured().items():
-        cluster.report(f"{role}'s connections", "", [machine.connections() for machine in machines])
-
-
-def updates(cluster: Cluster, app: str, replicas: int, what: str) -> None:
+def updates(cluster: Cluster, app: str, replicas: int, what: str) -> Costs:
     """Each update replaces all replicas at once. Its costs include the removal of the old tasks."""
     cluster.deploy(app, replicas)
-    costs, times = Costs(cluster), []
+    costs, times = Costs(cluster, f"for an update of {what}"), []
 
     def is_settled() -> bool:
         tasks = cluster.client.get(f"/v1/tasks?app={app}")["items"]
@@ -308,7 +303,7 @@ def updates(cluster: Cluster, app: str, replicas: int, what: str) -> None:
             times.append(cluster.deploy(app, replicas, release))
             eventually("the old tasks have stopped", is_settled, PATIENCE, pause=0.2)
     cluster.report(f"update of {what}, until it is in force on every node", "s", times)
-    costs.report(f"for an update of {what}")
+    return costs
 
 
 def lose_leader(cluster: Cluster, tasks: int) -> None:
@@ -324,7 +319,7 @@ def lose_leader(cluster: Cluster, tasks: int) -> None:
     cluster.report("loss of the leader, until all tasks run again", "s", [time.monotonic() - start])
 
 
-def lose_many(cluster: Cluster, tasks: int) -> None:
+def lose_many(cluster: Cluster, tasks: int) -> Costs:
     """The nodes that joined last, and one voter if a majority remains."""
     leader, count = cluster.leader(), cluster.size * 3 // 10
     roles = {member["name"]: member["role"] for member in cluster.client.get("/v1/cluster")["members"]}
@@ -333,11 +328,11 @@ def lose_many(cluster: Cluster, tasks: int) -> None:
     chosen = (voters[: len(voters) // 2] + [machine for machine in others if machine not in voters])[:count]
     cluster.lose(chosen)
     start, what = time.monotonic(), f"loss of {len(chosen)} nodes at once"
-    costs = Costs(cluster)
+    costs = Costs(cluster, f"for the {what}")
     with costs.interval():
         cluster.wait_for_tasks(tasks)
     cluster.report(f"{what}, until all tasks run again", "s", [time.monotonic() - start])
-    costs.report(f"for the {what}")
+    return costs
 
 
 def report_false_alarms(cluster: Cluster) -> None:
@@ -351,16 +346,19 @@ def report_false_alarms(cluster: Cluster) -> None:
 
 def measure(size: int) -> None:
     with cluster_of(size) as cluster:
-        measure_heartbeats(cluster)
-        fill(cluster)
-        updates(cluster, "small", 3, "3 replicas")
-        updates(cluster, "wide", size, "one replica per node")
+        work = [
+            fill(cluster),
+            updates(cluster, "small", 3, "3 replicas"),
+            updates(cluster, "wide", size, "one replica per node"),
+        ]
         report_memory(cluster)
-        idle(cluster)
+        idle_costs = idle(cluster)
+        for costs in work:
+            costs.report(idle_costs)
         tasks = size * TASKS_PER_NODE + 3 + size
         lose_leader(cluster, tasks)
         time.sleep(FAILURE_WINDOW_SECONDS)
-        lose_many(cluster, tasks)
+        lose_many(cluster, tasks).report(idle_costs)
         report_false_alarms(cluster)
 
 
