@@ -217,7 +217,7 @@ import Testing
         try old.close()
         for suffix in ["", "-wal", "-shm"] { try? FileManager.default.removeItem(atPath: directory.file("s" + suffix)) }
         let new = try state("s", through: 5)
-        #expect(throws: DatabaseError.self) { try old.read { try $0.meta() } }
+        #expect(throws: StateMachine.Failure.self) { try old.read { try $0.meta() } }
         #expect(try new.read { try $0.meta().appliedIndex } == 5)
     }
 
