@@ -77,6 +77,8 @@ class Cluster:
         # The state that all groups are reported to have.
         self.state = None
         self.unsupported, self.hanging, self.errors = set(), set(), {}
+        # How many requests for all topics get a closed connection instead of a reply.
+        self.drops = 0
         self.requests, self.ended = [], threading.Event()
 
     def listen(self, node, address=("127.0.0.1", 0)):
@@ -141,6 +143,9 @@ class Connection(socketserver.BaseRequestHandler):
     def Metadata(self, request):
         topics, nodes = self.cluster.topics, self.cluster.advertised
         names = request.array(request.text)
+        if names is None and self.cluster.drops:
+            self.cluster.drops -= 1
+            raise ConnectionAbortedError
         if names and request.take("?"):
             self.cluster.requests.append("automatic topic creation")
 

@@ -141,6 +141,13 @@ class KafkaTest(ServiceTest):
         self.error("topics", "--sasl-mechanism=plain", code=4, saying="SCRAM-SHA-512", env=login)
         self.assertIn("HOPS_KAFKA_USER", self.error("topics", code=3, saying="closed the connection"))
 
+    def test_a_broker_that_closes_connections_is_asked_again(self):
+        for drops in (1, 3, 4):
+            self.kafka.drops = drops
+            self.assertEqual(len(self.ask("topics")), 2)
+        self.kafka.drops = 1000
+        self.error("topics", code=3, saying="closed the connection")
+
     def test_logins_that_are_still_in_progress_do_not_crash_the_exit(self):
         self.kafka.login = ("SCRAM-SHA-512", "ann", "secret")
         login = {"HOPS_KAFKA_USER": "ann", "HOPS_KAFKA_PASSWORD": "secret"}

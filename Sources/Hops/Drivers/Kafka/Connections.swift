@@ -51,6 +51,9 @@ final class Connections: Sendable {
 
     func close() { state.withLock { $0.isClosed = true } }
 
+    /// How often the library has connected again. A broker stops counting once it has failed.
+    var reconnects: Int { state.withLock { $0.attempts.values.reduce(0) { $0 + min($1 - 1, Self.attemptsMax) } } }
+
     /// Why the broker cannot be used. Nil while there is hope.
     func failure(of broker: BrokerAddress) -> Failure? {
         state.withLock { state in

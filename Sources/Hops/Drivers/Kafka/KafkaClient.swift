@@ -37,14 +37,22 @@ public final class KafkaClient {
         (self.settings, deadline) = (settings, .now() + settings.timeout / .seconds(1))
         connections = Connections(bootstrap: settings.bootstrap, route: settings.route)
         requests = try Requests(properties: Self.properties(settings), connections: connections, deadline: deadline)
-        let call = BlockingCall { [requests] in
+        let ask = { @Sendable [requests] in
             // A connection can break after the library has chosen it.
             for _ in 0..<16 {
                 do { return try requests.metadata() } catch let code as KafkaCode where code == .transport { continue }
             }
             throw KafkaCode.transport
         }
-        (brokers, topics) = try wait(for: call, "Metadata") {
+        var (calls, reconnects) = ([BlockingCall(ask)], 0)
+        (brokers, topics) = try wait("Metadata") { time in
+            // librdkafka 2.0 drops this request after three broken connections, and does not tell its caller.
+            if connections.reconnects >= reconnects + 3 {
+                reconnects = connections.reconnects
+                calls.append(BlockingCall(ask))
+            }
+            return try calls.compactMap { try $0.wait(until: time) }.first
+        } unless: {
             let failures = settings.bootstrap.compactMap(connections.failure)
             let login = failures.first { $0.code == .authentication }
             return (login ?? (failures.count == settings.bootstrap.count ? failures.first : nil)).map(bootstrapError)
@@ -74,7 +82,7 @@ public final class KafkaClient {
         _ call: BlockingCall<Reply>, _ name: String, from needed: [Int32]?, until limit: DispatchTime? = nil
     ) throws(HopsError) -> Reply {
         let patience = DispatchTime.now() + (needed == nil ? 2.0 : 0)
-        return try wait(for: call, name, until: limit) {
+        return try wait(name, until: limit, for: call.wait) {
             .now() < patience
                 ? nil : (needed ?? brokers.keys.sorted()).lazy.map(self.brokerError).first { $0 != nil } ?? nil
         }
@@ -102,11 +110,11 @@ public final class KafkaClient {
     }
 
     private func wait<Reply>(
-        for call: BlockingCall<Reply>, _ name: String, until limit: DispatchTime? = nil,
+        _ name: String, until limit: DispatchTime? = nil, for reply: (DispatchTime) throws -> Reply?,
         unless failure: () -> HopsError?
     ) throws(HopsError) -> Reply {
         while true {
-            let outcome = Result { try call.wait(until: .now() + .milliseconds(20)) }
+            let outcome = Result { try reply(.now() + .milliseconds(20)) }
             if case .success(let reply?) = outcome { return reply }
             requests.poll()
             groupRequests?.poll()
