@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIModel
 import Model
+import Synchronization
 import TestSupport
 import Testing
 
@@ -93,6 +94,21 @@ import Testing
             }
         }
         #expect(seen == (1...7).map { "\($0)" })
+    }
+
+    @Test func `a node that has no task for a moment is not followed twice`() async throws {
+        let node = LogSource(id: "node") {
+            AsyncThrowingStream { output in
+                output.yield([Self.line(1)])
+                output.yield([])
+            }
+        }
+        let lists = Mutex<ArraySlice<[LogSource]>>([[], [node]])
+        var seen: [String] = []
+        for try await lines in LogMerger.merge([node], follow: true, later: { lists.withLock { $0.popFirst() } }) {
+            seen += lines.map(\.text)
+        }
+        #expect(seen == ["1"])
     }
 
     private static func task(

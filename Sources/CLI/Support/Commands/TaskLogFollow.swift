@@ -21,8 +21,8 @@ package struct TaskLogFollow {
     /// After a longer absence of the daemon the command fails.
     private static let patience = Duration.seconds(60)
 
-    private typealias Last = (at: Timestamp, lines: [AppLogLine])
-    /// The last lines shown of each task, or node: all with the same time.
+    private typealias Last = (at: Timestamp, lines: [AppLogLine: Int])
+    /// The last lines shown of each task, or node: all with the same time, and each with its count.
     private var shown: [String: Last] = [:]
     /// `shown` when the connection broke: the daemon sends these lines again.
     private var repeated: [String: Last] = [:]
@@ -112,17 +112,17 @@ package struct TaskLogFollow {
 
     private mutating func isNew(_ line: AppLogLine) -> Bool {
         guard line.notice == nil else { return true }
-        if let last = repeated[line.source], line.at <= last.at {
-            guard line.at == last.at, !last.lines.contains(line) else {
-                // A program may write the same twice in a moment.
-                if let index = last.lines.firstIndex(of: line) { repeated[line.source]?.lines.remove(at: index) }
+        if let last = repeated[line.source]?.at, line.at <= last {
+            if line.at < last { return false }
+            if let count = repeated[line.source]?.lines[line], count > 0 {
+                repeated[line.source]?.lines[line] = count - 1
                 return false
             }
         }
         if shown[line.source]?.at == line.at {
-            shown[line.source]?.lines.append(line)
+            shown[line.source]?.lines[line, default: 0] += 1
         } else {
-            shown[line.source] = (line.at, [line])
+            shown[line.source] = (line.at, [line: 1])
         }
         return true
     }

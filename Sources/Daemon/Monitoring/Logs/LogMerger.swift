@@ -25,6 +25,7 @@ enum LogMerger {
     }
 
     private final class Flag: Sendable { let value: Atomic<Bool> = Atomic(false) }
+    private final class OpenSources: Sendable { let ids: Mutex<Set<String>> = Mutex([]) }
 
     private static func following(
         _ sources: [LogSource], share: String?, later: (@Sendable () async throws -> [LogSource]?)?
@@ -50,7 +51,9 @@ enum LogMerger {
                 if !hasGiven.value.load(ordering: .relaxed) { return }
             }
         }
-        @Sendable func follow(_ reader: LogReader) async {
+        let open = OpenSources()
+        @Sendable func follow(_ reader: LogReader, of id: String) async {
+            defer { open.ids.withLock { _ = $0.remove(id) } }
             do {
                 while !Task.isCancelled, let lines = try await reader.next() {
                     if !lines.isEmpty { try await give(lines) }
@@ -70,7 +73,8 @@ enum LogMerger {
             }
             let current = await stored.current
             await withDiscardingTaskGroup { group in
-                for reader in current { group.addTask { await follow(reader) } }
+                open.ids.withLock { $0 = Set(current.map(\.id)) }
+                for (id, reader) in current { group.addTask { await follow(reader, of: id) } }
                 var known = Set(sources.map(\.id))
                 do {
                     while let later, !Task.isCancelled {
@@ -81,7 +85,9 @@ enum LogMerger {
                             break
                         }
                         for source in now where !known.contains(source.id) {
-                            group.addTask { await follow(LogReader(source.open(), share: share)) }
+                            // Between a task and its replacement, a node leaves the list while its stream continues.
+                            guard open.ids.withLock({ $0.insert(source.id).inserted }) else { continue }
+                            group.addTask { await follow(LogReader(source.open(), share: share), of: source.id) }
                         }
                         known = Set(now.map(\.id))
                     }
@@ -101,6 +107,7 @@ enum LogMerger {
         private static let linesMax = 1_024
 
         private struct Source {
+            let id: String
             let reader: LogReader
             var lines: ArraySlice<AppLogLine> = []
             /// More may come of what is stored.
@@ -109,11 +116,11 @@ enum LogMerger {
 
         private var sources: [Source]
         /// Those that have given all that is stored, and go on.
-        private(set) var current: [LogReader] = []
+        private(set) var current: [(id: String, reader: LogReader)] = []
 
         init(_ sources: [LogSource], share: String?) {
             // All are opened before the first is waited for, so that other nodes are asked at the same time.
-            self.sources = sources.map { Source(reader: LogReader($0.open(), share: share)) }
+            self.sources = sources.map { Source(id: $0.id, reader: LogReader($0.open(), share: share)) }
         }
 
         func next() async throws -> [AppLogLine]? {
@@ -122,7 +129,7 @@ enum LogMerger {
                 let lines = try await reader.next()
                 sources[index].lines = (lines ?? [])[...]
                 sources[index].isOpen = lines?.isEmpty == false
-                if lines?.isEmpty == true { current.append(reader) }
+                if lines?.isEmpty == true { current.append((sources[index].id, reader)) }
             }
             var merged: [AppLogLine] = []
             while merged.count < Self.linesMax {

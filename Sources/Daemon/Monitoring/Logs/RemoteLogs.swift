@@ -101,8 +101,8 @@ struct RemoteLogs: Sendable {
             }
         }
 
-        /// Lines that come again after `resume`: those of its very millisecond.
-        var repeated: [TaskID: [AppLogLine]] { last.mapValues(\.lines) }
+        /// How often each line comes again after `resume`, because it was written in that millisecond.
+        var repeated: [AppLogLine: Int] { last.values.flatMap(\.lines).reduce(into: [:]) { $0[$1, default: 0] += 1 } }
     }
 
     private func question(resume: [TaskID: Timestamp]) -> LogCall {
@@ -131,8 +131,8 @@ struct RemoteLogs: Sendable {
                 var lines = try page.lines ?? page.text.map { try AppLogLine.lines(of: $0) } ?? []
                 if !repeated.isEmpty {
                     lines.removeAll { line in
-                        guard let found = repeated[line.task]?.firstIndex(of: line) else { return false }
-                        repeated[line.task]?.remove(at: found)
+                        guard let count = repeated[line] else { return false }
+                        repeated[line] = count > 1 ? count - 1 : nil
                         return true
                     }
                 }
