@@ -12,8 +12,11 @@ extension BlackBox {
                 async let slow = daemon.cli("query", endless)
                 #expect(try await daemon.cli("query", "select 41 + 1").checked().stdout.contains("42"))
 
+                // Random bytes take so long on busy CPUs that the time limit can come first.
                 func row(of columns: Int) -> String {
-                    "select " + (1...columns).map { "randomblob(\(7_000_000 + $0))" }.joined(separator: ", ")
+                    "select "
+                        + (1...columns).map { "cast(zeroblob(\(7_000_000 + $0)) || x'00' as blob)" }.joined(
+                            separator: ", ")
                 }
                 let wide = try await daemon.cli("query", row(of: 60))
                 #expect(wide.status == 2 && wide.stderr.contains("MiB of memory"), "\(wide)")
