@@ -55,7 +55,7 @@ package struct RequestLogger: Service {
                     try await Thread.value { [requests] in
                         Result { () throws(DiskFailure) in try requests.append(records) }
                     }.get()
-                } catch { why = "\(error)" }
+                } catch is CancellationError { return } catch { why = "\(error)" }
                 // Said once, however many are lost.
                 if let why, why != fault {
                     log.warning("cannot write the request log", metadata: ["reason": "\(why)"])

@@ -74,7 +74,7 @@ package struct PeerDirectory: Hashable, Sendable {
                 PeerRefusal(
                     .removed,
                     "member id \(hello.from) was removed from cluster `\(clusterID)` and cannot be reused; to "
-                        + "rejoin, empty the data directory and join again"))
+                        + "rejoin, run `hivemind cluster leave --yes` on that node first"))
         }
         guard let peer = peers[hello.from] else {
             return .failure(

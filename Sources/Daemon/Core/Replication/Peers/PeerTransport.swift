@@ -259,8 +259,8 @@ package final class PeerTransport: Service {
                     PeerRefusal(
                         code,
                         code == .removed
-                            ? "this node was removed from the cluster"
-                            : "this node is no longer a member of the cluster"))
+                            ? "node `\(peer.name)` was removed from the cluster"
+                            : "node `\(peer.name)` is no longer a member of the cluster"))
             }
         }
         connectLinks()
