@@ -389,6 +389,7 @@ struct Services {
             networking: effects.networking, network: network, overlayFault: overlayFault, duties: duties, calls: calls,
             readmission: readmission,
             files: files, log: log)
+        try await follower.loadPeers()
         return Peers(transport: transport, duties: duties, follower: follower)
     }
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`cluster init` on a node that already serves its API on TCP."""
+"""A new node, and the node that ran `cluster init`."""
 
 import http.client
 import ssl
@@ -30,3 +30,13 @@ class ClusterInit(NodeTest):
         threading.Timer(2, client.close).start()
         made = node.json("cluster", "init", *Cluster.address_flags(node))
         self.assertTrue(made["recovery_code"] and made["token"])
+
+    def test_after_a_restart_the_first_node_accepts_those_that_joined(self):
+        cluster = self.real_cluster()
+        cluster[0].cli("deploy", "web", "--image", cluster.import_image(), "--replicas", "6")
+        before = len(cluster[0].log)
+        # A peer connects during the start in only some of the rounds.
+        for _ in range(10):
+            cluster[0].restart()
+            cluster.wait_healthy()
+        self.assertNotIn("is not a member", cluster[0].log[before:])

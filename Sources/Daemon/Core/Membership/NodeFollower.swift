@@ -232,16 +232,24 @@ package final class NodeFollower: Service {
             "overlay network is ready on this node", metadata: ["port": "\(network.overlay?.port ?? 0)"])
     }
 
+    /// Call it before the transport listens. Otherwise it would reject the nodes that joined after this one.
+    package func loadPeers() async throws {
+        let known = try await read()
+        if !known.isSucceeding, known.nodes.contains(where: { $0.id == own }) { replacePeers(with: known) }
+    }
+
+    private func replacePeers(with known: Known) {
+        transport.replacePeers(
+            known.nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) },
+            removed: known.removed, members: raftPeers(known))
+    }
+
     /// Closes the door behind nodes that were removed, with what is known by then.
     private func dismiss(after pause: Duration) {
         Task { [self] in
             do {
                 try await Task.sleep(for: pause)
-                let known = try await read()
-                transport.replacePeers(
-                    known.nodes.filter { $0.id != own }.compactMap { peer($0, formerly: known.formerCluster) },
-                    removed: known.removed,
-                    members: raftPeers(known))
+                replacePeers(with: try await read())
             } catch {
                 log.warning(
                     "cannot update the peer list; removed nodes stay connected until the next change",
