@@ -196,7 +196,7 @@ def main() -> None:
         if not (missing := [name for name in programs if not shutil.which(name)]):
             measure()
             continue
-        problem = f"`{word}` needs {' and '.join(missing)} in PATH\nhint: see docs/explanation/performance.md"
+        problem = f"`{word}` needs {' and '.join(missing)} in PATH\nhint: `scripts/setup bench` installs Docker"
         if sys.argv[1:]:
             sys.exit(f"error: {problem}")
         print(f"bench: skipped: {problem}", file=sys.stderr)

@@ -61,7 +61,7 @@ class Site(DatabaseCluster):  # type: ignore[misc]
             "backup": {"schedule": "*/5 * * * *", "keep": 2, "to": self.shop.directory("backups")},
             "standby": {"every": "1m"},
         }
-        # Its 20 kept runs exist by the end of the first third.
+        # Runs are kept for an hour, so the rows grow until then.
         self.shop.extra["schedules"] = {"tick": {"schedule": "*/2 * * * *", "command": "echo tick"}}
         self.shop.file["services"]["front"] = {
             "image": self.images[0],
