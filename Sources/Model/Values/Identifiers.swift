@@ -103,4 +103,11 @@ public struct ObjectKey: Hashable, Comparable, Codable, Sendable, CustomStringCo
 
     /// `name` in the default namespace, else `namespace/name`.
     public var description: String { namespace == Self.defaultNamespace ? name : "\(namespace)/\(name)" }
+
+    package var namespaceFlag: String { Self.flag(namespace: namespace) }
+
+    /// The `--namespace` flag for a suggested command; empty in the default namespace.
+    package static func flag(namespace: String) -> String {
+        namespace == defaultNamespace ? "" : " --namespace \(namespace)"
+    }
 }

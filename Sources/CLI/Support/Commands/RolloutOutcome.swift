@@ -143,7 +143,7 @@ package struct RolloutOutcome: Sendable {
     /// Of a release that goes no further by itself: why, and what goes on.
     /// - Returns: whether there is one.
     package func tellRest(_ view: AppView) -> Bool {
-        guard let standing = view.rollout?.standing(of: app) else { return false }
+        guard let standing = view.rollout?.standing(of: app + output.context) else { return false }
         output.note(standing.message.printable)
         if let hint = standing.hint { output.note("next: \(hint.printable)") }
         return true
@@ -228,7 +228,7 @@ package struct RolloutOutcome: Sendable {
             await showLog(of: rollout.failedTask)
             throw CLIError(
                 .deployFailed, "the \(verb) of `\(app)` is paused: \(cause)",
-                hint: rollout.standing(of: app)?.hint ?? hint)
+                hint: rollout.standing(of: app + output.context)?.hint ?? hint)
         case .succeeded, .running: return
         case .rolledBack where isWayBack: return
         case .superseded:

@@ -98,11 +98,6 @@ extension AppPicture {
     }
 }
 
-extension ObjectKey {
-    /// The `--namespace` flag for a command; empty in the default namespace.
-    package var namespaceFlag: String { namespace == Self.defaultNamespace ? "" : " --namespace \(namespace)" }
-}
-
 extension TaskRow {
     /// The task as commands accept it: `web.2` or `shop/api.1`.
     package var shownName: String {

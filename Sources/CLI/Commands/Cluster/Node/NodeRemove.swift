@@ -71,7 +71,7 @@ struct NodeRemove: AsyncParsableCommand {
 
     private static func warning(_ volume: VolumeView, now: Timestamp) -> String {
         let key = ObjectKey(namespace: volume.namespace, name: volume.name)
-        let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
+        let scope = ObjectKey.flag(namespace: volume.namespace)
         let users = volume.usedBy.isEmpty ? "" : ", used by \(EachOf.list(volume.usedBy)),"
         let fact = "warning: volume `\(key)`\(users) will be lost with node `\(volume.node)`"
         guard let age = Format.age(volume.lastBackupAt, now: now) else { return "\(fact); it has no known backup" }

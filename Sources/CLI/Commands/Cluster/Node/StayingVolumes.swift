@@ -78,7 +78,7 @@ struct StayingVolumes {
             return "no other node is available for \(names); run `hivemind node ls` to check the nodes"
         }
         let commands = volumes.map { volume in
-            let scope = volume.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(volume.namespace)"
+            let scope = ObjectKey.flag(namespace: volume.namespace)
             return "hivemind volume move \(volume.name) --to \(first)\(scope)"
         }
         return (["hivemind node drain \(node) --move-volumes, or move each volume:"] + commands).joined(separator: "\n")

@@ -73,7 +73,7 @@ package struct Checkup: Codable, Sendable {
         }
         for app in try await client.call(AppAPI.list).value.items
         where app.status == .failed || app.status == .degraded || app.reason?.code == .crashLoop {
-            let flag: String = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
+            let flag: String = ObjectKey.flag(namespace: app.namespace)
             findings.append(
                 Finding(
                     "task_failing", Finding.Object("app", namespace: app.namespace, name: app.name),

@@ -247,7 +247,7 @@ struct RegularBackup: ParsableArguments {
             output.note(
                 "note: the deleted or replaced data \(id) has \(plural(byData[id]?.count ?? 0, "backup")), and no "
                     + "expiry; to delete: hivemind volume backup \(name) --delete-data \(id)"
-                    + (view.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(view.namespace)"))
+                    + ObjectKey.flag(namespace: view.namespace))
         }
         for fault in view.faults ?? [] {
             output.note("note: showing the recorded backups without checking the target: \(fault.message.printable)")

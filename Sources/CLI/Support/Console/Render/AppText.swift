@@ -89,12 +89,17 @@ package enum AppText {
         return table
     }
 
+    /// Without the namespace, its commands would change another app of the same name.
+    private static func standing(of app: AppView) -> Reason? {
+        app.rollout?.standing(of: app.name + ObjectKey.flag(namespace: app.namespace))
+    }
+
     /// For below a list: releases that wait for somebody, or can still go back at once, and the commands for that.
     package static func standings(_ apps: [AppView]) -> [String] {
         let shownMax: Int = 10
         var lines: [String] = []
         for app in apps {
-            guard let standing = app.rollout?.standing(of: app.name) else { continue }
+            guard let standing = Self.standing(of: app) else { continue }
             let place: String = app.namespace == ObjectKey.defaultNamespace ? "" : " in namespace `\(app.namespace)`"
             let hint: String = standing.hint.map { "; \($0)" } ?? ""
             lines.append("note: `\(app.name)`\(place): \(standing.message)\(hint)".printable)
@@ -166,8 +171,8 @@ package enum AppText {
                 "rollout", "\(state), \(Format.progress(of: rollout))", .state(state))
             block.add("cause", Format.reason(rollout.reason), .bad)
             block.add("waiting for", rollout.waitsFor?.message.printable)
-            if rollout.keptUntil != nil { block.add("kept", rollout.standing(of: app.name)?.message) }
-            block.add("next", rollout.standing(of: app.name)?.hint)
+            if rollout.keptUntil != nil { block.add("kept", standing(of: app)?.message) }
+            block.add("next", standing(of: app)?.hint)
         }
         if app.services.count > 1 { block.add("services", services(app.services)) }
         block.add("tasks", Self.tasks(tasks, now: now))

@@ -13,7 +13,7 @@ extension Declaration {
                 hint: "remove the declaration from one of the two apps")
         }
         guard let object, !object.settings.isDeclared else { return nil }
-        let scope: String = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
+        let scope: String = ObjectKey.flag(namespace: app.namespace)
         if id.kind == .schedule {
             return Problem(
                 .conflict, "\(id) was created manually, and the declaration would replace it",

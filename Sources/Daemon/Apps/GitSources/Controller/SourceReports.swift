@@ -121,7 +121,7 @@ package enum SourceReports {
 
     private static func drift(_ view: SourceView) -> Reason? {
         guard !view.drift.isEmpty, let commit = view.commit else { return nil }
-        let scope: String = view.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(view.namespace)"
+        let scope: String = ObjectKey.flag(namespace: view.namespace)
         return Reason(
             .replaced, "drift from commit \(commit.prefix(12)): \(view.drift.joined(separator: "; ").prefix(500))",
             hint: "commit the change, or undo it with `hivemind app source sync \(view.app)\(scope)`")

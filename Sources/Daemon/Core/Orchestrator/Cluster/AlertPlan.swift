@@ -168,7 +168,7 @@ public struct AlertPlan: Sendable {
                         message:
                             "schedule `\(cron.key)` is skipping runs: job `\(last.job)`, created at \(last.since), "
                             + "has not finished",
-                        hint: "hivemind job info \(last.job)\(flag(cron.key))"))
+                        hint: "hivemind job info \(last.job)\(cron.key.namespaceFlag)"))
             }
             guard let id = cron.failedJob, let job = try state.job(ObjectKey(namespace: cron.key.namespace, name: id))
             else { continue }
@@ -177,15 +177,11 @@ public struct AlertPlan: Sendable {
                     rule: "schedule_failed", kind: "cron", namespace: cron.key.namespace, name: cron.key.name,
                     message:
                         "the last run of schedule `\(cron.key)` failed: \(job.reason?.message ?? "unknown reason")",
-                    hint: "hivemind job logs \(id)\(flag(cron.key))"))
+                    hint: "hivemind job logs \(id)\(cron.key.namespaceFlag)"))
         }
         alerts += try VolumeBackupPlan.alerts(state, now: now)
         if try state.meta().level >= .level7 { alerts += try BackupTestPlan.alerts(state) }
         return alerts.sorted { $0.id < $1.id }
-    }
-
-    private static func flag(_ key: ObjectKey) -> String {
-        key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
     }
 
     /// By schedule: a job of it has had no node since its turn came, and would find none now.
@@ -204,7 +200,7 @@ public struct AlertPlan: Sendable {
             alerts[schedule] = Alert(
                 rule: "schedule_held", kind: "cron", namespace: key.namespace, name: cron,
                 message: "job `\(key.name)` of schedule `\(schedule)` cannot be placed on a node: \(reason.message)",
-                hint: "hivemind why job \(key.name)\(flag(key))")
+                hint: "hivemind why job \(key.name)\(key.namespaceFlag)")
         }
         return alerts
     }
@@ -216,7 +212,7 @@ public struct AlertPlan: Sendable {
         func alert(_ rule: String, _ message: String, _ hint: String) -> Alert {
             Alert(
                 rule: rule, kind: "app", namespace: key.namespace, name: key.name, message: message,
-                hint: hint + flag(key))
+                hint: hint + key.namespaceFlag)
         }
         var alerts: [Alert] = []
         let wanted = picture.tasks.filter { $0.goal == .run }

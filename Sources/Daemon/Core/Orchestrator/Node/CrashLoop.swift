@@ -42,7 +42,7 @@ public struct CrashLoop: Hashable, Sendable {
     }
 
     public var reason: Reason {
-        let namespace = task.app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(task.app.namespace)"
+        let namespace = task.app.namespaceFlag
         return Reason(
             .crashLoop,
             "service `\(task.service)` is in a crash loop (\(plural(task.status.restarts, "restart")))"

@@ -219,7 +219,7 @@ extension NodeReconciler {
             var reason = step.named(Self.progress(of: step))
             if reason.hint == nil, step.local.status.restarts > 0 {
                 let app = main.row.app
-                let scope = app.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(app.namespace)"
+                let scope = ObjectKey.flag(namespace: app.namespace)
                 reason.hint = "check its logs: hivemind logs \(app.name)/\(step.name)\(scope)"
             }
             report.status.reason = reason

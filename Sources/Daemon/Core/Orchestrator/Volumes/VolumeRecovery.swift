@@ -7,7 +7,7 @@ public import Store
 public enum VolumeRecovery {
     /// `hivemind volume VERB NAME FLAGS`, with the namespace unless it is the default one.
     public static func command(_ verb: String, _ key: ObjectKey, _ flags: String) -> String {
-        let scope = key.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(key.namespace)"
+        let scope = key.namespaceFlag
         return "hivemind volume \(verb) \(key.name)\(flags.isEmpty ? "" : " ")\(flags)\(scope)"
     }
 
@@ -66,7 +66,7 @@ public enum VolumeRecovery {
     /// `volume restore` rejects the volume of a database's replica.
     private static func advice(for service: ServiceRow, _ lost: LostVolume, _ fact: String) -> Reason {
         let namespace: String = lost.volume.key.namespace
-        let scope: String = namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(namespace)"
+        let scope: String = ObjectKey.flag(namespace: namespace)
         let database: String = service.app.name + (service.name == service.app.name ? "" : "/\(service.name)")
         var hint: String =
             service.replicas > 1

@@ -38,7 +38,7 @@ struct BackupSchedules: Sendable {
     static func alert(of database: Database) -> Alert? {
         guard let error = database.view.verification?.failure else { return nil }
         let (name, namespace): (String, String) = (database.view.name, database.view.namespace)
-        let scope: String = namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(namespace)"
+        let scope: String = ObjectKey.flag(namespace: namespace)
         var alert: Alert = Alert(
             rule: AlertRule.backupTestFailed.rawValue, kind: "database", namespace: namespace, name: name,
             message: "the test restore of database `\(name)` failed: \(error)",

@@ -95,7 +95,7 @@ extension DatabaseState {
     }
 
     fileprivate func recoveryHint(_ view: DatabaseView) -> String {
-        let scope: String = view.namespace == ObjectKey.defaultNamespace ? "" : " --namespace \(view.namespace)"
+        let scope: String = ObjectKey.flag(namespace: view.namespace)
         let place: String = hasBackups ? "" : " --from s3://BUCKET/PREFIX --credentials SECRET"
         return "restore it: hivemind database restore \(view.name)\(place)\(scope); --empty starts it without data"
     }
