@@ -29,9 +29,9 @@ test-all: ## Run every test, in parts; resumes after the parts that passed on th
 	@scripts/setup test vault charts docker gitea firewalld hops-slow connectors engines database hops-services video notices audit publish
 	@scripts/test --all --resume $(ONLY)
 
-test-bare: ## Run make demo and make test from a fresh clone, on a new Debian 12 that has only Swift (as root)
+test-bare: ## Run make demo and make test from a fresh clone, on a new Debian that has only Swift (as root; SUITE=trixie)
 	@scripts/setup bare
-	@scripts/bare-debian demo test
+	@scripts/bare-debian $(if $(SUITE),--suite $(SUITE)) demo test
 
 unit: ## Run the tests that need neither root nor containerd
 	@scripts/setup build
