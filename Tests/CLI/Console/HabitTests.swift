@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import APIClient
 import ArgumentParser
 import DaemonVerbs
 import Testing
@@ -37,7 +38,7 @@ struct HabitTests {
         "context show", "helm get", "resource get",
         // It prints the contents, and it installs and joins a machine.
         "config get", "node add",
-        // A second name that stays visible.
+        // `add` is a documented second name of these, so it stays visible.
         "notify create", "route create", "template source create",
     ]
     /// Nouns are singular: a plural is a list that should be `NOUN ls`.
@@ -106,6 +107,20 @@ struct HabitTests {
                     "\(command.path) \(flag)")
             }
         }
+    }
+
+    @Test(arguments: [["hmj_0"], ["--token-stdin"], ["--token-file", "token"]])
+    func `a join token comes from exactly one source`(source: [String]) async {
+        let daemon = FakeDaemon()
+        let options = FakeTerminal.Options(files: ["token": "hmj_0\r\n"], input: " hmj_0\n")
+        let twice = await hivemind(["cluster", "join", "hmj_1"] + source, daemon: daemon, options: options)
+        #expect(twice.status == 2 && daemon.requests.isEmpty, "\(twice)")
+        _ = await hivemind(["cluster", "join"] + source, daemon: daemon, options: options)
+        let bodies = daemon.requests.map { request -> String in
+            guard case .bytes(let bytes) = request.body else { return "" }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        #expect(bodies.contains { $0.contains("\"hmj_0\"") }, "\(bodies)")
     }
 
     @Test func `a setting can be turned off, and a backup takes both kinds of period`() {

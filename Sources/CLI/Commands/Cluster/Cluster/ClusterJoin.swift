@@ -4,6 +4,7 @@ internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import Model
+internal import Parse
 
 struct ClusterJoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -24,7 +25,11 @@ struct ClusterJoin: AsyncParsableCommand {
             """)
 
     @Argument(help: "Join token, as printed by `hivemind cluster token create`.")
-    var token: String
+    var token: String?
+    @Option(help: ArgumentHelp("Read the token from a file.", valueName: "file"), completion: .file())
+    var tokenFile: String?
+    @Flag(help: "Read the token from standard input, which keeps it out of the process list.")
+    var tokenStdin: Bool = false
     @Option(help: "Role of this node: voter or observer (default: chosen by the cluster).")
     var role: String?
     @Flag(help: "Check ports, MTU, clock, version, addresses and node name without joining.")
@@ -32,6 +37,20 @@ struct ClusterJoin: AsyncParsableCommand {
     @OptionGroup var address: AdvertiseOptions
     @OptionGroup(title: "Discovery") var discovery: DiscoverOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
+
+    mutating func validate() throws {
+        tokenFile = try SecretFlags.path("token", file: tokenFile, stdin: tokenStdin)
+        guard (token == nil) != (tokenFile == nil) else {
+            throw ValidationError("specify exactly one of <token>, --token-file and --token-stdin")
+        }
+    }
+
+    private func givenToken(_ terminal: Terminal) throws -> String {
+        if let token { return token }
+        let source = InputSource(argument: tokenFile ?? "-")
+        let text = try TextFile.text(try terminal.readFile(source), name: source.name)
+        return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
 
     private func look(_ token: String, _ output: Output, _ client: Client) async throws {
         let answer = try await client.call(
@@ -62,7 +81,7 @@ struct ClusterJoin: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.localClient()
-        let token: String = try await discovery.token(self.token, client, output)
+        let token: String = try await discovery.token(givenToken(output.terminal), client, output)
         if check { return try await look(token, output, client) }
         let joined = try await client.call(
             ClusterAPI.join,
