@@ -30,7 +30,7 @@ struct ListClusters: AsyncParsableCommand {
 
 struct Info: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        abstract: "Show a cluster with its nodes, apps and recent commands.")
+        abstract: "Show a cluster with its nodes, apps and recent commands.", aliases: ["inspect"])
 
     @Argument(help: "Name or id of the cluster (or --cluster).") var cluster: String?
     @Option(name: .customLong("cluster"), help: .hidden) var clusterOption: [String] = []

@@ -16,7 +16,9 @@ struct HubOptions: ParsableArguments {
     var dataDir: String?
     @OptionGroup var token: AdminTokenOption
     @Option(help: ArgumentHelp("CA certificate to trust for the hub (HIVEMIND_FLEET_CA).", valueName: "file"))
-    var ca: String?
+    var caFile: String?
+    /// The earlier name of --ca-file.
+    @Option(help: .private) var ca: String?
     @OptionGroup var show: ShowOptions
     @Flag(help: "Print JSON, like -o json.") var json = false
 
@@ -48,7 +50,7 @@ struct HubOptions: ParsableArguments {
                 hint: "pass --admin-token-file or set \(AdminTokenOption.variable)")
         }
         while url.hasSuffix("/") { url.removeLast() }
-        let connections = Connections(ca: ca ?? terminal.setting("HIVEMIND_FLEET_CA"))
+        let connections = Connections(ca: caFile ?? ca ?? terminal.setting("HIVEMIND_FLEET_CA"))
         return HubClient(url: url, token: secret, connections: connections, output: output)
     }
 
@@ -199,7 +201,8 @@ struct HubClient: Sendable {
             if error.code == .cancelled { throw CancellationError() }
             connections.discard()
             let mayHaveEffect = method != "GET" && (error.code == .connectionLost || error.code == .timeout)
-            let hint = error.code == .tls ? "pass the hub's CA certificate with --ca" : "check that the hub is running"
+            let hint =
+                error.code == .tls ? "pass the hub's CA certificate with --ca-file" : "check that the hub is running"
             throw CLIError(
                 .connection, "cannot reach the hub at \(url): \(error.message)",
                 hint: mayHaveEffect ? "the hub may have made the change; check before you repeat it" : hint)

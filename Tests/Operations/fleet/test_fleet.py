@@ -273,6 +273,8 @@ class RealHub(NodeTest):
         self.assertIn("another cluster", connect(nodes["b"], hub.url, token := hub.token(), name="a", code=7).stderr)
         connect(nodes["b"], hub.url, token, *flags, name="b")
         self.assertEqual(hub.states(), {"a": "connected", "b": "connected"})
+        for flag in ("--ca-file", "--ca"):
+            self.assertIn("connected", hub.cli("inspect", "a", "--hub", proxy.url, flag, proxy.ca).stdout)
 
         every = ("--label", "env=prod")
         hub.cli("deploy", "web", "--image", "nginx:1", "--replicas", "2", *every, "--parallel", "2")
