@@ -237,5 +237,5 @@ struct PeerHostileTests {
 private func resident() throws -> Int {
     let fields = try String(contentsOfFile: "/proc/self/statm", encoding: .utf8).split(separator: " ")
     guard fields.count > 1, let pages = Int(fields[1]) else { throw TestFailure("cannot read /proc/self/statm") }
-    return pages * 4096
+    return pages * Int(getpagesize())
 }

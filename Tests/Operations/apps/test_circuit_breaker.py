@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The circuit breaker of a route, with a real node and HAProxy."""
 
+import glob
+
 from nodes import Network, NodeTest, eventually, image_archive
 
 # Answers with its own address. A request to /set/MODE changes how this replica answers from then on.
@@ -25,7 +27,7 @@ class CircuitBreaker(NodeTest):
     def setUpClass(cls):
         cls.one = cls.enterClassContext(Network()).node().start()
         cls.one.cli("image", "import", image_archive())
-        flags = [f"--volume={path}:{path}:ro" for path in ["/usr", "/lib", "/lib64"]]
+        flags = [f"--volume={path}:{path}:ro" for path in ["/usr", "/lib", *glob.glob("/lib64")]]
         flags += ["--replicas", "2", "--health-tcp", "8080"]
         cls.one.cli("deploy", "shop", "--image", "hivemind/hello:1.0", *flags, "--", "/usr/bin/python3", "-c", APP)
         cls.good, cls.bad = (task["address"] for task in cls.one.api("GET", "/v1/tasks?app=shop")["items"])

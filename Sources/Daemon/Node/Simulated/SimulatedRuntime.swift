@@ -193,7 +193,7 @@ package final class SimulatedRuntime: Runtime {
     package func describe(image reference: String) async throws -> ImageDetails {
         let image = try state.withLock { try Self.stored(reference, $0) }
         return ImageDetails(
-            name: image.name, digest: image.digest, configDigest: image.digest, platform: "linux/amd64",
+            name: image.name, digest: image.digest, configDigest: image.digest, platform: NodePlatform.own,
             createdAt: image.createdAt, sizeBytes: image.sizeBytes, layers: [image.digest],
             history: [
                 .init(createdAt: image.createdAt, createdBy: "simulated", comment: nil, sizeBytes: image.sizeBytes)
