@@ -97,7 +97,7 @@ package struct Builder: Sendable {
                 return try await buildInJob(request, in: directory, log: log)
             }
             group.addTask {
-                try await Task.sleep(for: .milliseconds(max(0, request.deadline - Clock.monotonic())))
+                try await Timeout.sleep(for: .milliseconds(max(0, request.deadline - Clock.monotonic())))
                 throw Problem(.timeout, "the build did not finish in time")
             }
             return try await group.next() ?? []

@@ -4,6 +4,7 @@ internal import Crypto
 internal import Logging
 internal import Model
 internal import Orchestrator
+internal import Programs
 internal import Store
 
 /// Makes one backup of a volume of this node: a command in its app, all files, another command.
@@ -195,7 +196,7 @@ struct VolumeBackupRun: Sendable {
         } onCancel: {
             Task {
                 // Nobody cancels this one.
-                try? await Task.sleep(for: Self.lastLimit)
+                try? await Timeout.sleep(for: Self.lastLimit)
                 last.cancel()
             }
         }
@@ -216,7 +217,7 @@ struct VolumeBackupRun: Sendable {
                     group.addTask { try await VolumeStream.outcome(of: session) }
                     group.addTask {
                         // Cancelled, it is closed at once: whoever reads it waits for nothing else.
-                        try? await Task.sleep(for: Self.commandLimit)
+                        try? await Timeout.sleep(for: Self.commandLimit)
                         await session.close()
                         return nil
                     }

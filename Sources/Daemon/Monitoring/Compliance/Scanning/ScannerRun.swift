@@ -6,6 +6,7 @@ internal import DaemonSupport
 internal import HTTPAPI
 internal import Logging
 internal import Model
+internal import Programs
 internal import Replication
 internal import Store
 
@@ -51,7 +52,7 @@ struct ScannerRun: Sendable {
         return try await withThrowingTaskGroup(of: Output.self) { group in
             group.addTask { try await work(key) }
             group.addTask {
-                try await Task.sleep(for: .milliseconds(limit))
+                try await Timeout.sleep(for: .milliseconds(limit))
                 let reason: String = try await backend.job(key).reason.map { " (\($0.message))" } ?? ""
                 throw Problem(
                     .timeout, "the scanner did not finish within \(DurationText.text(milliseconds: limit))\(reason)",

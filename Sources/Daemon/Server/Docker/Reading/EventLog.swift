@@ -2,6 +2,7 @@
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// The recent events, in memory. Each stream keeps only its position.
@@ -28,6 +29,9 @@ package final class EventLog: Sendable {
             }
             for var event in events {
                 event.nanoseconds = max(now, (state.events.last?.nanoseconds ?? 0) + 1)
+                // Most events of a container have equal attributes, which take about 1 KB unless they are shared.
+                let twin = state.events.suffix(64).last { $0.id == event.id && $0.attributes == event.attributes }
+                if let twin { (event.id, event.attributes) = (twin.id, twin.attributes) }
                 state.events.append(event)
             }
             for stream in state.streams.values { stream.yield() }
@@ -75,7 +79,9 @@ package final class EventLog: Sendable {
         signal.yield()
         let timer: Task<Void, any Error> = Task {
             guard let until else { return }
-            while until > Clock.now() { try await Task.sleep(for: .milliseconds(min(until - Clock.now(), 3_600_000))) }
+            while until > Clock.now() {
+                try await Timeout.sleep(for: .milliseconds(min(until - Clock.now(), 3_600_000)))
+            }
             signal.finish()
         }
         defer {
