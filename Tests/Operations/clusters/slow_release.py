@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 import subprocess
 
 import scanners
@@ -95,6 +96,14 @@ class RealRelease(ReleaseTest):
             variables = self.variables | {"TRIVY_CACHE_DIR": str(cache), "TRIVY_SKIP_DB_UPDATE": "true"}
             done = run("unshare", "--net", CHECKOUT / "scripts/audit", "images", env=variables, code=code, timeout=600)
             self.assertEqual("CVE-2099-1" in done.stdout, bool(code))
+
+    def test_a_dangerous_call_is_the_only_finding_in_the_code(self):
+        needs(scanners.TRIVY, "Trivy")
+        clone = self.directory() / "clone"
+        run("git", "clone", "--quiet", CHECKOUT, clone)
+        (clone / "Sources/Planted.swift").write_text("popen(command, mode)\n")
+        done = run(clone / "scripts/audit", "code", code=1, timeout=600)
+        self.assertEqual(re.findall(r"(?m)^\S+:\d+: .*", done.stdout), ["Sources/Planted.swift:1: unsafe-libc"])
 
     def test_the_images_are_pushed_under_one_tag(self):
         directory, address = self.directory(), f"127.0.0.1:{free_port()}"
