@@ -117,7 +117,12 @@ public struct Engine: Sendable {
         where text.hasBytePrefix("\(kind) Error: ") {
             return HopsError(.invalid, String(decoding: text.utf8.dropFirst(kind.utf8.count + 8), as: UTF8.self))
         }
-        let (killed, fileTooLarge): (Int32, Int32) = (128 + 9, 128 + 25)
+        let (illegalInstruction, killed, fileTooLarge): (Int32, Int32, Int32) = (128 + 4, 128 + 9, 128 + 25)
+        if status == illegalInstruction {
+            return HopsError(
+                .failed, "DuckDB uses an instruction that the CPU of the store's machine does not have",
+                hint: "on x86-64 it needs AVX2; in a virtual machine, choose the CPU type `host` or `x86-64-v3`")
+        }
         let fullDisk = ["No space left", "quota exceeded", "File too large", "max_temp_directory_size"]
         if status == fileTooLarge || fullDisk.contains(where: output.containsBytes) {
             return HopsError(.diskFull, "the disk of the store is full", hint: "free some disk space and try again")

@@ -108,6 +108,13 @@ class Durability(HopsTest):
             self.assertIn("HOPS_QUERY_TIMEOUT", message)
         self.assertEqual(self.offline(), [])
 
+    def test_an_old_cpu_is_named_as_the_cause(self):
+        self.create()
+        engine = self.write("engine", "#!/bin/sh\nulimit -c 0; kill -ILL $$\n")
+        engine.chmod(0o755)
+        env = {"HOPS_DUCKDB": str(engine)}
+        self.assertIn("AVX2", self.fails("fg", "insert", "g", stdin=json.dumps({"id": 1}), env=env, code=1))
+
     def test_a_store_of_a_newer_format_is_not_touched(self):
         self.create()
         with contextlib.closing(sqlite3.connect(self.store / "catalog.sqlite")) as db:
