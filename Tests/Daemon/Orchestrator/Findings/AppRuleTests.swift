@@ -63,6 +63,15 @@ import Testing
         }
     }
 
+    @Test func `a service that a reboot ended needs a restart policy`() throws {
+        var shop = try Shop { $0.restart = .no }
+        let status = TaskStatus(state: .failed, reason: Reason(.killed, "it stopped when the machine shut down"))
+        let reports = try shop.tasks("web").map { TaskReport(task: $0.id, status: status) }
+        try shop.ground.apply(.recordTasks(RecordTasks(reports: reports)))
+        let fixes = try shop.findings().compactMap(\.fix)
+        #expect(fixes.contains { $0.contains("`restart: always`") }, "\(fixes)")
+    }
+
     private typealias Case = (code: String, says: String, fault: (inout Shop) throws -> Void)
 
     private var cases: [Case] {

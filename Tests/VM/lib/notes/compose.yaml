@@ -4,11 +4,13 @@ services:
   web:
     build: {context: ., args: {TEXT: "${TEXT}"}}
     expose: ["8080"]
+    restart: always
     deploy: {placement: {constraints: [node.hostname==second]}}
     x-hivemind: {routes: [notes.test]}
   files:
     image: hivemind/hello:1.0
     expose: ["8080"]
+    restart: always
     volumes: ["files:/www/data"]
   db:
     image: databases.test/postgres:1
@@ -20,6 +22,7 @@ services:
     image: databases.test/postgres:1
     command: sleep infinity
     init: true
+    restart: always
     secrets: [url]
     deploy: *first
 volumes:

@@ -104,6 +104,14 @@ package enum TaskFaults {
         if let rollout = app.rollout, rollout.state == .failed, let failed = rollout.failedTask, ids.contains(failed) {
             finding.failedRelease = fault.phase == .past ? nil : rollout.release
         }
+        // Without an exit code the program did not fail: a reboot or a lost container ended it.
+        if fault.reason.code == .killed, task.status.state == .failed, task.status.exitCode == nil,
+            task.spec.restart == .no, app.job == nil
+        {
+            finding.evidence.append("its restart policy is `no`, which is the default in Compose files")
+            finding.fix = "deploy it again with `restart: always`, or with the flag `--restart always`"
+            return finding
+        }
         return fault.isCrash ? crash(finding, of: task, in: app, facts) : finding
     }
 
