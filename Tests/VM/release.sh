@@ -84,6 +84,7 @@ foreign_upgrades() {
 docker_socket() {
     echo "HIVEMIND_DOCKER_SOCKET=${DOCKER_HOST#unix://}" >/etc/default/hivemind
     systemctl restart hivemind
+    eventually 300 "the node is ready" curl -fsS --unix-socket /run/hivemind/hivemind.sock http://localhost/ready
     docker version
     docker load --input hello-1.0.tar
     docker run --detach --name kept --restart always --memory 64m --publish 8081:8080 --volume kept:/data hivemind/hello:1.0
@@ -133,7 +134,10 @@ Delegate=yes
 WantedBy=multi-user.target
 END
     systemctl enable --now second
-    token=$(hivemind cluster init --advertise 198.18.0.1 2>&1 | grep -o 'hmj_[^ ]*' | sed -n 1p)
+    hivemind cluster init --advertise 198.18.0.1 >/dev/null
+    # An emulated node misses heartbeats while it copies images.
+    hivemind cluster set --down-after 2m
+    token=$(hivemind cluster token create | grep -o 'hmj_[^ ]*')
     hivemind cluster join "$token" --advertise $SECOND --socket /run/second.sock
     nodes_are_ready
 }
@@ -153,11 +157,16 @@ deploy_notes() { # TEXT
     eventually 300 "the route has the new build" equals "$1" domain notes.test
 }
 
-compose_project() {
+prepare_project() {
     hivemind image import postgres.tar
     cp /usr/lib/hivemind/example/busybox notes/
     # The volume starts on the first node.
     hivemind volume create notes-files
+    # The first plan with a database assembles its tools. In the emulator, that outlasts the request's minute.
+    eventually 900 "the database tools" env TEXT=first hivemind up ./notes --dry-run
+}
+
+compose_project() {
     deploy_notes first
     sql "CREATE TABLE notes (text text); INSERT INTO notes VALUES ('before')"
     hivemind exec notes/files -- sh -c 'echo before >/www/data/note'
@@ -209,7 +218,7 @@ standby_takes_over() {
 case $1 in
 1)
     steps bare_system serve_release wrong_signatures install_node readme_example hops_store foreign_upgrades docker_socket \
-        second_node compose_project volume_standby restart_machine
+        second_node prepare_project compose_project volume_standby restart_machine
     ;;
 2) steps after_reboot docker_has_data hops_has_data project_has_data project_accepts_changes standby_takes_over ;;
 *) steps "$@" ;;
