@@ -104,8 +104,9 @@ package final class NodeCalls: Sendable {
         } catch let refusal as Problem {
             problem = refusal
         } catch {
-            log.warning(
-                "cannot handle a request from another node", metadata: ["member": "\(member)", "error": "\(error)"])
+            log.log(
+                level: error is CancellationError ? .debug : .warning, "cannot handle a request from another node",
+                metadata: ["member": "\(member)", "error": "\(error)"])
             problem = Problem(classifying: error)
         }
         return (try? JSON.encode(["problem": problem])).map { Array($0) } ?? []

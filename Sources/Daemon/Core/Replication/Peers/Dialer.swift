@@ -168,6 +168,11 @@ package enum PeerSocket {
         try options.setOption(keepIdle, value: 2)
         try options.setOption(keepInterval, value: 1)
         try options.setOption(.writeBufferWaterMark, value: waterMark)
+        // NIOSSL's buffer keeps the size of the largest burst for as long as the connection lasts.
+        // With NIO's defaults it reaches 512 KiB for each connection, and with these 64 KiB.
+        let sizes = AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 2 << 10, maximum: 32 << 10)
+        try options.setOption(.recvAllocator, value: sizes)
+        try options.setOption(.maxMessagesPerRead, value: 1)
     }
 
     /// For a client that may be silent for hours: when its machine has vanished that is known after two minutes, and what
