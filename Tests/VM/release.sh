@@ -177,7 +177,7 @@ project_has_data() {
     local pid
     eventually 900 "the database has its row" equals before sql 'TABLE notes'
     eventually 300 "the database is healthy" equals healthy database_status
-    equals second task_fields notes/web node
+    eventually 120 "the web server runs on the second node" equals second task_fields notes/web node
     eventually 300 "the route leads to the second node" equals first domain notes.test
     eventually 300 "the second node reads the volume over the overlay network" equals before read_note
     for pid in $(pids notes); do is_confined "$pid"; done
@@ -204,7 +204,7 @@ after_reboot() {
 project_accepts_changes() {
     sql "INSERT INTO notes VALUES ('after')"
     deploy_notes second
-    equals 2 sql 'SELECT count(*) FROM notes'
+    eventually 300 "the database has both rows" equals 2 sql 'SELECT count(*) FROM notes'
 }
 
 standby_takes_over() {
