@@ -162,8 +162,6 @@ prepare_project() {
     cp /usr/lib/hivemind/example/busybox notes/
     # The volume starts on the first node.
     hivemind volume create notes-files
-    # The first plan with a database assembles its tools. In the emulator, that outlasts the request's minute.
-    eventually 900 "the database tools" env TEXT=first hivemind up ./notes --dry-run
 }
 
 compose_project() {

@@ -197,6 +197,22 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a deploy and its plan may take as long as an image import`(isPlan: Bool) async throws {
+        var limits = RequestLimits()
+        limits.ordinary = .milliseconds(100)
+        let path: String = isPlan ? "/v1/apps/web/plan" : "/v1/apps/web"
+        let handler = TestHandler(isPlan ? .post : .put, path) { request, real in
+            try await Task.sleep(for: .milliseconds(300))
+            return try await real(request)
+        }
+        try await withServer(limits: limits, handler: handler) { server async throws in
+            let body: String = #"{"services":[{"name":"web","image":"nginx"}]}"#
+            let answer = try await server.request(isPlan ? "POST" : "PUT", path, body: body)
+            #expect(answer.status == (isPlan ? 200 : 202), "\(answer.text)")
+        }
+    }
+
     @Test func `a body that does not come ends at the deadline`() async throws {
         var limits = RequestLimits()
         limits.ordinary = .milliseconds(100)

@@ -17,7 +17,7 @@ package struct DeployPlan: Sendable {
     }
 
     /// - Parameter id: of an earlier plan; the daemon refuses when that does not hold any more.
-    package func ask(_ client: Client, holding id: String? = nil, timeout: Duration = .seconds(60)) async throws
+    package func ask(_ client: Client, holding id: String? = nil, timeout: Duration = .seconds(300)) async throws
         -> Answer<AppPlanView>
     {
         let query: [(String, String?)] = [("plan", id), ("exact_size", isExactSize ? "true" : nil)]

@@ -20,8 +20,9 @@ package enum AppRoutes {
                 let app = try await backend.app(key)
                 return try .json(app, index: index, version: app.version)
             },
+            // The first deploy or plan with a database assembles and imports the image of its tools.
             Route(
-                AppAPI.put, takesCondition: true,
+                AppAPI.put, isImageWork: true, takesCondition: true,
                 dryRun: .rejected(hint: "send the same body to POST /v1/apps/{name}/plan")
             ) {
                 request in
@@ -29,7 +30,7 @@ package enum AppRoutes {
                 let written = try await Deployer(backend).apply(body, for: try request.key("app"), options)
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
-            Route(AppAPI.plan, reads: .linearizable, isAudited: false) { request in
+            Route(AppAPI.plan, isImageWork: true, reads: .linearizable, isAudited: false) { request in
                 let options = try request.deployOptions(), body = try request.json(for: AppAPI.plan)
                 let index = await backend.appliedIndex()
                 return try .json(
