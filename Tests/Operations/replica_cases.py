@@ -8,7 +8,7 @@ import unittest
 from types import SimpleNamespace
 from unittest import mock
 
-from replica import backups, data, failover, upgrade
+from replica import backups, data, failover, supervisor, upgrade
 from replica.configuration import Configuration
 from replica.link import Link
 from replica.settings import DATA, VOLUME, now
@@ -121,6 +121,40 @@ class Replica(unittest.TestCase):
             # A running loop stops its server first.
             link.cycle_at = now()
             self.assertRaises(failover.patroni.exceptions.DCSError, daemon.dcs.get_cluster)
+
+    def seconds_until_killed(self, lease_end):
+        """Watches a primary on a simulated clock. Its agent sends one heartbeat, or none for None."""
+        reader, writer = os.pipe()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, writer)
+        if lease_end is not None:
+            os.write(writer, struct.pack("d", lease_end))
+        ticks, ready = [], [[reader]] * (lease_end is not None)
+        with (
+            mock.patch.multiple(supervisor, now=lambda: len(ticks), runs_as_primary=lambda: True),
+            mock.patch("select.select", lambda *_: ticks.append(1) or [ready and ready.pop()]),
+            mock.patch("os.waitpid", return_value=(0, 0)),
+        ):
+            self.assertEqual(supervisor.watch(-1, reader, []), 1)
+        return len(ticks)
+
+    def test_only_an_agent_that_is_still_loading_may_be_silent_for_minutes(self):
+        self.assertEqual([self.seconds_until_killed(end) for end in (None, 0, 8.4)], [301, 47, 9])
+
+    def test_a_slow_cycle_counts_as_alive_only_during_a_start_without_a_lease(self):
+        for state, renewed_at, age, is_alive in [
+            ("starting", 0, 60, True),
+            ("starting", 0, 400, False),
+            ("starting", 1, 60, False),
+            ("streaming", 0, 60, False),
+        ]:
+            link = Link(-1)
+            link.report["state"], link.renewed_at = state, renewed_at
+            link.started_at = link.cycle_at = now() - age
+            link.send = mock.Mock(side_effect=SystemExit)
+            with mock.patch("os.write") as write:
+                self.assertRaises(SystemExit, link.beat)
+            self.assertEqual(write.call_args_list, [mock.call(-1, struct.pack("d", 0))] * is_alive)
 
     def test_the_overridden_methods_exist_in_patroni(self):
         names = "process_sync_replication process_manual_failover_from_leader bootstrap while_not_sync_standby"

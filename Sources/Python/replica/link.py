@@ -14,7 +14,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from .settings import is_disk_full, now
+from .settings import START_MAX, is_disk_full, now
 
 Json = dict[str, Any]
 # Seconds after a renewal was sent. The operator waits `DatabaseKeeper.leaseMilliseconds` after it has arrived.
@@ -66,6 +66,7 @@ class Link:
         self.supervisor = supervisor
         self.report: Json = {"epoch": -1, "state": "starting"}
         self.reply: Json = {}
+        self.started_at = now()
         self.heard_at = self.renewed_at = 0.0
         # The start of Patroni's current cycle; None while its loop is not running.
         self.cycle_at: float | None = None
@@ -87,6 +88,11 @@ class Link:
     @property
     def is_hung(self) -> bool:
         return self.cycle_at is not None and now() - self.cycle_at > 5 and not self.is_stopping
+
+    @property
+    def is_starting(self) -> bool:
+        """Patroni's first cycles may be slow. A replica that has held the lease gets no extra time."""
+        return self.report["state"] == "starting" and not self.renewed_at and now() - self.started_at < START_MAX
 
     def peer(self, replica: int | None) -> Json:
         return next((peer for peer in self.reply["peers"] if peer["replica"] == replica), {})
@@ -141,7 +147,8 @@ class Link:
     def beat(self) -> None:
         is_connected = True
         while True:
-            if not self.is_hung:
+            # This shows the supervisor that the agent lives, and does not move the end of the lease.
+            if not self.is_hung or self.is_starting:
                 self.extend_lease(0)
             try:
                 self.send()

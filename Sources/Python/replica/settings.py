@@ -18,6 +18,8 @@ DATA = VOLUME / "pgdata"
 ROLE = "hivemind_replication"
 # The agent's exit code for a fault that a restart cannot fix.
 FATAL = 78
+# Seconds. On a node that is short of CPU time, a restart would only repeat a slow start.
+START_MAX = 300
 MANAGED = {
     "archive_command",
     "archive_library",

@@ -17,7 +17,7 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from .settings import DATA, FATAL, RUN, TOOLS, VOLUME, now, prepare_environment
+from .settings import DATA, FATAL, RUN, START_MAX, TOOLS, VOLUME, now, prepare_environment
 
 PR_SET_CHILD_SUBREAPER = 36
 SILENCE_MAX = 45
@@ -55,10 +55,11 @@ def supervise(command: Sequence[str]) -> int:
 
 def watch(agent: int, deadlines: int, stops: list[int]) -> int:
     """Returns when the agent has exited or must be killed. It sends the end of its lease with each heartbeat."""
-    deadline, heard, is_stopping = 0.0, now(), False
+    # The agent loads Patroni before its first heartbeat, and starts PostgreSQL only after it.
+    deadline, due, is_stopping = 0.0, now() + START_MAX, False
     while True:
         if select.select([deadlines], [], [], 0.2)[0]:
-            (deadline,), heard = struct.unpack("d", os.read(deadlines, 4096)[-8:]), now()
+            (deadline,), due = struct.unpack("d", os.read(deadlines, 4096)[-8:]), now() + SILENCE_MAX
         while (ended := os.waitpid(-1, os.WNOHANG))[0]:
             if ended[0] == agent:
                 return os.waitstatus_to_exitcode(ended[1])
@@ -68,7 +69,7 @@ def watch(agent: int, deadlines: int, stops: list[int]) -> int:
         if 0 < deadline < now() and runs_as_primary():
             print("killing PostgreSQL: the lease of this primary has ended", file=sys.stderr)
             return 1
-        if now() - heard > SILENCE_MAX:
+        if now() > due:
             print("restarting Patroni and PostgreSQL: they do not respond", file=sys.stderr)
             return 1
 
