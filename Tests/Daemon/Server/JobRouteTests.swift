@@ -167,6 +167,22 @@ import struct Store.Act
         }
     }
 
+    @Test func `a skipped run changes neither the time nor the job of a schedule's last run`() async throws {
+        try await withServer { server async throws in
+            try await server.expect([
+                ("PUT", "/v1/crons/night", #"{"schedule":"@yearly",\#(Self.work)}"#, 201),
+                ("POST", "/v1/crons/night/trigger", "", 201),
+            ])
+            let key = ObjectKey(namespace: "default", name: "night")
+            let before: CronView = try await server.node.backend.cron(key)
+            let due: Timestamp = try #require(before.nextAt)
+            _ = try await server.node.write(.fireCron(FireCron(cron: key, due: due, at: due, next: nil, isLate: true)))
+            let after: CronView = try await server.node.backend.cron(key)
+            #expect(after.nextAt == nil, "the run came due")
+            #expect(after.lastAt == before.lastAt && after.lastJob == before.lastJob)
+        }
+    }
+
     @Test func `a policy names an app and its callers, and what cannot be read is said`() async throws {
         try await withServer { server async throws in
             func put(_ path: String, _ body: String) async throws -> Int {

@@ -20,10 +20,12 @@ extension NodeBackend {
 
     private static func view(_ row: CronRow, _ state: StateView) throws -> CronView {
         let last = try row.lastJob.flatMap { try state.job(ObjectKey(namespace: row.key.namespace, name: $0)) }
+        // A skipped run moves the row's time but not its job, and the time must belong to the result beside it.
+        let lastAt: Timestamp? = last?.scheduledAt ?? last?.createdAt ?? row.lastAt
         return CronView(
             name: row.key.name, namespace: row.key.namespace, schedule: row.schedule, zone: row.zone,
             overlap: row.overlap, windowMilliseconds: row.windowMilliseconds, paused: row.paused,
-            nextAt: row.paused ? nil : row.nextAt, lastAt: row.lastAt, lastJob: last?.key.name,
+            nextAt: row.paused ? nil : row.nextAt, lastAt: lastAt, lastJob: last?.key.name,
             lastState: last?.state, createdAt: row.createdAt, version: row.version, spec: row.spec)
     }
 
