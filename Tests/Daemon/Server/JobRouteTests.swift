@@ -183,6 +183,25 @@ import struct Store.Act
         }
     }
 
+    @Test func `a scheduled job counts as a second writer of a volume only for other apps`() async throws {
+        try await withServer { server async throws in
+            let service: String =
+                #"{"name":"","image":"work:1","replicas":1,"labels":{"hivemind.run-of":"shop/web"},"#
+                + #""mounts":[{"type":"volume","source":"data","target":"/data"}]}"#
+            try await server.expect([
+                ("PUT", "/v1/crons/night", #"{"schedule":"@yearly","spec":{"service":\#(service)}}"#, 201),
+                ("POST", "/v1/crons/night/trigger", "", 201),
+            ])
+            let backend: NodeBackend = server.node.backend
+            let cron: CronView = try await backend.cron(ObjectKey(namespace: "default", name: "night"))
+            try await eventually("another app is warned") {
+                try await backend.sharedVolumes(ObjectKey(name: "blog"), [cron.spec.service]).count == 1
+            }
+            let own: [Reason] = try await backend.sharedVolumes(ObjectKey(name: "shop"), [cron.spec.service])
+            #expect(own.isEmpty, "\(own)")
+        }
+    }
+
     @Test func `a policy names an app and its callers, and what cannot be read is said`() async throws {
         try await withServer { server async throws in
             func put(_ path: String, _ body: String) async throws -> Int {

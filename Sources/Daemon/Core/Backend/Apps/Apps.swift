@@ -170,8 +170,9 @@ extension NodeBackend {
                 guard other.app != key, !other.removed, other.replicas > 0,
                     written(other.spec, by: other.replicas).contains(where: wanted.contains)
                 else { return false }
-                // A job is kept when it has ended.
-                return try view.job(other.app)?.endedAt == nil
+                guard let job: JobRow = try view.job(other.app) else { return true }
+                // A job is kept when it has ended. The app's own jobs are meant to use its volumes.
+                return job.endedAt == nil && RunOf(job.spec.service)?.app != key.name
             }
         }
         return others.flatMap { other in
