@@ -100,9 +100,19 @@ public final class LocalVolumes: VolumeDriver, Sendable {
 
     public func discardStaged(_ key: ObjectKey) async throws {
         try Self.check(key)
+        try await perform { [self] () throws(VolumeError) in try discardStagedFiles(of: key) }
+    }
+
+    /// Deletes the files that a killed process has staged, because no restore or move continues with them.
+    /// Call it before the first `stage`.
+    /// - Throws: the first failure, after it has tried every volume.
+    package func discardAllStaged() async throws {
         try await perform { [self] () throws(VolumeError) in
-            guard let volume = try openVolume(key), try volume.open(Self.staged) != nil else { return }
-            try dropStaged(key, volume)
+            var failure: VolumeError?
+            for key in try storedKeys() {
+                do throws(VolumeError) { try discardStagedFiles(of: key) } catch { failure = failure ?? error }
+            }
+            if let failure { throw failure }
         }
     }
 
@@ -160,16 +170,7 @@ public final class LocalVolumes: VolumeDriver, Sendable {
 
     /// Also those that a crash left unfinished. Entries whose names no volume can have are left out.
     public func list() async throws -> [ObjectKey] {
-        try await perform { [self] () throws(VolumeError) in
-            guard let root = try Directory.open(directory) else { return [] }
-            var keys: [ObjectKey] = []
-            for namespace in try Self.folders(in: root, isName: { Self.isValid(ObjectKey(namespace: $0, name: "x")) }) {
-                guard let folder = try root.open(namespace) else { continue }
-                keys += try Self.folders(in: folder, isName: { Self.isValid(ObjectKey(name: $0)) })
-                    .map { ObjectKey(namespace: namespace, name: $0) }
-            }
-            return keys.sorted()
-        }
+        try await perform { [self] () throws(VolumeError) in try storedKeys() }
     }
 
     /// Leaves out directories that were only prepared for a volume, such as an empty mount point.
@@ -205,6 +206,22 @@ public final class LocalVolumes: VolumeDriver, Sendable {
 // MARK: Steps, on a thread of their own
 
 extension LocalVolumes {
+    private func storedKeys() throws(VolumeError) -> [ObjectKey] {
+        guard let root = try Directory.open(directory) else { return [] }
+        var keys: [ObjectKey] = []
+        for namespace in try Self.folders(in: root, isName: { Self.isValid(ObjectKey(namespace: $0, name: "x")) }) {
+            guard let folder = try root.open(namespace) else { continue }
+            keys += try Self.folders(in: folder, isName: { Self.isValid(ObjectKey(name: $0)) })
+                .map { ObjectKey(namespace: namespace, name: $0) }
+        }
+        return keys.sorted()
+    }
+
+    private func discardStagedFiles(of key: ObjectKey) throws(VolumeError) {
+        guard let volume = try openVolume(key), try volume.open(Self.staged) != nil else { return }
+        try dropStaged(key, volume)
+    }
+
     private func makeVolume(_ key: ObjectKey) throws(VolumeError) -> VolumeState {
         let root = try Directory.make(directory, mode: 0o700)
         let namespace = try root.ensure(key.namespace, mode: 0o700)

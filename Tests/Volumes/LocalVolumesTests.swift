@@ -43,6 +43,17 @@ import Testing
         }
     }
 
+    @Test func `the next process deletes the files that a killed one has staged`() async throws {
+        try await withTemporaryDirectory("vol") { temporary in
+            let staged: String = try await LocalVolumes(directory: temporary.path).stage(key)
+            try temporary.write("old", to: "shop/data/data/file")
+            try temporary.write("new", to: "shop/data/data.new/file")
+            try await LocalVolumes(directory: temporary.path).discardAllStaged()
+            #expect(!exists(staged))
+            #expect(try temporary.read("shop/data/data/file") == "old")
+        }
+    }
+
     @Test func `an empty directory that was only prepared for a volume is not its data`() async throws {
         try await withTemporaryDirectory("vol") { temporary in
             let volumes = LocalVolumes(directory: temporary.path)

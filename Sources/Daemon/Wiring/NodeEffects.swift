@@ -42,6 +42,10 @@ struct NodeEffects: Sendable {
                     names: SimulatedNames()),
                 images: images, startNameServer: { nil }, shutdown: {})
         case .containerd:
+            let volumes: LocalVolumes = LocalVolumes(directory: configuration.dataDirectory + "/volumes")
+            do { try await volumes.discardAllStaged() } catch {
+                log.warning("cannot delete the files of an unfinished restore or move", metadata: ["error": "\(error)"])
+            }
             let runtime = try await ContainerdRuntime.start(
                 ContainerdRuntimeConfiguration(
                     dataDirectory: configuration.dataDirectory, nodeName: nodeName,
@@ -65,7 +69,7 @@ struct NodeEffects: Sendable {
                         networking: try KernelNetworking(
                             dataDirectory: configuration.dataDirectory, webPorts: configuration.webPorts,
                             proxyUntold: untold),
-                        volumes: FairVolumes(LocalVolumes(directory: configuration.dataDirectory + "/volumes")),
+                        volumes: FairVolumes(volumes),
                         names: names),
                     images: images,
                     startNameServer: { try await names.start() },
