@@ -123,6 +123,18 @@ struct HabitTests {
         #expect(bodies.contains { $0.contains("\"hmj_0\"") }, "\(bodies)")
     }
 
+    @Test func `a join token that a user types is not shown`() async {
+        let daemon = FakeDaemon()
+        let options = FakeTerminal.Options(isTTY: true, secret: "hmj_0")
+        let result = await hivemind(["cluster", "join", "--token-stdin"], daemon: daemon, options: options)
+        let bodies = daemon.requests.map { request -> String in
+            guard case .bytes(let bytes) = request.body else { return "" }
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        #expect(result.err.contains("token: "), "\(result)")
+        #expect(bodies.contains { $0.contains("\"hmj_0\"") }, "\(bodies)")
+    }
+
     @Test func `a setting can be turned off, and a backup takes both kinds of period`() {
         let paths = Set(Self.commands.map(\.path))
         for command in Self.commands {

@@ -165,18 +165,11 @@ struct AuthOIDCSet: AsyncParsableCommand {
             throw CLIError.usage(
                 "cannot use both a client secret and --no-client-secret", hint: "specify only one of them")
         }
-        let text: String
-        let input: InputSource = InputSource(argument: clientSecretFile)
-        if terminal.canAsk, input == .standardInput {
-            terminal.writeError(Array("client secret: ".utf8))
-            text = terminal.readSecret() ?? ""
-        } else {
-            text = try TextFile.text(try terminal.readFile(input), name: input.name)
-        }
-        guard !text.trimmed.isEmpty else {
+        let text: String = try terminal.secret("client secret", from: clientSecretFile)
+        guard !text.isEmpty else {
             throw CLIError.usage("the client secret is empty", hint: "for a public client, omit --client-secret-stdin")
         }
-        return Secret(text.trimmed)
+        return Secret(text)
     }
 }
 

@@ -4,7 +4,6 @@ internal import APIModel
 internal import ArgumentParser
 internal import Console
 internal import Model
-internal import Parse
 
 struct ClusterJoin: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -45,13 +44,6 @@ struct ClusterJoin: AsyncParsableCommand {
         }
     }
 
-    private func givenToken(_ terminal: Terminal) throws -> String {
-        if let token { return token }
-        let source = InputSource(argument: tokenFile ?? "-")
-        let text = try TextFile.text(try terminal.readFile(source), name: source.name)
-        return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-    }
-
     private func look(_ token: String, _ output: Output, _ client: Client) async throws {
         let answer = try await client.call(
             ClusterAPI.checkJoin,
@@ -81,7 +73,8 @@ struct ClusterJoin: AsyncParsableCommand {
     func run() async throws {
         let output = try global.result()
         let client = global.localClient()
-        let token: String = try await discovery.token(givenToken(output.terminal), client, output)
+        let given: String = try self.token ?? output.terminal.secret("token", from: tokenFile ?? "-")
+        let token: String = try await discovery.token(given, client, output)
         if check { return try await look(token, output, client) }
         let joined = try await client.call(
             ClusterAPI.join,

@@ -29,7 +29,21 @@ struct TokenOptions: ParsableArguments {
                 "cannot use both --token and --token-\(tokenFile == "-" ? "stdin" : "file")",
                 hint: "specify only one of them")
         }
-        if tokenFile == "-" { return (terminal.readLine() ?? "").trimmed }
-        return try TextFile.text(try terminal.readFile(.file(tokenFile)), name: tokenFile).trimmed
+        // Only the first line of a pipe is the token.
+        if tokenFile == "-", !terminal.canAsk { return (terminal.readLine() ?? "").trimmed }
+        return try terminal.secret("token", from: tokenFile)
+    }
+}
+
+extension Terminal {
+    /// Reads the value of `--NAME-file` or `--NAME-stdin`. If a user types it, the terminal does not show it.
+    /// - Parameter path: `-` for standard input.
+    func secret(_ name: String, from path: String) throws -> String {
+        let source: InputSource = InputSource(argument: path)
+        guard canAsk, source == .standardInput else {
+            return try TextFile.text(try readFile(source), name: source.name).trimmed
+        }
+        writeError(Array("\(name): ".utf8))
+        return (readSecret() ?? "").trimmed
     }
 }

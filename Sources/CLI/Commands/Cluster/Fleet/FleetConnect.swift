@@ -102,16 +102,10 @@ struct FleetConnect: AsyncParsableCommand {
     }
 
     private func token(_ terminal: Terminal) throws -> Secret {
-        let text: String
-        if terminal.canAsk, (tokenFile ?? "-") == "-" {
-            terminal.writeError(Array("token: ".utf8))
-            text = terminal.readSecret() ?? ""
-        } else if let source = tokenFile.map(InputSource.init(argument:)) {
-            text = try TextFile.text(try terminal.readFile(source), name: source.name)
-        } else {
+        guard tokenFile != nil || terminal.canAsk else {
             throw CLIError.usage(
                 "no token specified, and cannot prompt for one without a terminal", hint: "add --token-stdin <FILE")
         }
-        return Secret(text.split(whereSeparator: \.isWhitespace).joined(separator: " "))
+        return Secret(try terminal.secret("token", from: tokenFile ?? "-"))
     }
 }
