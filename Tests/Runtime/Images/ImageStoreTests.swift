@@ -512,6 +512,7 @@ struct ImageStoreTests {
             }
             #expect(missing?.reason.code == .nodeDown, "it may come back: \(String(describing: missing))")
             #expect(missing?.reason.message.contains("broken, liar") == true)
+            #expect(missing?.reason.message.hasPrefix("cannot copy image ") == true)
             #expect(try await lab.store.images().isEmpty)
 
             try await lab.push(image, "team/app", "1")

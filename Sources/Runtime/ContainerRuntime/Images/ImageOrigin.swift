@@ -13,6 +13,8 @@ final class ImageOrigin: Sendable {
         var sources: [ImageSource]
         /// Names of sources that may have the image and do not give it.
         var missed: [String]
+        /// Why the last copy from a source failed.
+        var fault: String?
     }
 
     private let reference: ImageReference
@@ -101,6 +103,7 @@ final class ImageOrigin: Sendable {
             guard let index = state.sources.firstIndex(where: { $0.name == source.name }) else { return false }
             state.sources.remove(at: index)
             state.missed.append(source.name)
+            state.fault = error.reason.message
             return true
         }
         guard isFirst else { return }
@@ -111,9 +114,16 @@ final class ImageOrigin: Sendable {
 
     /// What no registry has may be on a node that is away for a moment: then it is worth trying again.
     private func unavailable(_ error: ImageError) -> ImageError {
-        let missed = state.withLock { $0.missed }
+        let (missed, fault): ([String], String?) = state.withLock { ($0.missed, $0.fault) }
         guard error.isWithoutAnswer, !missed.isEmpty else { return error }
+        // No registry has the cluster's own images, so its failure would only mislead.
+        let isOwn: Bool = reference.registry.hasSuffix(NameTable.zone)
+        let fallback: String = isOwn ? "" : "; its registry did not send it either (\(error.reason.message))"
         var error = error.unless(missed)
+        if isOwn || fault != nil {
+            let nodes: String = "\(missed.count == 1 ? "node" : "nodes") \(missed.sorted().joined(separator: ", "))"
+            error.reason.message = "cannot copy image \(reference) from \(nodes): \(fault ?? "no response")\(fallback)"
+        }
         if error.reason.code != .registryUnreachable { error.reason.code = .nodeDown }
         error.isTransient = true
         return error
