@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 import struct Store.Act
+import struct Store.FireCron
 
 @testable import Backend
 @testable import Logs
