@@ -213,14 +213,15 @@ import Testing
         }
     }
 
-    @Test func `a body that does not come ends at the deadline`() async throws {
+    @Test(arguments: ["/v1/configs/a", "/v1/apps/web"])
+    func `a body that does not come ends at the deadline`(path: String) async throws {
         var limits = RequestLimits()
         limits.ordinary = .milliseconds(100)
         try await withServer(limits: limits) { server async throws in
             let socket = server.socket
             let answer = try await onThread {
                 let connection = try RawConnection(socket)
-                try connection.send("PUT /v1/configs/a HTTP/1.1\r\nHost: h\r\nContent-Length: 12\r\n\r\n{")
+                try connection.send("PUT \(path) HTTP/1.1\r\nHost: h\r\nContent-Length: 12\r\n\r\n{")
                 return try connection.answer()
             }
             #expect(answer.status == 504)

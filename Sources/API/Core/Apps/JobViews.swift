@@ -147,7 +147,7 @@ public struct CronView: Hashable, Codable, Sendable {
     public var paused: Bool
     /// Nil while it is paused, and when it never comes due again.
     public var nextAt: Timestamp?
-    /// The last time it came due.
+    /// When its last job was due, or was started by hand.
     public var lastAt: Timestamp?
     /// The job that made.
     public var lastJob: String?

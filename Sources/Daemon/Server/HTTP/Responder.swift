@@ -152,7 +152,9 @@ struct Responder: Sendable {
             resumeReading()
             try await hand(&reader, to: take, context, channel)
         } else if route.body != .none {
-            var reader = BodyReader(request, deadline: deadline)
+            // JSON is small, so a client that stalls must not hold its memory for as long as image work may take.
+            let bodyDeadline: NIODeadline = route.body == .json ? started + TimeAmount(limits.ordinary) : deadline
+            var reader = BodyReader(request, deadline: bodyDeadline)
             defer { body = reader }
             // A webhook's signature covers its whole body, which lists every file of a push.
             let isWebhook: Bool = route.isPublic && route.parts.last == .text("webhook")
@@ -168,7 +170,9 @@ struct Responder: Sendable {
                 try await writer.writeInformationalHead(HTTPResponse(status: .continue))
             }
             // Ends the waiting for a body that does not come.
-            let timer = channel.eventLoop.scheduleTask(deadline: deadline) { channel.close(mode: .input, promise: nil) }
+            let timer = channel.eventLoop.scheduleTask(deadline: bodyDeadline) {
+                channel.close(mode: .input, promise: nil)
+            }
             defer { timer.cancel() }
             if route.body == .archive, !route.takesFile || reader.declared != 0 {
                 resumeReading()
