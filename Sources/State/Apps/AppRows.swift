@@ -23,8 +23,13 @@ public struct ServiceRow: Hashable, Sendable {
     /// No longer in the app's spec; the row goes with its last task.
     public var removed: Bool
     public var version: UInt64
+    @usableFromInline var sharedSpec: SharedSpec
+
     /// Of the current generation.
-    public var spec: ServiceSpec
+    @inlinable public var spec: ServiceSpec {
+        _read { yield sharedSpec.value }
+        set { sharedSpec = SharedSpec(newValue) }
+    }
 
     public init(
         app: ObjectKey, name: String, replicas: Int, generation: Int, vip: IPv4Address? = nil, removed: Bool = false,
@@ -37,7 +42,7 @@ public struct ServiceRow: Hashable, Sendable {
         self.vip = vip
         self.removed = removed
         self.version = version
-        self.spec = spec
+        self.sharedSpec = SharedSpec(spec)
     }
 }
 

@@ -9,6 +9,6 @@ extension TaskRow {
             node: task.node, goal: .run, address: task.address, image: service.spec.image,
             status: TaskStatus(state: .running, ready: true), createdAt: Timestamp(milliseconds: 0), endedAt: nil,
             sequence: UInt64.max, version: 0, replica: task.replica, devices: task.devices ?? [],
-            sharedSpec: SharedSpec(service.spec))
+            sharedSpec: service.sharedSpec)
     }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 public import Model
 
-/// One spec for all tasks of a generation. A spec is several times as large as the rest of a task's row, and planning
-/// copies those rows often.
+/// The spec of a service's row, or of all tasks of a generation. A spec is many times as large as the rest of such a row,
+/// and planning and lists copy those rows often.
 @usableFromInline
 final class SharedSpec: Hashable, Sendable {
     @usableFromInline let value: ServiceSpec
