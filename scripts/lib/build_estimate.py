@@ -7,6 +7,8 @@ from pathlib import Path
 
 # Measured on two cores of a Xeon at 2.6 GHz.
 CPU_MINUTES = {"programs": 70, "tests": 85}
+# A Xeon at 2.0 GHz takes this many times as long.
+SLOW_CPU = 1.5
 # With more CPUs, the longest chain of modules decides.
 CPUS_MAX = 4
 # The relative time for a byte of Swift. Dependencies are optimised too, but have far more comments.
