@@ -10,7 +10,12 @@ permissions:
 
 jobs:
   test:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     uses: ./.github/workflows/test.yml
+    with:
+      runner: ${{ matrix.runner }}
 
   # Releases are built without the build cache, on Debian 12, whose glibc is the oldest that the packages support.
   package:

@@ -6,13 +6,15 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      runner: { type: string, required: true }
 
 permissions:
   contents: read
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.runner || 'ubuntu-24.04' }}
     timeout-minutes: 150
     container:
       image: swift:6.3-bookworm
@@ -24,6 +26,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      # Without it, the tests of Helm, Trivy, restic and the docker CLI are skipped.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - id: prepare
         run: scripts/ci prepare
       - name: Restore the build cache
@@ -45,5 +52,5 @@ jobs:
         if: failure()
         uses: actions/upload-artifact@v6
         with:
-          name: test-logs
+          name: test-logs-${{ runner.arch }}
           path: out/*.log
