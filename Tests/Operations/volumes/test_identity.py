@@ -81,6 +81,33 @@ class Identity(NodeTest):
         self.assertEqual((root / "row").read_text(), "42")
         eventually(next_time, "the schedule to continue")
 
+    def test_a_restore_stops_no_app_while_a_job_uses_the_volume(self):
+        node, archive = self.one, self.one.directory / "ledger.tar"
+        flags = ["--image", IMAGE, "--volume", "ledger:/data", "--stop-signal", "SIGKILL"]
+        node.cli("deploy", "ledger", *flags)
+        self.addCleanup(node.discard, "app", "delete", "ledger", "--yes")
+        node.cli("volume", "backup", "ledger", archive)
+        (target := node.directory / "ledger-backups").mkdir()
+        node.cli("volume", "backup", "ledger", "--to", target)
+        node.cli("job", "run", "broken", *flags, "--", "false", code=None)
+        node.cli("job", "run", "report", *flags, "--no-wait", "--", "sleep", "600")
+        job = node.api("GET", "/v1/jobs/report")["id"]
+        self.addCleanup(node.cli, "job", "cancel", job, code=None)
+
+        def running(app):
+            return [task["id"] for task in node.api("GET", f"/v1/tasks?app={app}")["items"] if task["pid"]]
+
+        eventually(lambda: running(job), "the job to run")
+        before, restore = running("ledger"), ["volume", "restore", "ledger", archive, "--stop", "--yes"]
+        self.assertIn(f"job `{job}` uses volume `ledger`", node.cli(*restore, code=7).stderr)
+        status, problem = node.http("POST", "/v1/volumes/ledger/restore", {"from": str(target), "stop": True})
+        self.assertEqual((status, f"job `{job}` uses volume" in problem["detail"]), (409, True), problem)
+        self.assertEqual(running("ledger"), before)
+
+        node.cli("job", "cancel", job)
+        eventually(lambda: not running(job), "the job to stop")
+        eventually(lambda: node.cli(*restore), "the restore")
+
     def test_the_risk_of_a_volume_shrinks_with_a_backup(self):
         node = self.one
         node.cli("deploy", "notes", "--image", IMAGE, "--volume", "notes:/data")

@@ -162,6 +162,15 @@ extension StateView {
         let users = try tasks(namespace: key.namespace).filter {
             !$0.status.state.isTerminal && $0.ownSpec.volumes(of: [Int]()).contains(key.name)
         }
+        // Jobs come first, because stopping the apps would not end them.
+        if let task = try users.first(where: { try job($0.app) != nil }) {
+            let name: String = task.app.name
+            throw Problem(
+                .conflict, "job `\(name)` \(task.goal == .run ? "" : "is still stopping and ")uses volume `\(key)`",
+                hint: task.goal == .run
+                    ? "wait until the job has ended, or cancel it: hivemind job cancel \(name)"
+                    : "try again in a few seconds")
+        }
         guard let app = users.first?.app.name else { return }
         throw Problem(
             .conflict, "app `\(app)` is running and uses volume `\(key)`",

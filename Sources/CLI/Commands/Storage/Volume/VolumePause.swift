@@ -36,6 +36,12 @@ struct VolumePause: Sendable {
                     .conflict, "volume `\(volume)` belongs to a replica of a database",
                     hint: "use `hivemind database restore`")
             }
+            // The app of a failed job is kept, but runs nothing.
+            if [.failed, .degraded].contains(answer.value.status),
+                let job = try? await client.call(JobAPI.get, app).value, job.id == app, job.endedAt != nil
+            {
+                continue
+            }
             running += answer.value.runningServices(mounting: volume).map { ServiceLife.Part(app: app, service: $0) }
         }
         return (running, view.value.usedBytes)
@@ -100,8 +106,14 @@ struct VolumePause: Sendable {
         }
     }
 
-    /// An admission policy lets an app keep running that it would not let start.
+    /// An admission policy lets an app keep running that it would not let start, and a job cannot start again.
     private func checkStart(of user: ServiceLife.Part) async throws {
+        // For an app, the request fails or finds the latest job of that name.
+        if (try? await client.call(JobAPI.get, user.app))?.value.id == user.app {
+            throw CLIError(
+                .conflict, "job `\(user.app)` uses volume `\(volume)`, and --stop does not stop jobs",
+                hint: "wait until the job has ended, or cancel it: hivemind job cancel \(user.app)")
+        }
         do {
             _ = try await client.send(AppAPI.start, user.app, query: [("service", user.service), ("dry_run", "true")])
         } catch var error as CLIError {

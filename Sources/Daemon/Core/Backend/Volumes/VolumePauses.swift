@@ -25,6 +25,11 @@ extension NodeBackend {
         var users: [(app: ObjectKey, service: String?)] = []
         for name in try await state.read({ try $0.volume(key)?.users }) ?? [] {
             let app = ObjectKey(namespace: key.namespace, name: name)
+            // A job cannot start again, so one that runs is rejected before any app stops.
+            if let job = try await state.read({ try $0.job(app) }) {
+                if job.endedAt == nil { try await state.read { try $0.checkUnused(key) } }
+                continue
+            }
             for service in try await self.app(app).runningServices(mounting: key.name) {
                 // A policy lets an app keep running that it would not let start.
                 try await enforcePolicies(on: Self.command(.start, for: service, of: app))
