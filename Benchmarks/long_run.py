@@ -143,7 +143,7 @@ def main() -> int:
     failures: collections.Counter[str] = collections.Counter()
     with contextlib.ExitStack() as stack:
         site = Site(stack)
-        fill_histories(site.leader(), site.images[0])
+        fill_histories(site.leader(), site.images[0], site.hub.url)
         recorder = threading.Thread(target=record, args=[site.nodes, readings, failures], daemon=True)
         recorder.start()
         count = exercise(site, recorder, failures)
