@@ -31,6 +31,14 @@ import Testing
         #expect(!look(&schedule, 150, busy: 90))
     }
 
+    @Test func `a node that is never idle returns a small growth every four minutes`() {
+        var schedule = TrimSchedule()
+        schedule.trimmed(resident: 50 * Self.mebibyte)
+        #expect((1...100).first { _ in look(&schedule, 60, busy: 90) } == 48)
+        schedule.trimmed(resident: 50 * Self.mebibyte)
+        #expect(!(1...100).contains { _ in look(&schedule, 52, busy: 90) })
+    }
+
     @Test func `growth counts from what was left, and what always comes back is asked for ever more rarely`() {
         var schedule = TrimSchedule()
         #expect(look(&schedule, 70))

@@ -10,7 +10,7 @@ package import Store
 /// the last time.
 ///
 /// Memory that grows back after each trim is in use, so the pauses get longer and trimming costs next to nothing. Under load
-/// only a large growth is returned, as the rest would be needed again at once.
+/// a large growth is returned at once, and a small one every four minutes.
 struct TrimSchedule: Hashable, Sendable {
     /// Share of one processor below which a node is idle, in percent.
     static let busyPercent: Int64 = 10
@@ -34,6 +34,8 @@ struct TrimSchedule: Hashable, Sendable {
         passed += max(0, elapsedMilliseconds)
         // Large requests leave free memory in the heap that the next kind of request cannot use.
         if resident > Self.softLimitBytes, resident - kept > 24 << 20 { return true }
+        // A node that is never idle would otherwise keep all that its caches ever held.
+        if passed >= 2 * Self.pauseMillisecondsMax, resident - kept > Self.growthBytes { return true }
         guard elapsedMilliseconds > 0, processorMilliseconds * 100 < elapsedMilliseconds * Self.busyPercent,
             passed >= pause
         else { return false }
