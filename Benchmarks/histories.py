@@ -32,13 +32,14 @@ def count(node: Any, table: str) -> int:
 
 
 def fill(node: Any, table: str, rows: int, add_rows: Callable[[str], None], names: list[str]) -> None:
-    began, found = time.monotonic(), count(node, table)
+    began, counts = time.monotonic(), [count(node, table)]
     with ThreadPoolExecutor(len(names)) as clients:
-        while found < rows:
+        while counts[-1] < rows:
             list(clients.map(add_rows, names))
-            before, found = found, count(node, table)
-            assert found > before, f"{table} has stopped growing at {found} of {rows} rows"
-    print(f"{table} has {found:,} rows after {time.monotonic() - began:.0f} s", file=sys.stderr)
+            counts.append(count(node, table))
+            # A trim can remove more rows than one round adds.
+            assert len(counts) < 10 or counts[-1] > counts[-10], f"{table} stopped growing at {counts[-1]} rows"
+    print(f"{table} has {counts[-1]:,} rows after {time.monotonic() - began:.0f} s", file=sys.stderr)
 
 
 def fill_records(node: Any, image: str, hub: str, names: list[str]) -> None:
