@@ -20,7 +20,7 @@ from typing import Any
 from docker_clients import Engine
 from noise import Team
 
-TIMELINE_ROWS, AUDIT_ROWS, EDIT_ROWS = 20_000, 100_000, 20_000
+TIMELINE_ROWS, AUDIT_ROWS = 20_000, 100_000
 EVENT_RECORDS, CHANGE_RECORDS, EXIT_RECORDS = 1000, 1000, 256
 CLIENTS, BATCH = 24, 50
 
@@ -81,14 +81,13 @@ def fill_histories(node: Any, image: str, hub: str) -> None:
         with contextlib.closing(http.client.HTTPConnection(node.address)) as connection:
             connection.sock = Team(node, tokens[name]).connect()
             connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            for _ in range(BATCH // 2):
-                # Repeats for one name would share an audit record, and a row of the edits.
-                path = f"/v1/configs/{name}-{os.urandom(4).hex()}"
-                for method, body in (("PUT", json.dumps({"data": "x"})), ("DELETE", None)):
-                    connection.request(method, path, body, headers)
-                    reply = connection.getresponse()
-                    text = reply.read()
-                    assert reply.status < 300, text
+            for number in range(BATCH):
+                # Repeats for one name would share an audit record.
+                body = json.dumps({"data": os.urandom(8).hex()})
+                connection.request("PUT", f"/v1/configs/{name}-{number % 2}", body, headers)
+                reply = connection.getresponse()
+                text = reply.read()
+                assert reply.status < 300, text
 
     for name in names:
         node.api("PUT", f"/v1/apps/{name}", {"services": [{"name": name, "image": image, "replicas": 0}]})
@@ -96,4 +95,3 @@ def fill_histories(node: Any, image: str, hub: str) -> None:
     for name in names:
         node.api("DELETE", f"/v1/apps/{name}")
     fill(node, "audit_records", AUDIT_ROWS, write_configs, names)
-    fill(node, "object_edits", EDIT_ROWS, write_configs, names)
