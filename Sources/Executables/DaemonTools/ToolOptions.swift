@@ -20,7 +20,7 @@ extension RestoreOptions {
     }
 
     static func code(in file: String, _ terminal: Terminal) throws -> String {
-        String(
-            decoding: try terminal.readFile(file == "-" ? .standardInput : .file(file)).prefix(1_024), as: UTF8.self)
+        let bytes = try terminal.readSecret("recovery code", from: InputSource(argument: file))
+        return String(decoding: bytes.prefix(1_024), as: UTF8.self)
     }
 }

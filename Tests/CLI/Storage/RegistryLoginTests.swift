@@ -34,6 +34,15 @@ import Testing
         #expect(try sent(typed) == sent(piped) && !(first.err + second.out + second.err).contains("sesame"))
     }
 
+    @Test func `a password that is typed for --password-stdin is not shown`() async throws {
+        let daemon = FakeDaemon().on(Self.put, .ok(Self.view))
+        let result = await hivemind(
+            "image", "login", "reg.example:5000", "-u", "ada", "--password-stdin", daemon: daemon,
+            options: .init(isTTY: true, secret: "open sesame"))
+        #expect(result.status == 0 && result.err.hasPrefix("password: "), "\(result)")
+        #expect(try sent(daemon) == RegistryLoginRequest(username: "ada", password: Secret("open sesame")))
+    }
+
     @Test func `without a registry Docker Hub is meant, by any of its names`() async {
         let path = "/v1/registries/docker.io"
         let daemon = FakeDaemon().on("PUT \(path)", .ok(Self.view)).on("DELETE \(path)", .empty)

@@ -89,8 +89,8 @@ struct ChartSource: Sendable {
     private func login() throws -> (username: String, password: String)? {
         var password: String? = options.password
         if let path: String = options.passwordFile {
-            let text: String = String(decoding: try terminal.readFile(InputSource(argument: path)), as: UTF8.self)
-            password = String(text.prefix { !$0.isNewline })
+            let bytes = try terminal.readSecret("password", from: InputSource(argument: path))
+            password = String(String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline })
         }
         guard let username: String = options.username, let password else { return nil }
         return (username, password)

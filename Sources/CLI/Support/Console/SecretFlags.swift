@@ -17,3 +17,12 @@ extension InputSource {
     /// A path on the command line, where `-` is standard input.
     package init(argument: String) { self = argument == "-" ? .standardInput : .file(argument) }
 }
+
+extension Terminal {
+    /// Reads the input of `--NAME-file` or `--NAME-stdin`. If a user types it, the terminal does not show it.
+    package func readSecret(_ name: String, from source: InputSource) throws -> [UInt8] {
+        guard canAsk, source == .standardInput else { return try readFile(source) }
+        writeError(Array("\(name): ".utf8))
+        return Array((readSecret() ?? "").utf8)
+    }
+}

@@ -164,7 +164,9 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     private func recoveryCode(_ terminal: Terminal) throws -> Secret {
-        if let recoveryCodeFile { return try Self.content(of: recoveryCodeFile, terminal) }
+        if let recoveryCodeFile, recoveryCodeFile != "-" || !terminal.canAsk {
+            return try Self.content(of: recoveryCodeFile, terminal)
+        }
         guard terminal.canAsk else {
             throw CLIError.usage(
                 "the recovery code of the old cluster is required", hint: "add --recovery-code-file FILE")

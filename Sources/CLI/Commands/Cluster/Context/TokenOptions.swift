@@ -36,14 +36,10 @@ struct TokenOptions: ParsableArguments {
 }
 
 extension Terminal {
-    /// Reads the value of `--NAME-file` or `--NAME-stdin`. If a user types it, the terminal does not show it.
+    /// The value of `--NAME-file` or `--NAME-stdin`, without surrounding spaces.
     /// - Parameter path: `-` for standard input.
     func secret(_ name: String, from path: String) throws -> String {
         let source: InputSource = InputSource(argument: path)
-        guard canAsk, source == .standardInput else {
-            return try TextFile.text(try readFile(source), name: source.name).trimmed
-        }
-        writeError(Array("\(name): ".utf8))
-        return (readSecret() ?? "").trimmed
+        return try TextFile.text(try readSecret(name, from: source), name: source.name).trimmed
     }
 }

@@ -62,7 +62,7 @@ struct MailOptions: ParsableArguments {
         if passwordFile != nil || !terminal.isInputTTY {
             let file = passwordFile ?? "-"
             let source: InputSource = file == "-" ? .standardInput : .file(file)
-            text = try TextFile.text(try terminal.readFile(source), name: source.name)
+            text = try TextFile.text(try terminal.readSecret("password", from: source), name: source.name)
             while let last = text.last, last.isNewline { text.removeLast() }
         } else {
             terminal.writeError(Array("password for \(user.printable) at \(server.printable): ".utf8))

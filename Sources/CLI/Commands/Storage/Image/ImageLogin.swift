@@ -70,7 +70,7 @@ struct ImageLogin: AsyncParsableCommand {
             secret = password
         } else if let source = passwordFile.map(InputSource.init(argument:)) {
             let bytes: [UInt8]
-            do { bytes = try terminal.readFile(source) } catch {
+            do { bytes = try terminal.readSecret("password", from: source) } catch {
                 throw CLIError(.general, "cannot read the password from \(source.name): \(error)")
             }
             secret = try TextFile.text(bytes, name: source.name)
