@@ -26,6 +26,8 @@ package struct ImageReplicator: Service {
     }
 
     private static let freeBytesMin: Int64 = 1 << 30
+    /// As long as a pull may take. A copy that is stopped loses its incomplete layers.
+    private static let copyLimit: Duration = .seconds(1800)
 
     private let disk: NodeDisk
     private let calls: NodeCalls
@@ -64,8 +66,11 @@ package struct ImageReplicator: Service {
                         await mark.waitForChange(deadline: now.nodes.isEmpty ? .max : dueAt)
                         continue
                     }
-                    dueAt = Clock.monotonic() + 15_000
-                    if try await replicate(to: now.nodes) { dueAt = Clock.monotonic() + 120_000 }
+                    let began = Clock.monotonic()
+                    dueAt = began + 15_000
+                    let isComplete = try await replicate(to: now.nodes)
+                    let ended = Clock.monotonic()
+                    dueAt = ended + Self.pause(afterMilliseconds: ended - began, isComplete: isComplete)
                 } catch {
                     if !Task.isCancelled {
                         disk.log.warning(
@@ -74,6 +79,11 @@ package struct ImageReplicator: Service {
                 }
             }
         }
+    }
+
+    /// Milliseconds until the next check. Copies that keep failing must not take all of a slow node or link.
+    static func pause(afterMilliseconds spent: Int64, isComplete: Bool) -> Int64 {
+        isComplete ? 120_000 : min(max(15_000, 4 * spent), 1_800_000)
     }
 
     /// Reads only the apps that have a new release, because jobs create apps all the time.
@@ -138,7 +148,7 @@ package struct ImageReplicator: Service {
             let metadata: Logger.Metadata = ["image": "\(image.name)", "node": "\(node.name)"]
             do {
                 try await calls.ask(
-                    Call.copyImage(name: image.name, digest: image.digest), of: node, deadline: .seconds(300),
+                    Call.copyImage(name: image.name, digest: image.digest), of: node, deadline: Self.copyLimit,
                     isLong: true)
                 disk.log.info("copied an image to a second node", metadata: metadata)
                 return true
