@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: allow-untyped-calls
+# mypy: allow-untyped-calls, disable-error-code="import-not-found"
 """Fills the timeline, the audit log and the smaller histories before a long run, as months of use would.
 
 Until they reach their limits they grow by design, which would hide a table or a cache that grows by mistake.
