@@ -27,18 +27,36 @@ extension BlackBox.Installation {
             }
         }
 
+        private var pid: Int32? { (try? directory.read("\(name).pid")).flatMap { Int32($0.filter(\.isNumber)) } }
+
         func signal(_ number: Int32) {
-            guard process.isRunning, let text = try? directory.read("\(name).pid") else { return }
-            if let pid = Int32(text.filter(\.isNumber)) { kill(pid, number) }
+            if process.isRunning, let pid { kill(pid, number) }
+        }
+
+        /// A backtrace lacks the threads that block all three signals. glibc blocks them briefly while a thread starts,
+        /// exits or spawns a process, so the runtime's warning "failed to suspend thread" is not a fault in itself.
+        private func expectSuspendableThreads() async throws {
+            let signals = [SIGUSR1, SIGUSR2, SIGPROF].reduce(UInt64(0)) { $0 | 1 << UInt64($1 - 1) }
+            let threads = "/proc/\(try #require(pid))/task"
+            try await eventually("the crash handler can suspend every thread of \(name)") { () -> Bool in
+                try FileManager.default.contentsOfDirectory(atPath: threads).allSatisfy { thread in
+                    let status = try String(contentsOfFile: "\(threads)/\(thread)/status", encoding: .utf8)
+                    let line = status.split(separator: "\n").first { $0.hasPrefix("SigBlk:") }
+                    let blocked = line.flatMap { UInt64($0.suffix(16), radix: 16) } ?? .max
+                    return blocked & signals != signals
+                }
+            }
         }
 
         func expectBacktrace(naming function: String) async throws {
+            try await expectSuspendableThreads()
             signal(SIGSEGV)
             #expect(try await process.wait(within: .seconds(60)) == 128 + SIGSEGV)
             let text = try directory.read("\(name).out")
             let frames = text.split(whereSeparator: \.isNewline).filter { $0.hasSuffix(" in \(name)") }
             #expect(frames.contains { $0.contains(function) }, "\(text)")
-            #expect(!["Registers", "Press ", "failed to suspend"].contains { text.contains($0) }, "\(text)")
+            let unwanted = ["Registers", "Press "].filter { text.contains($0) }
+            #expect(unwanted == [], "\(text)")
         }
     }
 
