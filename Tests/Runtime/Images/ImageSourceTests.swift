@@ -63,6 +63,28 @@ import Testing
         #expect(await code(whole, Self.blob(bytes, size: 101)) == .digestMismatch)
     }
 
+    @Test func `a copy resumes at the piece that failed`() async throws {
+        struct Disconnected: Error {}
+        let bytes = (0..<(5 * ImageSource.pieceBytes)).map { UInt8(truncatingIfNeeded: $0 >> 12) }
+        let reads = Mutex([0, 0, 0, 0, 0])
+        let source = Self.source { _, offset, count in
+            try reads.withLock {
+                $0[Int(offset) / count] += 1
+                if Int(offset) / count == 3, $0[3] < 3 { throw Disconnected() }
+            }
+            return Self.part(bytes, offset, count)
+        }
+        var copy: [UInt8] = []
+        try await source.retrying(for: .seconds(600), every: .zero).stream(Self.blob(bytes)) { piece, _ in copy += piece
+        }
+        #expect(copy == bytes)
+        #expect(reads.withLock { $0 } == [1, 1, 1, 3, 1])
+
+        let lost = Self.source { _, _, _ in throw Disconnected() }.retrying(for: .zero, every: .zero)
+        let error = await #expect(throws: ImageError.self) { try await lost.stream(Self.blob(bytes)) { _, _ in } }
+        #expect(error?.reason.code == .nodeDown)
+    }
+
     @Test func `a document is read whole and checked, and has an end`() async throws {
         let bytes = (0..<(ImageSource.pieceBytes + 5)).map { UInt8(truncatingIfNeeded: $0) }
         let whole = Self.source { Self.part(bytes, $1, $2) }

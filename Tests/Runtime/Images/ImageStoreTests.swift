@@ -527,6 +527,23 @@ struct ImageStoreTests {
     }
 
     @Test
+    func `the copy of an imported image survives a lost connection to its only node`() async throws {
+        try await withLab { lab in
+            lab.stopRegistry()
+            let (image, name) = (lab.image(["one", "two"]), "\(lab.registry)/team/app:1")
+            let failing = Mutex(Set(image.layers.map { Digest.of($0) }))
+            let source = image.source("a", importedAt: Timestamp(milliseconds: 1)) { digest, bytes in
+                if failing.withLock({ $0.remove(digest) }) != nil { throw TestFailure("the connection was lost") }
+                return bytes
+            }
+            let store = ImageStore(
+                client: lab.client, snapshotter: "native", elsewhere: { _ in ImageSurvey(sources: [source]) })
+            try await store.pull(image: name, digest: image.digest)
+            #expect(try await store.unpacked(image: name, digest: image.digest).topChainID == image.chain)
+        }
+    }
+
+    @Test
     func `an image that another node imported needs no registry, and is known as such afterwards`() async throws {
         try await withLab { lab in
             lab.stopRegistry()

@@ -57,9 +57,11 @@ final class ImageOrigin: Sendable {
         _ layer: Descriptor, in content: ContentStore, received: @escaping @Sendable (_ bytes: Int64) -> Void
     ) async throws {
         for source in sources {
+            // No registry has a built or imported image, so giving up its last source would discard all incomplete layers.
+            let isLast = source.image.importedAt != nil && source.name == sources.last?.name
             do {
                 return try await content.write(layer, labels: [:]) { sink in
-                    try await source.stream(layer) { bytes, end in
+                    try await (isLast ? source.retrying() : source).stream(layer) { bytes, end in
                         try await sink(bytes)
                         received(end)
                     }
@@ -134,6 +136,20 @@ extension ImageSource {
     /// At most so many bytes are asked for at once, and so many times before the first have been stored.
     static let pieceBytes = 512 << 10
     static let piecesAtOnce = 3
+
+    /// The same source, which repeats a failed read until `limit` has passed since the read first failed.
+    func retrying(for limit: Duration = .seconds(30), every pause: Duration = .milliseconds(500)) -> ImageSource {
+        ImageSource(name: name, image: image) { digest, offset, count in
+            var deadline: ContinuousClock.Instant?
+            while true {
+                do { return try await self.read(digest, offset, count) } catch {
+                    if let deadline, ContinuousClock.now >= deadline { throw error }
+                    deadline = deadline ?? ContinuousClock.now + limit
+                }
+                try await Task.sleep(for: pause)
+            }
+        }
+    }
 
     /// Hands over a blob piece by piece, in order. Its digest is checked by whoever stores it.
     /// - Parameter consume: gets the next bytes, and where they end.
