@@ -18,8 +18,7 @@ extension AdminRestore: DaemonTool {
         }
         var chosen = try choice.options(terminal)
         if chosen.recoveryCode == nil, !chosen.newAuthority, terminal.isInputTTY, terminal.isErrorTTY {
-            terminal.writeError(Array("recovery code (leave empty if the cluster was never initialized): ".utf8))
-            let typed = terminal.readSecret() ?? ""
+            let typed = try terminal.promptForSecret("recovery code (leave empty if the cluster was never initialized)")
             chosen.recoveryCode = typed.isEmpty ? nil : typed
         }
         let wanted = chosen

@@ -193,7 +193,7 @@ final class FakeTerminal: Sendable {
                 self.state.withLock { $0.contexts.append(context) }
                 return daemon
             },
-            readSecret: { options.secret })
+            readHidden: { _ in options.secret })
         terminal.askCredentialHelper = { (name, server) throws(CLIError) in
             guard let known = options.helpers[name], let logins = known else {
                 throw CLIError(.timeout, "`docker-credential-\(name) get` did not answer")

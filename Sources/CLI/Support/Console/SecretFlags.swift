@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 internal import ArgumentParser
 
 /// Every secret has the flags `--NAME-file` and `--NAME-stdin`.
@@ -20,9 +21,18 @@ extension InputSource {
 
 extension Terminal {
     /// Reads the input of `--NAME-file` or `--NAME-stdin`. If a user types it, the terminal does not show it.
-    package func readSecret(_ name: String, from source: InputSource) throws -> [UInt8] {
+    package func readSecret(_ name: String, from source: InputSource, isMultiline: Bool = false) throws -> [UInt8] {
         guard canAsk, source == .standardInput else { return try readFile(source) }
-        writeError(Array("\(name): ".utf8))
-        return Array((readSecret() ?? "").utf8)
+        return Array(try promptForSecret(name, isMultiline: isMultiline).utf8)
+    }
+
+    /// Ends the command if the user cancels.
+    package func promptForSecret(_ prompt: String, isMultiline: Bool = false) throws(CLIError) -> String {
+        writeError(Array("\(prompt)\(isMultiline ? " (end with Enter and Ctrl-D)" : ""): ".utf8))
+        guard let text = readHidden(isMultiline) else {
+            writeError(Array("\n".utf8))
+            throw CLIError(.interrupted, "interrupted; nothing was changed")
+        }
+        return text
     }
 }

@@ -31,8 +31,8 @@ package struct Terminal: Sendable {
     package var connect: @Sendable (String) -> any Transport
     /// A transport to the nodes of a context.
     package var remote: @Sendable (Context) -> any Transport
-    /// One line of the terminal that does not show what is typed; nil at its end.
-    package var readSecret: @Sendable () -> String?
+    /// Reads from the terminal without echo. Returns nil if the user cancels. Commands call `promptForSecret`.
+    var readHidden: @Sendable (_ isMultiline: Bool) -> String?
     /// Of the window as it is now; nil where there is none.
     package var windowSize: @Sendable () -> (columns: Int, rows: Int)?
     /// Shows text with a pager, a command of the shell, and waits for its end; false when that cannot be run.
@@ -75,7 +75,7 @@ package struct Terminal: Sendable {
         elapsed: @escaping @Sendable () -> Duration, sleep: @escaping @Sendable (Duration) async throws -> Void,
         interrupts: @escaping @Sendable () -> AsyncStream<Void>, connect: @escaping @Sendable (String) -> any Transport,
         remote: @escaping @Sendable (Context) -> any Transport = { RemoteTransport($0) },
-        readSecret: @escaping @Sendable () -> String? = { SecretInput.readLine() },
+        readHidden: @escaping @Sendable (_ isMultiline: Bool) -> String? = { SecretInput.read(isMultiline: $0) },
         windowSize: @escaping @Sendable () -> (columns: Int, rows: Int)? = { nil },
         page: @escaping @Sendable (_ command: String, _ text: [UInt8]) -> Bool = { _, _ in false },
         arguments: [String] = [], project: ProjectSource? = nil,
@@ -115,7 +115,7 @@ package struct Terminal: Sendable {
         self.interrupts = interrupts
         self.connect = connect
         self.remote = remote
-        self.readSecret = readSecret
+        self.readHidden = readHidden
         self.windowSize = windowSize
         self.page = page
         self.arguments = arguments

@@ -112,8 +112,7 @@ struct AuthOIDCSet: AsyncParsableCommand {
         provider.clientSecret = try secret(output.terminal)
         provider.deviceClientId = deviceClientId
         if let path: String = deviceClientSecretFile {
-            let text: String = try TextFile.text(try output.terminal.readFile(InputSource(argument: path)), name: path)
-            provider.deviceClientSecret = Secret(text.trimmed)
+            provider.deviceClientSecret = Secret(try output.terminal.secret("device client secret", from: path))
         } else if noClientSecret, deviceClientId != nil {
             provider.deviceClientSecret = Secret("")
         }

@@ -156,7 +156,7 @@ struct ClusterRestore: AsyncParsableCommand {
             time = try DatabaseRestoreRequest(toTime: toTime, repository: nil, source: nil).microseconds()
         } catch { throw CLIError.usage(error.detail, hint: error.hint) }
         var request: ClusterRestoreRequest = ClusterRestoreRequest(from: from, recoveryCode: try recoveryCode(terminal))
-        request.keys = try bucket.credentialsFile.map { try Self.content(of: $0, terminal) }
+        request.keys = try bucket.credentialsFile.map { try Self.read("keys", from: $0, terminal, isMultiline: true) }
         (request.credentials, request.endpoint, request.region) = (bucket.credentials, bucket.endpoint, bucket.region)
         (request.backup, request.toTime) = (backup, time.map { Timestamp(milliseconds: $0 / 1_000) })
         (request.app, request.intoNamespace, request.force, request.dryRun) = (app, intoNamespace, force, dryRun)
@@ -164,21 +164,18 @@ struct ClusterRestore: AsyncParsableCommand {
     }
 
     private func recoveryCode(_ terminal: Terminal) throws -> Secret {
-        if let recoveryCodeFile, recoveryCodeFile != "-" || !terminal.canAsk {
-            return try Self.content(of: recoveryCodeFile, terminal)
-        }
-        guard terminal.canAsk else {
+        guard recoveryCodeFile != nil || terminal.canAsk else {
             throw CLIError.usage(
                 "the recovery code of the old cluster is required", hint: "add --recovery-code-file FILE")
         }
-        terminal.writeError(Array("recovery code: ".utf8))
-        guard let code = terminal.readSecret() else { throw CLIError(.interrupted, "nothing was changed") }
-        return Secret(code)
+        return try Self.read("recovery code", from: recoveryCodeFile ?? "-", terminal, isMultiline: false)
     }
 
-    private static func content(of file: String, _ terminal: Terminal) throws -> Secret {
+    private static func read(_ name: String, from file: String, _ terminal: Terminal, isMultiline: Bool) throws
+        -> Secret
+    {
         let source: InputSource = file == "-" ? .standardInput : .file(file)
-        let bytes: [UInt8] = try terminal.readFile(source)
+        let bytes: [UInt8] = try terminal.readSecret(name, from: source, isMultiline: isMultiline)
         guard bytes.count <= inputBytesMax else {
             throw CLIError.usage("\(source.name) is too large for a recovery code or keys", hint: "check the path")
         }

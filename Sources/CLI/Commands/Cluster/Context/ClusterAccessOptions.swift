@@ -120,8 +120,7 @@ struct ClusterAccessOptions: ParsableArguments {
                     "no token specified, and cannot prompt for one without a terminal",
                     hint: "use --token-stdin or --token, or --sso for single sign-on")
             }
-            terminal.writeError(Array("token: ".utf8))
-            text = terminal.readSecret() ?? ""
+            text = try terminal.promptForSecret("token")
         }
         guard let token = APIToken(text.trimmed) else {
             throw CLIError.usage(

@@ -96,7 +96,9 @@ struct SignOnOptions: ParsableArguments {
             (text, place) = (terminal.environment(name) ?? "", "the environment variable of --oidc-token-env")
         } else {
             let input: InputSource = oidcTokenFile.flatMap { $0 == "-" ? nil : InputSource.file($0) } ?? .standardInput
-            (text, place) = (try TextFile.text(try terminal.readFile(input), name: input.name), input.name)
+            (text, place) = (
+                try TextFile.text(try terminal.readSecret("token", from: input), name: input.name), input.name
+            )
         }
         guard !text.trimmed.isEmpty else {
             throw CLIError.usage(

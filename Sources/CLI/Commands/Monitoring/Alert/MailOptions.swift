@@ -65,8 +65,7 @@ struct MailOptions: ParsableArguments {
             text = try TextFile.text(try terminal.readSecret("password", from: source), name: source.name)
             while let last = text.last, last.isNewline { text.removeLast() }
         } else {
-            terminal.writeError(Array("password for \(user.printable) at \(server.printable): ".utf8))
-            text = terminal.readSecret() ?? ""
+            text = try terminal.promptForSecret("password for \(user.printable) at \(server.printable)")
         }
         guard !text.isEmpty else { throw CLIError.usage("the password is empty", hint: "nothing was changed") }
         return Secret(text)

@@ -54,7 +54,7 @@ struct NotifyAdd: AsyncParsableCommand {
             var text = url
             if url == "-" {
                 text =
-                    String(decoding: try output.terminal.readFile(.standardInput), as: UTF8.self)
+                    String(decoding: try output.terminal.readSecret("URL", from: .standardInput), as: UTF8.self)
                     .split(whereSeparator: \.isWhitespace).first.map(String.init) ?? ""
             }
             request = NotifyRequest(kind: kind, url: Secret(text))

@@ -66,14 +66,16 @@ struct LogTargetAdd: AsyncParsableCommand {
             throw CLIError.usage(
                 "cannot read both the URL and the headers from standard input", hint: "put the headers in a file")
         }
-        let address = to == "-" ? try lines(of: "-", output.terminal).first ?? "" : to
+        let address = to == "-" ? try lines("URL", from: "-", output.terminal).first ?? "" : to
         if to != "-", to.contains("@") {
             output.terminal.note(
                 "warning: other users of this machine can see a password in command arguments; use --to -")
         }
         var request = LogTargetRequest(
             url: Secret(address),
-            headers: try headersFile.map { try lines(of: $0, output.terminal).map { Secret($0) } },
+            headers: try headersFile.map {
+                try lines("headers", from: $0, output.terminal, isMultiline: true).map { Secret($0) }
+            },
             apps: apps.isEmpty ? nil : apps, namespaces: namespaces.isEmpty ? nil : namespaces,
             traces: traces ? true : nil)
         request.audit = audit ? true : nil
@@ -99,9 +101,12 @@ struct LogTargetAdd: AsyncParsableCommand {
     }
 
     /// Without those that are empty.
-    private func lines(of path: String, _ terminal: Terminal) throws -> [String] {
+    private func lines(_ name: String, from path: String, _ terminal: Terminal, isMultiline: Bool = false) throws
+        -> [String]
+    {
         let source: InputSource = path == "-" ? .standardInput : .file(path)
-        return try TextFile.text(try terminal.readFile(source), name: source.name)
+        let bytes = try terminal.readSecret(name, from: source, isMultiline: isMultiline)
+        return try TextFile.text(bytes, name: source.name)
             .split(whereSeparator: \.isNewline).map { $0.trimmingSpaces() }.filter { !$0.isEmpty }
     }
 }

@@ -71,6 +71,7 @@ struct ImageLogin: AsyncParsableCommand {
         } else if let source = passwordFile.map(InputSource.init(argument:)) {
             let bytes: [UInt8]
             do { bytes = try terminal.readSecret("password", from: source) } catch {
+                if let error = error as? CLIError, error.exit == .interrupted { throw error }
                 throw CLIError(.general, "cannot read the password from \(source.name): \(error)")
             }
             secret = try TextFile.text(bytes, name: source.name)
@@ -81,8 +82,7 @@ struct ImageLogin: AsyncParsableCommand {
                     "no password specified, and cannot prompt for one without a terminal",
                     hint: "add --password-stdin <FILE")
             }
-            terminal.writeError(Array("password or access token: ".utf8))
-            secret = terminal.readSecret() ?? ""
+            secret = try terminal.promptForSecret("password or access token")
         }
         guard !username.isEmpty, !secret.isEmpty else {
             throw .usage("\(username.isEmpty ? "the user name" : "the password") is empty", hint: "nothing was changed")

@@ -104,9 +104,6 @@ struct SecretLink: AsyncParsableCommand {
             }
             return value
         }
-        func text(of path: String) throws -> String {
-            String(decoding: try terminal.readFile(path == "-" ? .standardInput : .file(path)), as: UTF8.self)
-        }
         var request: SecretSourceRequest
         switch (vault, aws, url) {
         case (let path?, nil, nil):
@@ -133,8 +130,13 @@ struct SecretLink: AsyncParsableCommand {
         request.vaultNamespace = vaultNamespace ?? (vault == nil ? nil : namespace)
         request.field = field
         request.refresh = every
-        request.credentials = try credentialsFile.map { Secret(try text(of: $0)) }
-        request.ca = try caFile.map { try text(of: $0) }
+        request.credentials = try credentialsFile.map { path in
+            let bytes = try terminal.readSecret("credentials", from: InputSource(argument: path), isMultiline: true)
+            return Secret(String(decoding: bytes, as: UTF8.self))
+        }
+        request.ca = try caFile.map {
+            String(decoding: try terminal.readFile(InputSource(argument: $0)), as: UTF8.self)
+        }
         return request
     }
 }

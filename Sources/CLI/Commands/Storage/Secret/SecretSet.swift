@@ -119,7 +119,6 @@ struct SecretSet: AsyncParsableCommand {
             return try terminal.readFile(
                 file == "-" ? .standardInput : .file(file), for: "a secret", bytesMax: Validation.secretBytesMax)
         }
-        terminal.writeError(Array("secret `\(name.printable)`: ".utf8))
-        return Array((terminal.readSecret() ?? "").utf8)
+        return Array(try terminal.promptForSecret("secret `\(name.printable)`").utf8)
     }
 }

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Prompts for secrets, on a real terminal."""
+
+import os
+import select
+import subprocess
+import termios
+
+from nodes import DEADLINE, Node, NodeTest, eventually
+
+CTRL_C, CTRL_D = b"\x03", b"\x04"
+
+
+class Prompts(NodeTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.one = cls.enterClassContext(Node())
+
+    def type(self, keys, command):
+        """Types once the echo is off. Returns the exit code and the text on the screen."""
+        keyboard, terminal = os.openpty()
+        for descriptor in (keyboard, terminal):
+            self.addCleanup(os.close, descriptor)
+        streams = {"stdin": terminal, "stdout": terminal, "stderr": terminal}
+        words = [self.one.programs / "hivemind", *command.split()]
+        process = self.enterContext(subprocess.Popen(words, env=self.one.env, cwd=self.one.directory, **streams))
+        self.addCleanup(process.kill)
+
+        def has_echo():
+            return termios.tcgetattr(terminal)[3] & termios.ECHO
+
+        eventually(lambda: not has_echo() or process.poll() is not None, f"the hidden prompt of `{command}`")
+        os.write(keyboard, keys)
+        code, screen = process.wait(DEADLINE), b""
+        while select.select([keyboard], [], [], 0)[0]:
+            screen += os.read(keyboard, 4096)
+        self.assertTrue(has_echo(), "the echo stayed off")
+        self.assertNotIn(b"sesame", screen)
+        return code, screen.decode()
+
+    def test_a_typed_secret_is_stored_without_its_newline(self):
+        code, screen = self.type("sesame ü\n".encode(), "secret set typed")
+        self.assertEqual(code, 0, screen)
+        self.assertIn("nothing was changed", self.one.cli("secret", "set", "typed", stdin="sesame ü").stderr)
+
+    def test_all_typed_lines_of_headers_are_read(self):
+        command = "log-target add logs --to loki+http://127.0.0.1:1 --headers-stdin"
+        code, screen = self.type(b"X-Key: sesame\nnot a header\n" + CTRL_D, command)
+        self.assertNotEqual(code, 0, screen)
+        code, screen = self.type(b"X-Key: sesame\nX-Team: sesame\n" + CTRL_D, command)
+        self.assertEqual(code, 0, screen)
+
+    def test_ctrl_c_and_ctrl_d_cancel_the_command(self):
+        self.one.cli("admin", "backup", "state.backup")
+        for command in (
+            "admin restore state.backup --data-dir restored",
+            "secret set cancelled",
+            "secret link cancelled --url http://127.0.0.1:1/key --credentials-stdin",
+            "image login 127.0.0.1:1 --username ada --password-stdin",
+            "notify add webhook -",
+        ):
+            for keys in (CTRL_D, b"sesame" + CTRL_C):
+                code, screen = self.type(keys, command)
+                self.assertEqual(code, 130, f"{command}: {screen}")
+                self.assertIn("nothing was changed", screen)
+        self.assertFalse((self.one.directory / "restored").exists())
