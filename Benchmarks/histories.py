@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: allow-untyped-calls, disable-error-code="import-not-found"
-"""Fills the timeline, the audit log and the smaller histories before a long run, as months of use would.
+"""Fills the timeline, the audit log and the smaller histories at the start of a long run, as months of use would.
 
 Until they reach their limits they grow by design, which would hide a table or a cache that grows by mistake.
 """
@@ -22,7 +22,7 @@ from noise import Team
 
 TIMELINE_ROWS, AUDIT_ROWS = 20_000, 100_000
 EVENT_RECORDS, CHANGE_RECORDS, EXIT_RECORDS = 1000, 1000, 256
-CLIENTS, BATCH = 24, 50
+CLIENTS, BATCH = 8, 50
 
 
 def count(node: Any, table: str) -> int:

@@ -92,6 +92,15 @@ def record(nodes: list[Any], readings: list[Reading], failures: collections.Coun
                     print(f"failed: reading {node.name}: {error}", file=sys.stderr, flush=True)
 
 
+def fill(site: Site, failures: collections.Counter[str]) -> None:
+    """Runs beside the first exercises, so the leader's highest RSS includes this burst of writes."""
+    try:
+        fill_histories(site.leader(), site.images[0], site.hub.url)
+    except Exception as error:
+        failures["histories"] += 1
+        print(f"failed: filling the histories: {error!r}", file=sys.stderr, flush=True)
+
+
 def exercise(site: Site, recorder: threading.Thread, failures: collections.Counter[str]) -> int:
     """Runs each exercise at least once, and returns how many ran. The nodes take turns as the one that is called."""
     for number, work in enumerate(itertools.cycle(EXERCISES)):
@@ -143,7 +152,7 @@ def main() -> int:
     failures: collections.Counter[str] = collections.Counter()
     with contextlib.ExitStack() as stack:
         site = Site(stack)
-        fill_histories(site.leader(), site.images[0], site.hub.url)
+        threading.Thread(target=fill, args=[site, failures], daemon=True).start()
         recorder = threading.Thread(target=record, args=[site.nodes, readings, failures], daemon=True)
         recorder.start()
         count = exercise(site, recorder, failures)
