@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prompts for secrets, on a real terminal."""
 
+import http.server
 import os
 import select
 import subprocess
 import termios
+import threading
 
 from nodes import DEADLINE, Node, NodeTest, eventually
 
@@ -44,11 +46,21 @@ class Prompts(NodeTest):
         self.assertIn("nothing was changed", self.one.cli("secret", "set", "typed", stdin="sesame ü").stderr)
 
     def test_all_typed_lines_of_headers_are_read(self):
-        command = "log-target add logs --to loki+http://127.0.0.1:1 --headers-stdin"
-        code, screen = self.type(b"X-Key: sesame\nnot a header\n" + CTRL_D, command)
-        self.assertNotEqual(code, 0, screen)
-        code, screen = self.type(b"X-Key: sesame\nX-Team: sesame\n" + CTRL_D, command)
+        received = []
+
+        class Loki(http.server.BaseHTTPRequestHandler):
+            def do_POST(self):
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                received.append((self.headers["X-Key"], self.headers["X-Team"]))
+                self.wfile.write(b"HTTP/1.0 204 No Content\r\n\r\n")
+
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Loki))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        command = f"log-target add logs --to loki+http://127.0.0.1:{server.server_port} --headers-stdin"
+        code, screen = self.type(b"X-Key: sesame\nX-Team: blue\n" + CTRL_D, command)
         self.assertEqual(code, 0, screen)
+        self.assertIn(("sesame", "blue"), received)
 
     def test_ctrl_c_and_ctrl_d_cancel_the_command(self):
         self.one.cli("admin", "backup", "state.backup")
