@@ -19,7 +19,7 @@ class Estimate(unittest.TestCase):
 
     def test_only_needed_modules_count_each_by_its_cost(self):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        estimate = BuildEstimate(root, root, "programs")
+        estimate = BuildEstimate(root, root / "release", "programs")
         self.assertIsNone(estimate.minutes_left(1))
         commands = {}
         for name, folder, flag in [
@@ -35,7 +35,8 @@ class Estimate(unittest.TestCase):
             files = {"sources": [str(source)], "objects": [f"{root}/{name}.o"]}
             commands[name] = {"moduleName": name, "otherArguments": ["-O", flag], **files}
         description = {"swiftCommands": commands, "targetDependencyMap": {"Hot": ["Used"]}}
-        (root / "description.json").write_text(json.dumps(description))
+        (products := root / "x86_64-unknown-linux-gnu/release").mkdir(parents=True)
+        (products / "description.json").write_text(json.dumps(description))
         (root / "Hot.o").touch()
         (root / "Used.o").touch()
         self.assertAlmostEqual(estimate.minutes_left(10), 2)

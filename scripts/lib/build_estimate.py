@@ -7,8 +7,8 @@ from pathlib import Path
 
 # Measured on two cores of a Xeon at 2.6 GHz.
 CPU_MINUTES = {"programs": 70, "tests": 85}
-# A Xeon at 2.0 GHz takes this many times as long.
-SLOW_CPU = 1.5
+# An EPYC and a Xeon at 2.0 GHz take this many times as long.
+FAST_CPU, SLOW_CPU = 0.6, 1.5
 # With more CPUs, the longest chain of modules decides.
 CPUS_MAX = 4
 # The relative time for a byte of Swift. Dependencies are optimised too, but have far more comments.
@@ -26,7 +26,7 @@ def minutes_left(expected: float, elapsed: float, share: float) -> float:
 class BuildEstimate:
     def __init__(self, checkout: Path, products: Path, kind: str) -> None:
         self._sources = checkout / "Sources"
-        self._description = products / "description.json"
+        self._products = products
         self._has_tests = kind == "tests"
         # The cost of each module, by an object file that appears when it is compiled.
         self._costs: dict[str, float] = {}
@@ -44,7 +44,9 @@ class BuildEstimate:
         return minutes_left(self.minutes, elapsed_minutes, done / total)
 
     def _read_costs(self) -> dict[str, float]:
-        description = json.loads(self._description.read_text())
+        # SwiftPM creates the link to the target's folder only after it has built the first product.
+        [file] = self._products.parent.glob(f"*-linux-*/{self._products.name}/description.json")
+        description = json.loads(file.read_text())
         commands = {command["moduleName"]: command for command in description["swiftCommands"].values()}
         own = {
             name
