@@ -45,6 +45,18 @@ class Prompts(NodeTest):
         self.assertEqual(code, 0, screen)
         self.assertIn("nothing was changed", self.one.cli("secret", "set", "typed", stdin="sesame ü").stderr)
 
+    def test_a_long_line_is_stored_whole_and_can_be_edited(self):
+        code, screen = self.type(f"wrong\x15{'x' * 9000} word\x17ü\x7fy\r\n".encode(), "secret set long")
+        self.assertEqual(code, 0, screen)
+        self.assertIn("nothing was changed", self.one.cli("secret", "set", "long", stdin=f"{'x' * 9000} y").stderr)
+
+    def test_several_pasted_lines_are_rejected(self):
+        for keys in (b"sesame\rtwo\r", b"sesame\rtwo"):
+            code, screen = self.type(keys, "secret set pasted")
+            self.assertEqual(code, 2, screen)
+            self.assertIn("takes one line", screen)
+        self.assertNotIn("pasted", self.one.cli("secret", "ls").stdout)
+
     def test_all_typed_lines_of_headers_are_read(self):
         received = []
 

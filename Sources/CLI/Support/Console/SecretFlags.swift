@@ -28,10 +28,14 @@ extension Terminal {
 
     /// Ends the command if the user cancels.
     package func promptForSecret(_ prompt: String, isMultiline: Bool = false) throws(CLIError) -> String {
-        writeError(Array("\(prompt)\(isMultiline ? " (end with Enter and Ctrl-D)" : ""): ".utf8))
-        guard let text = readHidden(isMultiline) else {
-            writeError(Array("\n".utf8))
-            throw CLIError(.interrupted, "interrupted; nothing was changed")
+        writeError(Array("\(prompt)\(isMultiline ? " (end with Ctrl-D)" : ""): ".utf8))
+        let text = readHidden(isMultiline)
+        writeError(Array("\n".utf8))
+        guard let text else { throw CLIError(.interrupted, "interrupted; nothing was changed") }
+        guard isMultiline || !text.utf8.contains(UInt8(ascii: "\n")) else {
+            throw .usage(
+                "the prompt takes one line, but several were pasted; nothing was changed",
+                hint: "paste one line, or pass the value in a file")
         }
         return text
     }

@@ -71,7 +71,7 @@ struct ImageLogin: AsyncParsableCommand {
         } else if let source = passwordFile.map(InputSource.init(argument:)) {
             let bytes: [UInt8]
             do { bytes = try terminal.readSecret("password", from: source) } catch {
-                if let error = error as? CLIError, error.exit == .interrupted { throw error }
+                if let error = error as? CLIError, terminal.canAsk, source == .standardInput { throw error }
                 throw CLIError(.general, "cannot read the password from \(source.name): \(error)")
             }
             secret = try TextFile.text(bytes, name: source.name)
