@@ -135,6 +135,16 @@ struct PeerRefusalTests {
         }
     }
 
+    @Test func `a check of the port is no warning`() async throws {
+        try await withPeers { world in
+            let a = try await knowing(world)
+            try await RawPeer.dial(a.transport.port, nil).close()
+            try await eventually("the connection is logged") { a.recorder.logged("peer connection rejected") }
+            let lines = a.recorder.log.filter { $0.contains("peer connection rejected") }
+            #expect(lines.allSatisfy { $0.hasPrefix("debug ") }, "\(lines)")
+        }
+    }
+
     @Test func `a removed member is cut off and told`() async throws {
         try await withPeers { world in
             let (a, b) = (try await world.member(1, "a"), try await world.member(2, "b"))

@@ -187,7 +187,12 @@ package final class PeerConnection: ChannelInboundHandler, @unchecked Sendable {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        fail(TLSFault.explain(error))
+        if case .acceptor = side, TLSFault.isEarlyClose(error) {
+            // `cluster join` and load balancers check the port in this way, so it is no reason for a warning.
+            fail(PeerError(.notConnected, "the peer closed the connection during the TLS handshake"))
+        } else {
+            fail(TLSFault.explain(error))
+        }
         // When it was closed already nothing happens; an error must not leave a channel behind.
         context.close(promise: nil)
     }

@@ -21,6 +21,12 @@ enum TLSFault {
         return PeerError(.connectionLost, "the connection failed: \(error)")
     }
 
+    /// The other side closed the connection during the handshake, without a TLS alert.
+    static func isEarlyClose(_ error: any Error) -> Bool {
+        guard case .handshakeFailed(.sslError(let stack))? = error as? NIOSSLError else { return false }
+        return stack.contains(.eofDuringHandshake)
+    }
+
     private static let causes: [(mark: String, text: String)] = [
         ("ALERT_CERTIFICATE_EXPIRED", "the peer rejected this member's certificate as expired or not yet valid"),
         ("ALERT_UNKNOWN_CA", "the peer does not trust the certificate authority of this member's certificate"),
