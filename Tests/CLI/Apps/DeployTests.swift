@@ -303,6 +303,19 @@ struct DeployTests {
         #expect(result.err.contains("nothing to change"))
     }
 
+    @Test func `a deploy without changes does not list the tasks of the last rollout`() async {
+        var app = Sample.app(rollout: Sample.rollout(.succeeded, updated: 3))
+        app.services[0].spec.routes = []
+        let reason = Reason(.nodeDown, "its node is not responding")
+        let lost = Sample.task("kaaaaaaaaaaa", state: "stopped", reason: reason, createdAt: FakeTerminal.now)
+        let daemon = FakeDaemon().on(Self.put, .ok(app)).on("GET /v1/apps/web", .ok(app))
+            .on("GET /v1/operations/op1", .ok(Sample.operation(Sample.rollout(.succeeded, updated: 3))))
+            .on(Self.tasksPath, .ok(Sample.list(lost)))
+        let result = await hivemind("app", "deploy", "web", "--image", "nginx:1.27", daemon: daemon)
+        #expect(result.status == 0 && daemon.log.contains("GET /v1/operations/op1"), "\(result)")
+        #expect(result.err.contains("nothing to change") && !result.err.contains("not responding"), "\(result)")
+    }
+
     @Test func `a newer deploy that took over ends with 7`() async {
         let daemon = Self.daemon(Sample.rollout(.superseded))
         #expect(await hivemind("app", "deploy", "web", "--image", "x", daemon: daemon).status == 7)

@@ -63,7 +63,7 @@ package struct RolloutOutcome: Sendable {
                 throw await explained(error, release: nil)
             }
             guard let last, DryRun.current == nil else { return nil }
-            return try await watch.follow(last)
+            return try await watch.follow(last, listsTasks: false)
         }
         guard let ended = followed else {
             throw CLIError(

@@ -35,9 +35,12 @@ package struct RolloutWatch: Sendable {
     package func operation(_ id: String) async throws -> RolloutView { try await follow(id).rollout }
 
     /// Like `operation`, with the outcome of the release's routes and declarations.
-    /// - Parameter whenServing: called once, when every replica serves the release and it is only being watched.
+    /// - Parameters:
+    ///   - listsTasks: false for an earlier rollout, whose tasks may have ended long ago.
+    ///   - whenServing: called once, when every replica serves the release and it is only being watched.
     package func follow(
-        _ id: String, whenServing: ((OperationView, _ remaining: Duration) async -> Void)? = nil
+        _ id: String, listsTasks: Bool = true,
+        whenServing: ((OperationView, _ remaining: Duration) async -> Void)? = nil
     ) async throws -> OperationView {
         var isAnnounced = false
         var progress = Progress(terminal: terminal)
@@ -58,7 +61,7 @@ package struct RolloutWatch: Sendable {
             let pulls = await PullWatch(client: client, terminal: terminal).lines(for: listed)
             progress.update(
                 [("", "\(app): \(Format.progress(of: rollout))")]
-                    + tasks.changes(listed, rollout: rollout) + pulls)
+                    + (listsTasks ? tasks.changes(listed, rollout: rollout) : []) + pulls)
             if let whenServing, !isAnnounced, let remaining = view.value.watchRemainingMs, remaining > 0 {
                 isAnnounced = true
                 progress.clear()
