@@ -97,7 +97,6 @@ class OneNode(NodeTest):
         )
         cls.tls = ssl.create_default_context(cadata="".join(cls.one.api("GET", "/v1/authority")["authorities"]))
         cls.tls.check_hostname = False
-        cls.tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
         deploy(cls.one, "web", replicas=2, tier="front")
         deploy(cls.one, "db", "team", tier="back")
 
