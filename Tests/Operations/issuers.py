@@ -115,8 +115,10 @@ class MockHandler(BaseHTTPRequestHandler):
             "/userinfo_endpoint": issuer.user,
         }.get(self.path)
         self.send_response(404 if reply is None else reply.get("status", 400 if "error" in reply else 200))
+        body = json.dumps(reply).encode()
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
-        self.wfile.write(json.dumps(reply).encode())
+        self.wfile.write(body)
 
     def do_POST(self):
         self.do_GET()

@@ -27,6 +27,7 @@ class Receiver(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.authorizations.append(self.headers["Authorization"])
         self.send_response(200)
+        self.send_header("Content-Length", str(len(self.server.content)))
         self.end_headers()
         self.wfile.write(self.server.content)
 
