@@ -124,6 +124,8 @@ final class Exchange {
         func set(_ option: CURLoption, _ value: Int) { _ = hm_easy_set_long(easy, option, value) }
         func set(_ option: CURLoption, _ value: String) { _ = hm_easy_set_string(easy, option, value) }
         set(CURLOPT_URL, url)
+        // An escaped `..` is a name. Newer versions of libcurl would remove it, together with the segment before it.
+        if url.lowercased().contains("%2e") { set(CURLOPT_PATH_AS_IS, 1) }
         set(CURLOPT_NOSIGNAL, 1)
         if request.isGRPC { set(CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE)) }
         try check(hm_easy_set_protocols(easy) == CURLE_OK, "cannot restrict libcurl to http and https")
