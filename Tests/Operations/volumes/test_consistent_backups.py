@@ -35,6 +35,25 @@ class ConsistentBackups(NodeTest):
     def backups(self, volume):
         return self.home.api("GET", f"/v1/volumes/{volume}/backups")
 
+    def test_a_volume_that_cannot_be_measured_is_shown_backed_up_and_restored(self):
+        node = self.home
+        self.addCleanup(node.discard, "volume", "rm", "deep", "--yes")
+        node.cli("volume", "create", "deep")
+        root = files(node, "deep")
+        # Too many levels stop a measurement just as too many files do, and are quicker to create.
+        (folder := root.joinpath(*"d" * 210)).mkdir(parents=True)
+        (folder / "file").write_text("saved")
+        view = node.api("GET", "/v1/volumes/deep")
+        self.assertEqual((view["path"], view["used_bytes"]), (str(root), None))
+        self.assertIn("deep", node.cli("volume", "ls", "--size").stdout)
+        node.cli("volume", "backup", "deep", "deep.tar")
+        (folder / "file").write_text("changed")
+        self.assertIn("--yes", node.cli("volume", "restore", "deep", "deep.tar", code=2).stderr)
+        node.cli("volume", "restore", "deep", "deep.tar", "--yes")
+        self.assertEqual((folder / "file").read_text(), "saved")
+        node.cli("volume", "rm", "deep", "--yes")
+        eventually(lambda: not root.exists(), "the removal of the files")
+
     def test_a_snapshot_has_all_metadata_and_the_writes_to_mapped_files(self):
         node = self.home
         self.up("idle", "sleep 1000", {"data": {}})

@@ -42,13 +42,17 @@ package struct NodeVolumes: Sendable {
         for key in call.keys {
             let path: String
             do { path = try await volumes.ensure(key).path } catch is LostData { continue }
-            // The other facts are useful without the size.
-            let slot = call.isMeasured ? try? await Self.walks.take(for: key.namespace, within: .seconds(2)) : nil
-            defer { slot?.release() }
-            facts.append(
-                VolumeFacts(
-                    key: key, path: path, usedBytes: slot != nil ? try await volumes.usedBytes(key) : nil,
-                    isMount: VolumeFacts.isMount(path)))
+            var usedBytes: Int64?
+            if call.isMeasured, let slot = try? await Self.walks.take(for: key.namespace, within: .seconds(2)) {
+                defer { slot.release() }
+                // Most commands read the volume first, so a size that is unknown must not fail the request.
+                do { usedBytes = try await volumes.usedBytes(key) } catch {
+                    try Task.checkCancellation()
+                    log.info(
+                        "cannot measure the size of a volume", metadata: ["volume": "\(key)", "reason": "\(error)"])
+                }
+            }
+            facts.append(VolumeFacts(key: key, path: path, usedBytes: usedBytes, isMount: VolumeFacts.isMount(path)))
         }
         return facts
     }
