@@ -11,12 +11,14 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
     case level5 = 5
     /// The level of 0.3.0.
     case level6 = 6
-    /// The level of 0.4.0. It is not released, so new commands and tables belong here.
+    /// The level of 0.4.0.
     case level7 = 7
+    /// The level of 0.5.0. It is not released, so new commands and tables belong here.
+    case level8 = 8
 
     public static let first = Self.level4
     /// Of this program.
-    public static let newest = Self.level7
+    public static let newest = Self.level8
 
     /// The first program that knows it.
     public var release: String {
@@ -25,6 +27,7 @@ public enum FeatureLevel: Int, Hashable, Codable, Comparable, CaseIterable, Send
         case .level5: "0.2.0"
         case .level6: "0.3.0"
         case .level7: "0.4.0"
+        case .level8: "0.5.0"
         }
     }
 

@@ -57,7 +57,7 @@ extension Applier {
         for step in Schema.steps where step.level > meta.level && step.level <= change.level {
             try db.execute(sql: step.statements)
         }
-        if change.level >= .level7 { try Schema.convertForLevel7(db) }
+        if change.level >= .level7, meta.level < .level7 { try Schema.convertForLevel7(db) }
         try db.run("UPDATE meta SET schema_version = ? WHERE id = 1", [change.level.rawValue])
         if change.level >= .level7, meta.level < .level7 { try identifyVolumes() }
         touched.nodes = true

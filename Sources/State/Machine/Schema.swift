@@ -88,12 +88,16 @@ enum Schema {
             level: .level6, statements: level6Features.map(\.statements).joined(),
             tables: level6Features.flatMap(\.tables)),
         SchemaStep(
-            level: .level7, statements: TaskCauseColumns.statements + unreleased.map(\.statements).joined(),
-            tables: unreleased.flatMap(\.tables)),
+            level: .level7, statements: TaskCauseColumns.statements + level7Features.map(\.statements).joined(),
+            tables: level7Features.flatMap(\.tables)),
+        SchemaStep(
+            level: .level8, statements: unreleased.map(\.statements).joined(), tables: unreleased.flatMap(\.tables)),
     ]
 
     /// The tables of the newest level. Add new ones here, with `CREATE TABLE IF NOT EXISTS`: `completion` runs them again.
-    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = [
+    private static let unreleased: [(statements: String, tables: [(name: String, key: String)])] = []
+
+    private static let level7Features: [(statements: String, tables: [(name: String, key: String)])] = [
         (DeclaredRouteTable.statements, DeclaredRouteTable.tables),
         (VolumeDataTable.statements, VolumeDataTable.tables),
         (ImportTables.statements, ImportTables.tables),

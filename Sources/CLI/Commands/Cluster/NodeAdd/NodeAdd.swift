@@ -17,7 +17,7 @@ struct NodeAdd: AsyncParsableCommand {
 
             Examples:
               hivemind node add root@10.0.0.2
-              hivemind node add ubuntu@edge.example:2222 --package hivemind_0.4.0_arm64.deb
+              hivemind node add ubuntu@edge.example:2222 --package hivemind_0.5.0_arm64.deb
               hivemind node add root@10.0.0.3 --name gpu1 --role observer
             """)
 
