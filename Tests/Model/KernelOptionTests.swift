@@ -31,6 +31,12 @@ import Testing
         #expect(removed.count == 1 && spec.level < .level7)
     }
 
+    @Test func `a schedule for image updates needs level 8 and is rejected by name`() throws {
+        let spec = try service(#""automation": {"auto_update": "@daily"}"#)
+        #expect(spec.level == .level8)
+        #expect(Validation.faults(of: spec).map(\.field) == ["automation.auto_update"])
+    }
+
     @Test(arguments: [
         #""options": {"cpu_shares": 1}"#, #""options": {"cpuset": "3-1"}"#, #""options": {"cpuset": ""}"#,
         #""options": {"memory_swap_bytes": 5}"#, #""options": {"oom_score_adjustment": 1001}"#,

@@ -11,6 +11,9 @@ extension Validation {
             faults.add(field, "has a list of more than \(ServiceAutomation.countMax) entries")
             return all
         }
+        if all.autoUpdate != nil {
+            faults.add("\(field).auto_update", "is not supported by this version", hint: "remove the field")
+        }
         // Each job repeats the faults of its service.
         guard faults.all.isEmpty else { return all }
         do throws(Problem) {

@@ -12,6 +12,8 @@ public struct ServiceAutomation: Hashable, Codable, Sendable {
     public var autoscale: AutoscaleRequest?
     /// The mount paths of the volumes that `cluster backup` leaves out. Feature level 7.
     public var noClusterBackup: [String]?
+    /// A cron expression for updates of the image. Feature level 8. Validation rejects it until a controller uses it.
+    public var autoUpdate: String?
 
     public init() {}
 

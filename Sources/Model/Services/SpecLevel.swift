@@ -4,6 +4,7 @@ extension ServiceSpec {
     /// Below it there are nodes that would drop a part of this in silence, so that their state would differ from then on.
     /// Every field that a release added is named here.
     public var level: FeatureLevel {
+        if automation?.autoUpdate != nil { return .level8 }
         if routes?.isEmpty == false || hasLevel7Options { return .level7 }
         if dependsOn?.contains(where: { $0.required != nil }) == true { return .level7 }
         if hasNodeVolumes || ports.count > 200 || sharesHostPorts { return .level7 }
