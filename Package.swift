@@ -40,11 +40,11 @@ let targets: [Target] = [
     // Specs, validation and the API that clients and the daemon share.
     module("Model", "Model", [.optimized], uses: "BaseText"),
     module("BackupFormat", "Model/BackupFormat", uses: "Model Crypto"),
-    module("APIModel", "API/Core", [.optimized], uses: "Model"),
+    module("APIModel", "API/Core", uses: "Model"),
     module("APIClient", "API/Client", [.optimized], uses: "APIModel HTTPClient Crypto"),
     module("Admission", "API/Admission", uses: "APIModel"),
     module("FeatureAPI", "API/Features", uses: "APIModel CBuildStamp Dockerfiles"),
-    module("ResourceAPI", "API/Resources", [.optimized], uses: "APIModel"),
+    module("ResourceAPI", "API/Resources", uses: "APIModel"),
 
     // Consensus, its log, and the replicated state.
     module("Raft", "Raft/Consensus", [.optimized]),
@@ -58,10 +58,10 @@ let targets: [Target] = [
     module("TaskInspection", "Runtime/TaskInspection", uses: "Model"),
     module("Workers", "Runtime/Workers", uses: "Model Programs"),
     module(
-        "ContainerRuntime", "Runtime/ContainerRuntime", [.optimized, .loose],
+        "ContainerRuntime", "Runtime/ContainerRuntime", [.loose],
         uses: "Archive CSeccomp ContainerdAPI HTTPClient TaskInspection Workers Crypto GRPCCore "
             + "GRPCNIOTransportHTTP2 Logging NIOCore SwiftProtobuf Yams"),
-    module("ContainerNetwork", "Network", [.optimized], uses: "CNetlink CNftables Model Programs"),
+    module("ContainerNetwork", "Network", uses: "CNetlink CNftables Model Programs"),
     module("Volumes", "Volumes", uses: "Model Programs"),
     module("Discovery", "Discovery", [.optimized, .loose], uses: "Model Programs NIOCore NIOPosix"),
 
@@ -86,7 +86,7 @@ let targets: [Target] = [
     module("Images", "Daemon/Node/Images", [.loose], uses: "ContainerRuntime Secrets"),
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
     module(
-        "WebRouting", "Daemon/Node/Web", [.optimized, .loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
+        "WebRouting", "Daemon/Node/Web", [.loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
     module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "Backend Discovery FeatureAPI"),
     module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "Backend FeatureAPI"),
 
@@ -95,7 +95,7 @@ let targets: [Target] = [
     module(
         "HTTPAPI", "Daemon/Server/HTTP", [.optimized, .loose],
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
-    module("DockerReading", "Daemon/Server/Docker/Reading", [.optimized, .loose], uses: "Backend"),
+    module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "Backend"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),
     module(
@@ -136,7 +136,7 @@ let targets: [Target] = [
     module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "ClusterMembership Findings Images WebRouting"),
     module("Logs", "Daemon/Monitoring/Logs", [.optimized, .loose], uses: "WebRouting"),
     module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "Backend FeatureAPI"),
-    module("Profiler", "Daemon/Monitoring/Profiler", [.optimized, .loose], uses: "Backend CProfiler FeatureAPI"),
+    module("Profiler", "Daemon/Monitoring/Profiler", [.loose], uses: "Backend CProfiler FeatureAPI"),
 
     // Creates the parts of a node and runs them.
     module(
@@ -175,15 +175,15 @@ let targets: [Target] = [
     module("HopsModel", "Hops/Model", [.optimized], uses: "BaseText"),
     module("HopsFiles", "Hops/System", [.optimized], uses: "HopsModel Programs"),
     module("HopsStorage", "Hops/Storage", [.optimized], uses: "HopsFiles GRDB"),
-    module("HopsTerminal", "Hops/Commands/Terminal", [.optimized], uses: "HopsFiles ArgumentParser"),
+    module("HopsTerminal", "Hops/Commands/Terminal", uses: "HopsFiles ArgumentParser"),
     module("HopsCluster", "Hops/Cluster", uses: "APIClient Archive HopsFiles"),
-    module("HopsDrivers", "Hops/Drivers", [.optimized], uses: "HTTPClient HopsStorage Crypto"),
+    module("HopsDrivers", "Hops/Drivers", uses: "HTTPClient HopsStorage Crypto"),
     module("HopsViews", "Hops/Views", [.optimized], uses: "CHopsUDF HopsStorage"),
     module("HopsFeatures", "Hops/Features", uses: "Compose HopsViews Crypto"),
     module(
         "HopsServer", "Hops/Server", [.optimized, .loose],
         uses: "CStorePage HopsCluster HopsStorage NIOCore NIOEmbedded NIOHTTP1"),
-    module("HopsConnectors", "Hops/Connectors", [.optimized], uses: "HopsDrivers HopsFeatures"),
+    module("HopsConnectors", "Hops/Connectors", uses: "HopsDrivers HopsFeatures"),
     module(
         "HopsPlatform", "Hops/Platform", uses: "CHopsSpark CPredictor HopsCluster HopsDrivers HopsFeatures HopsTerminal"
     ),
@@ -305,11 +305,9 @@ func program(_ name: String, _ folder: String, _ traits: [Trait] = [], uses: Str
 
 func tests(_ name: String, _ folder: String, _ traits: [Trait] = [], data: String? = nil, uses: String) -> Target {
     let base = module(name, "../Tests/" + folder, traits, data: data, uses: uses)
-    // A separate job for the module's interface would expand every test macro a second time.
-    let oneJob = SwiftSetting.unsafeFlags(["-no-emit-module-separately-wmo"], .when(configuration: .release))
     return .testTarget(
         name: name, dependencies: base.dependencies, path: base.path, exclude: base.exclude,
-        swiftSettings: settings(traits) + [oneJob], linkerSettings: [.unsafeFlags(["-use-ld=lld"])])
+        swiftSettings: settings(traits), linkerSettings: [.unsafeFlags(["-use-ld=lld"])])
 }
 
 func c(_ name: String, _ folder: String, data: String? = nil, links: [String] = []) -> Target {
@@ -322,8 +320,9 @@ func settings(_ traits: [Trait]) -> [SwiftSetting] {
     var features = traits.contains(.generated) ? [] : ["ExistentialAny", "InternalImportsByDefault"]
     if !traits.contains(.generated), !traits.contains(.loose) { features.append("MemberImportVisibility") }
     // With a section for each function, the linker can order them and drop the unused ones.
-    let release =
-        ["-enable-testing", "-Xfrontend", "-function-sections"] + (traits.contains(.optimized) ? [] : ["-Onone"])
+    var release = ["-enable-testing", "-Xfrontend", "-function-sections"]
+    // A separate job for the module's interface would read every file and expand every macro a second time.
+    if !traits.contains(.optimized) { release += ["-Onone", "-no-emit-module-separately-wmo"] }
     // Defects that the simulation must find, in a build of their own: `make planted-bugs`.
     let planted: [SwiftSetting] = Context.environment["HIVEMIND_PLANTED_BUGS"] == nil ? [] : [.define("PLANTED_BUGS")]
     return features.map { .enableUpcomingFeature($0) } + planted
