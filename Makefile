@@ -93,7 +93,7 @@ protos: ## Generate the containerd client from its .proto files
 	@scripts/setup protos
 	@scripts/generate-protos
 
-demo: ## Install, build, start a node and deploy a three-replica app (KEEP=1 leaves it running)
+demo: ## Install, build, start a node, and deploy, update and break a Compose project (KEEP=1 leaves it running)
 	@scripts/demo
 
 demo-hops: ## Install, build, and run the feature store's tutorial from CSV to a prediction (KEEP=1 keeps the result)
