@@ -57,6 +57,7 @@ class Job:
         self.started: float = time.monotonic()
         self.kill_at: float | None = None
         self.printed: int = 0
+        self.cpu_seconds: float = 0
         self.log.write_bytes(b"")
         self.start_command()
 
@@ -95,6 +96,15 @@ class Job:
             self.printed += sys.stdout.buffer.write(log.read())
         sys.stdout.buffer.flush()
 
+    def exit_code(self) -> int | None:
+        """Like Popen.poll, but also counts the CPU time of the command and of the children that it waited for."""
+        if self.process.returncode is None:
+            pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+            if pid:
+                self.cpu_seconds += usage.ru_utime + usage.ru_stime
+                self.process.returncode = os.waitstatus_to_exitcode(status)
+        return self.process.returncode
+
     def poll(self) -> Result | None:
         """Returns the result once the last command has ended."""
         now = time.monotonic()
@@ -102,7 +112,7 @@ class Job:
             self.stop(f"the part did not end within {self.rules.limit_seconds / 60:.0f} minutes")
         if self.kill_at is not None and now > self.kill_at:
             self.process.kill()
-        code = self.process.poll()
+        code = self.exit_code()
         if code is not None:
             self.end_command(code)
         if self.rules.prints_output:
@@ -115,6 +125,7 @@ class Job:
         text = self.log.read_text(encoding="utf-8", errors="replace")
         result = results.parse(self.plan.part.name, text, self.plan.expected, self.rules.requires_programs)
         result.seconds = now - self.started
+        result.cpu_seconds = self.cpu_seconds
         # A failed test explains an exit code, unless the run also broke off.
         is_explained = result.failed and not result.problems
         result.problems = self.problems + ([] if is_explained else self.exits) + result.problems

@@ -22,6 +22,7 @@ class Result:
 
     name: str
     seconds: float = 0
+    cpu_seconds: float = 0
     passed: list[tuple[str, float]] = field(default_factory=list)
     failed: list[str] = field(default_factory=list)
     skipped: list[tuple[str, str]] = field(default_factory=list)

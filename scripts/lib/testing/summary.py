@@ -15,7 +15,7 @@ def counts(results: list[Result]) -> str:
 
 def part_line(result: Result) -> str:
     note = "; over an hour, so divide it" if result.seconds > PART_SECONDS_AIM else ""
-    return f"{result.name}: {result.seconds:.0f} s, {counts([result])}{note}"
+    return f"{result.name}: {result.seconds:.0f} s, {result.cpu_seconds:.0f} CPU s, {counts([result])}{note}"
 
 
 def times(results: list[Result]) -> list[str]:
@@ -37,7 +37,7 @@ def summary(results: list[Result], notes: list[str]) -> Iterator[str]:
         yield from section("The slowest tests, in seconds (out/times.txt has all):", times(results)[:10])
     for each in results:
         yield from section(f"Failed in {each.name}:", each.issues[:10] + each.problems)
-    yield from section("Parts:", map(part_line, results))
+    yield from section("Parts, by CPU time:", map(part_line, sorted(results, key=lambda each: -each.cpu_seconds)))
     yield from notes
     for each in results:
         if each.failures:
