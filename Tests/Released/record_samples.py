@@ -7,6 +7,8 @@ import sqlite3
 from pathlib import Path
 
 BYTES_MAX = 20_000
+# The last two exist from feature level 7 on.
+COLUMNS = ("kind", "name", "value", "sealed", "namespace", "owner")
 
 
 def fields(value: object, path: str = "") -> set[str]:
@@ -39,8 +41,9 @@ class RecordSamples:
         with contextlib.closing(sqlite3.connect(f"file:{state}?mode=ro", uri=True)) as database:
             if not database.execute("SELECT 1 FROM sqlite_master WHERE name = 'feature_records'").fetchall():
                 return
-            for kind, name, value, sealed in database.execute("SELECT kind, name, value, sealed FROM feature_records"):
-                self.add({"kind": kind, "name": name, "value": value} | ({"sealed": sealed} if sealed else {}))
+            database.row_factory = sqlite3.Row
+            for row in map(dict, database.execute("SELECT * FROM feature_records")):
+                self.add({column: row[column] for column in COLUMNS if row.get(column) is not None})
 
     def add_to(self, path: str | Path) -> None:
         """Several recordings contribute to one file. The newer example of a shape replaces the older one."""
