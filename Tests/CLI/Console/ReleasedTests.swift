@@ -27,10 +27,11 @@ import Testing
         }
     }
 
-    @Test func `every alias and flag of the last release still reaches the same verb, and takes a value if it did`()
+    @Test(arguments: Released.versions(with: "spellings.txt"))
+    func `every alias and flag of a release still reaches the same verb, and takes a value if it did`(version: String)
         throws
     {
-        for line in try Self.lines("0.3.0", "spellings.txt") {
+        for line in try Self.lines(version, "spellings.txt") {
             let path = line.prefix { !$0.hasPrefix("-") }
             let spellings: [[String]] = path.reduce([[]]) { found, names in
                 names.split(separator: "|").flatMap { name in found.map { $0 + [String(name)] } }

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 import Admission
+import FeatureAPI
 import Foundation
 import HTTPAPI
 import Model
 import ModelWeights
+import Orchestrator
 import Raft
 import TestSupport
 import Testing
+import VolumeData
 
 @testable import Automation
 @testable import Backend
+@testable import ClusterBackups
 @testable import Compliance
 @testable import Controllers
 @testable import CustomResources
@@ -22,8 +26,10 @@ import Testing
 @testable import OIDCLogin
 @testable import OIDCPlan
 @testable import ResourcePlan
+@testable import SecretSources
 @testable import StandbyPlan
 @testable import Store
+@testable import Templates
 
 @Suite struct ReleasedRecordTests {
     private struct Sample: Decodable {
@@ -31,6 +37,9 @@ import Testing
         var name: String
         var value: String
         var sealed: String?
+        /// Stored from level 7 on.
+        var namespace: String?
+        var owner: String?
     }
 
     /// Reads a record through a type, and returns the item that writes it again. Nil for a record of another type.
@@ -57,16 +66,24 @@ import Testing
             rewriter(StandbyRecord.records), rewriter(StoredLink.record), rewriter(StoredSettings.providerRecord),
             rewriter(StoredSettings.ruleRecords), rewriter(StoredState.records), rewriter(TokenRotation.records),
             rewriter(TokenSession.records), rewriter(WeightsUse.records),
+            // Level 7.
+            rewriter(BackupTestPlan.records), rewriter(ClusterBackupRule.exclusions),
+            rewriter(ClusterBackupRule.records),
+            rewriter(ClusterBackupStatus.records), rewriter(ReleaseProject.records), rewriter(RestorePart.records),
+            rewriter(RestoreRecord.records), rewriter(SecretLinkGrants.records), rewriter(StoredGrant.records),
+            rewriter(StoredTarget.records), rewriter(TemplateSource.parts), rewriter(TemplateSource.records),
+            rewriter(VolumeOrigin.records),
         ]
     }
 
-    /// A state that stored the record at level 6 and then rose to level 7.
-    private func upgraded(with sample: Sample) throws -> StateMachine {
-        let item = ChangeRecords.Item(
+    /// A state that stored the record at the level of its release, and then rose to the newest level.
+    private func upgraded(with sample: Sample, from level: FeatureLevel) throws -> StateMachine {
+        var item = ChangeRecords.Item(
             kind: sample.kind, name: sample.name, value: sample.value, sealed: sample.sealed, condition: .none)
+        if level >= .level7 { item.label = RecordLabel(namespace: sample.namespace, owner: sample.owner) }
         let changes: [Change] = [
-            .raiseLevel(RaiseLevel(level: .level6)), .changeRecords(ChangeRecords([item])),
-            .raiseLevel(RaiseLevel(level: .level7)),
+            .raiseLevel(RaiseLevel(level: level)), .changeRecords(ChangeRecords([item])),
+            .raiseLevel(RaiseLevel(level: .newest)),
         ]
         let state = try StateMachine(path: nil)
         _ = try state.apply(
@@ -77,15 +94,16 @@ import Testing
         return state
     }
 
-    @Test func `each record of 0_3_0 keeps its JSON, and gets the namespace and owner that its type declares`()
-        async throws
-    {
-        let file = try Data(contentsOf: URL(filePath: Released.file("0.3.0", "records.json")))
+    @Test(arguments: [("0.3.0", 42), ("0.4.0", 55)])
+    func `each record of a release keeps its JSON, and has the namespace and owner that its type declares`(
+        version: String, kinds: Int
+    ) async throws {
+        let file = try Data(contentsOf: URL(filePath: Released.file(version, "records.json")))
         let samples = try JSON.decodeExact([Sample].self, from: file)
-        #expect(Set(samples.map(\.kind)).count == 42)
+        #expect(Set(samples.map(\.kind)).count == kinds)
         for sample in samples {
             let id = RecordID(kind: sample.kind, name: sample.name)
-            let state = try upgraded(with: sample)
+            let state = try upgraded(with: sample, from: .known(to: version))
             let (items, pruning) = try await state.read { view in
                 (try rewriters.compactMap { try $0(id, view) }, try view.auditPruning())
             }

@@ -27,3 +27,17 @@ class ReleasedStores(HopsTest):
                 self.hops("fg", "compact", "orders")
                 self.assertEqual([row["amount"] for row in self.rows("orders")], [10.5, 30, 20, 5, None])
                 self.assertNotEqual(self.json("fv", "get", "sales", "--entry", "id=2"), before)
+                if folder.name != "0.3.0":
+                    self.check_format_2(folder)
+
+    def check_format_2(self, folder):
+        """Stored checks, windows, deletions and deleted model versions still apply to new writes."""
+        row = {"id": 6, "user": 7, "amount": 10, "at": 1704121200}
+        negative = json.dumps([row | {"amount": -1}])
+        self.assertIn("amount >= 0", self.fails("fg", "insert", "payments", stdin=negative, code=2))
+        self.insert("payments", [row])
+        self.hops("fg", "compact", "payments")
+        self.assertEqual([row["id"] for row in self.rows("payments")], [1, 2, 5, 6])
+        served = self.json("fv", "get", "spending", "--entry", "user=7,amount=1")
+        self.assertEqual(served["payments_sum_amount_36500d"], 30)
+        self.assertEqual(self.json("model", "register", "price", folder / "model/model.bin")["version"], 4)

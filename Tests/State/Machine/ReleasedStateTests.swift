@@ -25,6 +25,7 @@ import Testing
     }
 
     /// A refusal changes no row, so the state does not show its text. A missing `refusals.txt` is written, once.
+    /// From level 7 on the text may be reworded, so only the index and the code count.
     private static func compareRefusals(_ results: [Applied], with version: String) throws {
         let found = results.compactMap { result -> String? in
             guard case .refused(let problem) = result.outcome else { return nil }
@@ -36,22 +37,45 @@ import Testing
             try found.map { "\($0)\n" }.joined().write(toFile: path, atomically: true, encoding: .utf8)
             throw TestFailure("wrote \(path): review and commit it")
         }
-        #expect(Set(found).symmetricDifference(try lines(version, "refusals.txt")).sorted() == [])
+        func compared(_ lines: [String]) -> Set<Substring> {
+            Set(lines.map { line in line.prefix { $0 != ":" || FeatureLevel.known(to: version) < .level7 } })
+        }
+        #expect(compared(found).symmetricDifference(compared(try lines(version, "refusals.txt"))).sorted() == [])
+    }
+
+    /// Applies the log of the node `alpha` to a new state, which must equal the state that the node has left.
+    private static func replay(_ directory: TemporaryDirectory, of version: String) async throws
+        -> (inputs: [StateMachine.Input], results: [Applied])
+    {
+        let kept = try StateMachine(path: directory.file("alpha/state.sqlite"))
+        let level = FeatureLevel.known(to: version)
+        #expect(try await kept.read { try $0.meta() }.level == level)
+        let inputs = try entries(directory.file("alpha/log")).map { try StateMachine.Input($0) }
+        let founder = try #require(try await kept.read { try $0.nodes() }.first { $0.name == "alpha" }).member
+        let made = try StateMachine(path: nil, initialMembership: Membership(voters: [founder]))
+        let results = try made.apply(inputs).results
+        let (keptRows, madeRows) = (try await StateFixture.dump(kept), try await StateFixture.dump(made))
+        let different = Set(keptRows).symmetricDifference(madeRows).sorted()
+        // From level 7 on, rows may differ in the text that the digest skips.
+        #expect(different == [] || level >= .level7)
+        #expect(try kept.digest() == made.digest(), "\(different)")
+        return (inputs, results)
+    }
+
+    private static func compareEncodings(in directory: TemporaryDirectory, of version: String) throws {
+        for entry in try entries(directory.file("alpha/log")) {
+            guard case .command(let command) = try StateMachine.Input(entry).content else { continue }
+            #expect(try entry.payload == command.encoded(), "\(command)")
+            #expect(command.change.level <= .known(to: version), "\(command)")
+        }
     }
 
     /// What a command of a released program does is part of its level: members of both versions apply it side by side.
     @Test(arguments: Released.versions)
     func `the log of a released program leads to the state it had`(version: String) async throws {
         try await Released.withData(of: version) { directory in
-            let kept = try StateMachine(path: directory.file("alpha/state.sqlite"))
-            #expect(try await kept.read { try $0.meta() }.level == FeatureLevel.known(to: version))
-            let inputs = try Self.entries(directory.file("alpha/log")).map { try StateMachine.Input($0) }
-            let founder = try #require(try await kept.read { try $0.nodes() }.first { $0.name == "alpha" }).member
-            let made = try StateMachine(path: nil, initialMembership: Membership(voters: [founder]))
-            try Self.compareRefusals(try made.apply(inputs).results, with: version)
-            let (keptRows, madeRows) = (try await StateFixture.dump(kept), try await StateFixture.dump(made))
-            #expect(Set(keptRows).symmetricDifference(madeRows).sorted() == [])
-            #expect(try kept.digest() == made.digest())
+            let (inputs, results) = try await Self.replay(directory, of: version)
+            try Self.compareRefusals(results, with: version)
             var kinds: Set<String> = []
             for case .command(let command) in inputs.map(\.content) {
                 kinds.insert(String("\(command.change)".prefix { $0 != "(" }))
@@ -63,6 +87,21 @@ import Testing
             let added = try Self.lines(version, "commands.txt").map { $0.split(separator: " ").map(String.init) }
                 .filter { $0[0] == "\(level.rawValue)" }.map { $0[1] }
             #expect(!added.isEmpty && kinds.isSuperset(of: added), "steps.txt must reach every new command")
+        }
+    }
+
+    /// Simulated nodes copy no files, so only this log has backups and restores that succeed.
+    @Test(arguments: Released.versions(with: "data-ids.tar.xz"))
+    func `the log of a released node that lost and restored data leads to the state it had`(version: String)
+        async throws
+    {
+        try await Released.withArchive("data-ids", of: version) { directory in
+            let codes = try await Self.replay(directory, of: version).results.compactMap { result -> Problem.Code? in
+                guard case .refused(let problem) = result.outcome else { return nil }
+                return problem.code
+            }
+            #expect(codes.contains(.conflict), "a volume with foreign data cannot be deleted")
+            try Self.compareEncodings(in: directory, of: version)
         }
     }
 
@@ -119,13 +158,7 @@ import Testing
 
     @Test(arguments: Released.versions)
     func `the commands in a released log are encoded as they were`(version: String) async throws {
-        try await Released.withData(of: version) { directory in
-            for entry in try Self.entries(directory.file("alpha/log")) {
-                guard case .command(let command) = try StateMachine.Input(entry).content else { continue }
-                #expect(try entry.payload == command.encoded(), "\(command)")
-                #expect(command.change.level <= .known(to: version), "\(command)")
-            }
-        }
+        try await Released.withData(of: version) { try Self.compareEncodings(in: $0, of: version) }
     }
 
     /// The recorded logs lack some rare kinds. `commands.txt` has every kind: its level, its name, and its bytes in Base64.
