@@ -11,7 +11,7 @@ import threading
 import time
 import uuid
 
-from nodes import CHECKOUT, DEADLINE, PROGRAMS, NodeTest, eventually, run, temporary_directory
+from nodes import CHECKOUT, DEADLINE, PROGRAMS, NodeTest, eventually, released, run, temporary_directory
 
 VERSION = run(PROGRAMS / "hivemind", "--version").stdout.split()[1]
 LATEST_RELEASE = max(
@@ -102,6 +102,11 @@ class UpgradeTest(NodeTest):
             link(PROGRAMS / name, directory / name)
         link(PROGRAMS / "hivemindd", directory / "built")
         return directory
+
+    @classmethod
+    def installed_release(cls, version=LATEST_RELEASE):
+        """A directory with the programs of a release that an upgrade may replace."""
+        return shutil.copytree(released(version), cls.directory() / "bin", copy_function=link)
 
     @classmethod
     def package(cls, code="", deb=False, version=VERSION, machine=MACHINE, files=None):

@@ -222,6 +222,14 @@ class OtherSizes(UpgradeTest):
 
 
 class OlderNodes(UpgradeTest):
+    def test_a_cluster_of_0_3_0_skips_a_version_and_reports_its_work_without_a_grant(self):
+        cluster = self.cluster(2, "--min-healthy", "100ms", programs=self.installed_release("0.3.0"))
+        node, job = cluster[0], {"service": {"name": "report", "image": "example/web:1"}}
+        node.api("PUT", "/v1/crons/report", {"schedule": "@yearly", "spec": job})
+        self.assertEqual(list(self.upgrade(node, self.package()).values()), ["upgraded"] * 2)
+        self.assertEqual(node.api("GET", "/v1/cluster")["feature_level"], newest_level(node))
+        self.assertIn("auth grant take schedule/report", " ".join(node.cli("doctor", code=None).stdout.split()))
+
     def test_nodes_of_0_2_0_must_be_upgraded_by_hand(self):
         cluster = self.cluster(2, "--min-healthy", "1s", programs=released("0.2.0"))
         (old, new), package = cluster.nodes, self.package()

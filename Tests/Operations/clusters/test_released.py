@@ -1,18 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """One quick rolling upgrade from the latest release. Tests/Integration/Clusters/UpgradeTests.swift has the long ones."""
 
-import shutil
-
-from nodes import Cluster, eventually, released
+from nodes import Cluster, eventually
 from standbys import files, sync, wait_lost
-from upgrades import LATEST_RELEASE, VERSION, Load, UpgradeTest, api_calls, link, newest_level
+from upgrades import VERSION, Load, UpgradeTest, api_calls, newest_level
 
 
 class LatestRelease(UpgradeTest):
-    def installed_release(self):
-        """Each node replaces its own programs."""
-        return shutil.copytree(released(LATEST_RELEASE), self.directory() / "bin", copy_function=link)
-
     def test_a_cluster_in_use_is_upgraded_without_a_failed_request(self):
         cluster = self.keep(Cluster(1, "--min-healthy", "100ms", programs=self.installed_release()))
         for node in [cluster.new_node(programs=self.installed_release()).start() for _ in range(2)]:
@@ -29,6 +23,8 @@ class LatestRelease(UpgradeTest):
         sync(first)
         job = {"service": {"name": "report", "image": "example/web:1"}}
         first.api("PUT", "/v1/crons/report", {"schedule": "@yearly", "spec": job})
+        grants = first.api("GET", "/v1/grants")["items"]
+        data_id = first.api("GET", "/v1/volumes/sql")["data_id"]
         old_level = first.api("GET", "/v1/cluster")["feature_level"]
 
         with Load(api_calls(cluster)):
@@ -39,10 +35,12 @@ class LatestRelease(UpgradeTest):
 
         self.assertEqual(first.api("GET", "/v1/resources/widgets/blue"), widget)
         eventually(lambda: first.api("GET", "/v1/apps/web")["replicas"]["ready"] == 3, "the replicas")
-        self.assertIn("auth grant take schedule/report", " ".join(first.cli("doctor", code=None).stdout.split()))
+        self.assertEqual([(one["name"], one["stored_by"]) for one in grants], [("report", "root")])
+        self.assertEqual(first.api("GET", "/v1/grants")["items"], grants)
         first.cli("app", "update", "web", "--image", "example/web:2")
         first.cli("cluster", "set", "--down-after", "3s")
         home.kill()
         wait_lost(first)
         first.cli("volume", "failover", "sql", "--yes")
         self.assertEqual((files(spare) / "old").read_text(), "before the upgrade")
+        self.assertEqual(first.api("GET", "/v1/volumes/sql")["data_id"], data_id)

@@ -1,17 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A database that runs, and is backed up, while its cluster is upgraded from the latest release."""
+"""A database that runs, and is backed up, while its cluster is upgraded from a release."""
 
 import re
+from pathlib import Path
 
 from databases import PORT, DatabaseCluster, Writer, bucket_server
-from disasters import Objects
-from nodes import PROGRAMS, NodeTest, eventually, released
-from upgrades import LATEST_RELEASE, newest_level
+from disasters import KEYS, Objects, delete_data, endpoint, recovery_code, restore_command, stop_machines
+from nodes import CHECKOUT, PROGRAMS, eventually, released
+from upgrades import LATEST_RELEASE, VERSION, UpgradeTest, newest_level
 
 
-class Upgrade(NodeTest):
-    def upgrade_and_restore(self, is_current):
-        cluster = self.keep(DatabaseCluster(is_current=is_current, programs=released(LATEST_RELEASE)))
+def sources(folder):
+    return {file.name: file.read_bytes() for file in folder.glob("*.py")}
+
+
+def has_new_tools(cluster):
+    """Whether the database is healthy, and every replica runs the Python package of this checkout."""
+    node, members = cluster.witness, cluster.wait()["members"]
+    pids = [node.api("GET", f"/v1/tasks/{member['task']}")["pid"] for member in members]
+    found = [sources(Path(f"/proc/{pid}/root/.hivemind/python/replica")) for pid in pids]
+    is_new = all(files == sources(CHECKOUT / "Sources/Python/replica") for files in found)
+    is_reported = not any("has_old_tools" in member for member in members)
+    return is_new and is_reported and node.api("GET", "/v1/apps/db")["rollout"]["state"] == "succeeded"
+
+
+class Upgrade(UpgradeTest):
+    def upgrade_by_hand(self, cluster, writer):
+        for node in [*cluster.followers(), cluster.leader()]:
+            node.programs = PROGRAMS
+            node.restart()
+            cluster.wait_healthy()
+            writer.progress()
+
+    def upgrade_with_a_package(self, cluster, _writer):
+        statuses = self.upgrade(cluster[0], self.package(), "--timeout", "2m")
+        self.assertEqual(list(statuses.values()), ["upgraded"] * 3)
+
+    def upgrade_and_restore(self, version, upgrade, is_current=False):
+        def own_programs():
+            return self.installed_release(version)
+
+        class Installed(DatabaseCluster):
+            def new_node(self, **options):
+                return super().new_node(programs=own_programs(), **options)
+
+        cluster = self.keep(Installed(is_current=is_current))
         server, first = self.enterContext(bucket_server(cluster.network)), cluster[0]
         # On a busy machine a restart can take longer than the default, after which tasks move.
         first.cli("cluster", "set", "--down-after", "60s")
@@ -25,19 +58,10 @@ class Upgrade(NodeTest):
         before_upgrade = cluster.sql("SELECT now()")
 
         with Writer(cluster) as writer:
-            for node in [*cluster.followers(), cluster.leader()]:
-                node.programs = PROGRAMS
-                node.restart()
-                cluster.wait_healthy()
-                writer.progress()
+            upgrade(cluster, writer)
+            self.assertEqual({row["version"] for row in first.api("GET", "/v1/nodes")["items"]}, {VERSION})
             eventually(lambda: first.api("GET", "/v1/cluster")["feature_level"] == newest_level(first), "the level")
-
-            def has_new_tools():
-                view = cluster.wait()
-                rollout = first.api("GET", "/v1/apps/db")["rollout"]
-                return rollout["state"] == "succeeded" and not any("has_old_tools" in one for one in view["members"])
-
-            eventually(has_new_tools, "the new tools on every replica", within=240)
+            eventually(lambda: has_new_tools(cluster), "the new tools on every replica", within=240)
             primary = cluster.roles()["primary"]
             first.cli("database", "switchover", "db", "--yes")
             self.assertIsNot(cluster.roles()["primary"], primary)
@@ -65,8 +89,31 @@ class Upgrade(NodeTest):
         self.assertIn(old_backup["name"], first.cli(*restore, "--to-time", after_upgrade, timeout=300).stdout)
         self.assertEqual(cluster.sql("TABLE steps", name="copy"), "1\n2\n3")
 
-    def test_with_backups_of_pgbackrest(self):
-        self.upgrade_and_restore(is_current=False)
+    def test_three_nodes_of_the_latest_release_with_cluster_upgrade(self):
+        self.upgrade_and_restore(LATEST_RELEASE, self.upgrade_with_a_package)
 
-    def test_with_backups_of_pg_basebackup(self):
-        self.upgrade_and_restore(is_current=True)
+    def test_0_3_0_with_backups_of_pgbackrest(self):
+        self.upgrade_and_restore("0.3.0", self.upgrade_by_hand)
+
+    def test_0_3_0_with_backups_of_pg_basebackup(self):
+        self.upgrade_and_restore("0.3.0", self.upgrade_by_hand, is_current=True)
+
+    def test_a_database_comes_back_from_a_cluster_backup_of_the_latest_release(self):
+        cluster = self.keep(DatabaseCluster(1, programs=released(LATEST_RELEASE)))
+        server, old = self.enterContext(bucket_server(cluster.network)), cluster[0]
+        cluster.create("--replicas", "1")
+        cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")
+        old.cli("secret", "set", "keys", stdin=KEYS)
+        place = ["--to", "s3://backups/prod", "--credentials", "keys", "--endpoint", endpoint(server)]
+        old.cli("cluster", "backup", *place, "--schedule", "@yearly", "--now", timeout=600)
+        # This row is only in the archived WAL.
+        cluster.sql("INSERT INTO steps VALUES (2)")
+        last = cluster.sql("SELECT pg_walfile_name(pg_switch_wal())")
+        eventually(lambda: any(last in name for name in Objects(server).list()), "the WAL file")
+        stop_machines([old])
+        delete_data([old])
+
+        new = cluster.new_node(programs=PROGRAMS).start()
+        new.cli(*restore_command(new, "s3://backups/prod", recovery_code(cluster), server), "--force", timeout=600)
+        self.assertEqual(cluster.sql("TABLE steps"), "1\n2")
+        eventually(lambda: has_new_tools(cluster), "the new tools", within=240)

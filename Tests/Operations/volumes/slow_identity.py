@@ -6,7 +6,6 @@ import shutil
 from nodes import PROGRAMS, NodeTest, eventually, released, run
 from projects import RARELY, Project
 from standbys import files
-from upgrades import LATEST_RELEASE
 
 
 def volume(node, name):
@@ -90,7 +89,7 @@ class Identity(NodeTest):
         shop.up()
 
     def test_a_volume_and_its_backups_get_an_id_in_an_upgrade(self):
-        node = self.network().node(programs=released(LATEST_RELEASE)).start()
+        node = self.network().node(programs=released("0.3.0")).start()
         (target := node.directory / "backups").mkdir()
         node.cli("volume", "create", "orders")
         (files(node, "orders") / "row").write_text("42")
