@@ -2,6 +2,7 @@
 """Starts real PostgreSQL, MariaDB, S3 and Valkey servers on loopback. `scripts/setup connectors` installs them."""
 
 import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -12,7 +13,7 @@ import urllib.parse
 import urllib.request
 from pathlib import Path
 
-from support import CACHE, free_port, wait_until
+from support import CACHE, CHECKOUT, free_port, wait_until
 
 PASSWORD = "s3cret 'pa\\ss,&=@/"
 
@@ -140,16 +141,20 @@ class S3(Server):
         (self.directory / "users.json").write_text(json.dumps(users))
         names = [f"{part}.port{kind}" for part in ("s3", "filer", "master", "volume") for kind in ("", ".grpc")]
         ports = {name: free_port() for name in names}
-        self.port, self.filer = ports["s3.port"], ports["filer.port"]
+        self.filer = ports["filer.port"]
         self.endpoint = f"http://127.0.0.1:{self.port}"
         settings = [f"{name}={port}" for name, port in ports.items()]
         settings += ["ip=127.0.0.1", "ip.bind=127.0.0.1", f"dir={self.directory}", "s3", "s3.config=users.json"]
         settings += ["master.telemetry=false", "master.volumeSizeLimitMB=64", "volume.max=64", "s3.port.iceberg=0"]
         settings += [f"{part}.localSocket={self.directory}/{part}.sock" for part in ("s3", "filer")]
-        return [program("weed"), "server", *(f"-{setting}" for setting in settings)]
+        strict = [CHECKOUT / "Tests/Harness/strict_s3.py", f"--port={self.port}"]
+        return [*strict, program("weed"), "server", *(f"-{setting}" for setting in settings)]
 
     def ping(self):
-        socket.create_connection(("127.0.0.1", self.port), timeout=10).close()
+        # The proxy listens before SeaweedFS does, and closes the connection until then.
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=10)) as client:
+            client.request("GET", "/")
+            client.getresponse()
         self.put("ping", b"x")
 
     def put(self, key, content):

@@ -264,8 +264,8 @@ class Writer:
 
 
 @contextlib.contextmanager
-def bucket_server(network, gigabytes=2):
-    """SeaweedFS with the bucket `backups` and the keys test and sesame, on port 8333 and with TLS on port 8443."""
+def bucket_server(network, gigabytes=2, accepts_unsigned_md5=False):
+    """A strict S3 server with the bucket `backups` and the keys test and sesame, on port 8333 and with TLS on port 8443."""
     host = network.node()
     keys = [{"accessKey": name, "secretKey": "sesame"} for name in ("test", "spare")]
     (host.directory / "users").write_text(
@@ -292,11 +292,13 @@ def bucket_server(network, gigabytes=2):
     flags += f" -ip={host.address} -s3.port.https=8443 -s3.key.file=key -s3.cert.file=ca"
     # Its parts meet at sockets with fixed names in /tmp, so two servers would mix their data.
     own_tmp = ["unshare", "--mount", "sh", "-c", 'mount --bind . /tmp && cd /tmp && exec "$@"', "sh"]
-    command = [*host.enter, *own_tmp, CACHE / "backup-tools/bin/weed", "server", *flags.split()]
+    strict = [CHECKOUT / "Tests/Harness/strict_s3.py", *["--accept-unsigned-md5"] * accepts_unsigned_md5]
+    command = [*host.enter, *strict, *own_tmp, CACHE / "backup-tools/bin/weed", "server", *flags.split()]
     with (host.directory / "daemon.log").open("w") as log:
         host.process = subprocess.Popen(command, cwd=host.directory, env=host.env | NO_INTERNET, stdout=log, stderr=log)
     try:
         sign = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "test:sesame", "--noproxy", "*"]
+        sign += ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
         put, url = ["curl", "-sf", "-m", "5", "-X", "PUT", *sign], f"http://{host.address}:8333/backups"
         # A request that has timed out may still have created the bucket, which makes the next one fail.
         eventually(lambda: host.run(*put, url, code=None) and host.run(*put, f"{url}/probe"), "the bucket")

@@ -90,8 +90,9 @@ class Objects:
     def __init__(self, server):
         self.server = server
 
-    def request(self, path, *flags):
+    def request(self, path, *flags, content=b""):
         sign = ["--aws-sigv4", "aws:amz:us-east-1:s3", "--user", "test:sesame", "--noproxy", "*"]
+        sign += ["-H", f"x-amz-content-sha256: {hashlib.sha256(content).hexdigest()}"]
         return self.server.run("curl", "-sSf", "-m", "30", *sign, *flags, f"{endpoint(self.server)}/backups{path}")
 
     def list(self):
@@ -117,6 +118,5 @@ class Objects:
         return lambda: [self.put(name, path) for name, path in saved.items()]
 
     def put(self, name, path):
-        digest = hashlib.sha256(path.read_bytes()).hexdigest()
-        headers = ["-H", "Content-Type: application/octet-stream", "-H", f"x-amz-content-sha256: {digest}"]
-        self.request(f"/{name}", "-X", "PUT", *headers, "--data-binary", f"@{path}")
+        flags = ["-X", "PUT", "-H", "Content-Type: application/octet-stream", "--data-binary", f"@{path}"]
+        self.request(f"/{name}", *flags, content=path.read_bytes())

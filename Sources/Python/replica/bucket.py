@@ -33,6 +33,8 @@ CAUSES = {
     "XMinioAdminBucketQuotaExceeded": "is full",
     "SlowDown": "is overloaded",
 }
+# Amazon S3 requires that these headers are signed if a request has them.
+BODY_HEADERS = {"content-md5", "content-type"}
 
 
 class Missing(Fault):
@@ -155,18 +157,21 @@ class Bucket:
     def send(
         self, client: http.client.HTTPConnection, method: str, key: str, query: Json, body: bytes, headers: Json
     ) -> http.client.HTTPResponse:
-        """Sends one request, and connects first if necessary."""
+        """Sends one request, and connects first if necessary. The names of `headers` are in lower case."""
         path = quote(f"/{key}" if self.is_virtual else f"/{self.name}/{key}")
         text, digest = urlencode(sorted(query.items()), quote_via=quote), hashlib.sha256(body).hexdigest()
+        described = {name: " ".join(value.split()) for name, value in headers.items() if name in BODY_HEADERS}
+        unsigned = {name: value for name, value in headers.items() if name not in BODY_HEADERS}
         if "url" in self.keys:
             fields = [{"name": name, "value": value} for name, value in query.items()]
-            request = {"method": method, "key": key, "query": fields, "digest": digest}
+            request = {"method": method, "key": key, "query": fields, "digest": digest, "headers": described}
+            # A daemon of 0.4.0 neither signs nor returns `described`, so the request then goes without them.
             signed = dict(ask_daemon(self.keys | {"request": request})["headers"])
         else:
-            signed = self.signed(method, path, text, digest)
+            signed = self.signed(method, path, text, described, digest)
         try:
             client.sock = client.sock or connect((self.host, self.port), self.authority)
-            headers = headers | signed | {"content-length": str(len(body))}
+            headers = unsigned | signed | {"content-length": str(len(body))}
             # With a file as the body, the timeout applies to each block instead of the whole upload.
             client.request(method, f"{path}?{text}" if text else path, io.BytesIO(body), headers)
             return client.getresponse()
@@ -184,15 +189,16 @@ class Bucket:
         cause = CAUSES.get(code) or usual or ("has failed, or is full" if status >= 500 else "rejects a request")
         return f"bucket `{self.name}` at {self.host}:{self.port} {cause} (status {f'{status} {code}'.strip()})"
 
-    def signed(self, method: str, path: str, query: str, digest: str) -> dict[str, str]:
+    def signed(self, method: str, path: str, query: str, described: dict[str, str], digest: str) -> dict[str, str]:
         """The headers of AWS Signature Version 4. They also make the server verify the body."""
         stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         host = f"[{self.host}]" if ":" in self.host else self.host
         if self.port != (80 if self.authority is None else 443):
             host += f":{self.port}"
-        headers = {"host": host, "x-amz-content-sha256": digest, "x-amz-date": stamp}
+        headers = described | {"host": host, "x-amz-content-sha256": digest, "x-amz-date": stamp}
         if token := self.keys.get("token"):
             headers["x-amz-security-token"] = token
+        headers = dict(sorted(headers.items()))
         names, scope = ";".join(headers), f"{stamp[:8]}/{self.region}/s3/aws4_request"
         canonical = "\n".join([method, path, query, *map(":".join, headers.items()), "", names, digest])
         text = "\n".join(["AWS4-HMAC-SHA256", stamp, scope, hashlib.sha256(canonical.encode()).hexdigest()])

@@ -16,12 +16,12 @@ import threading
 from typing import Any
 from urllib.parse import parse_qsl, unquote
 
-from .bucket import Bucket, NoResponse, elements, error_code
+from .bucket import BODY_HEADERS, Bucket, NoResponse, elements, error_code
 from .settings import Fault
 
 # pgBackRest sends a large file in parts, whose size grows with that of the file.
 BODY_BYTES_MAX = 256 << 20
-SENT = {"content-md5", "content-type", "range"}
+SENT = BODY_HEADERS | {"range"}
 RETURNED = {"content-range", "content-type", "etag", "last-modified"}
 # By the access key that pgBackRest sends. Other containers of the task share loopback, but do not know it.
 buckets: dict[str, Bucket] = {}
@@ -88,9 +88,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         if not self.upstream or self.upstream[0] is not bucket:
             self.upstream = bucket, bucket.client()
         client, is_reused = self.upstream[1], self.upstream[1].sock is not None
-        headers = {
-            name: value for name, value in self.headers.items() if name.lower() in SENT and method == self.command
-        }
+        headers = {name: self.headers[name] for name in SENT if name in self.headers and method == self.command}
         try:
             return bucket.send(client, method, key, query, body, headers)
         except NoResponse:

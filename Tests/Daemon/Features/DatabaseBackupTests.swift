@@ -177,4 +177,17 @@ import Testing
         #expect(!isSigned("GET", "", ["list-type": "2"]) && !isSigned("GET", "", ["prefix": "\(own)/", "prefix": ""]))
         #expect(!isSigned("POST", "", ["delete": ""]) && !isSigned("PUT", "\(own)/a", ["acl": ""]))
     }
+
+    @Test func `only the headers that describe a body are signed for a replica`() throws {
+        let place = try BucketPlace(Self.place)
+        func isSigned(_ headers: [String: String]) -> Bool {
+            let request = TargetRequest(
+                method: "PUT", key: "all/databases/default/x/a", query: [], digest: String(repeating: "0", count: 64),
+                headers: headers)
+            return (try? request.check(inside: place, mayWrite: true)) != nil
+        }
+        #expect(isSigned(["content-md5": "1B2M2Y8AsgTpgAmY7PhCfg==", "content-type": "text/xml; charset=utf-8"]))
+        #expect(!isSigned(["x-amz-copy-source": "/b/all/cluster/config"]) && !isSigned(["host": "other"]))
+        #expect(!isSigned(["content-type": "a\nx-amz-acl:public-read"]))
+    }
 }

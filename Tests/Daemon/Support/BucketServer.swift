@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+import Crypto
 import Foundation
 import Glibc
 import Model
@@ -162,7 +163,7 @@ final class BucketServer: Sendable {
         return "\(request.method) \(kind)"
     }
 
-    /// What is not signed with the right key, for this very request, is refused; so is who lives in another time.
+    /// Applies Amazon's rules for signatures, as `Tests/Harness/strict_s3.py` does for the end-to-end tests.
     private static func refusal(_ request: Request, now: Timestamp) -> Answer? {
         let stamp = request.headers["x-amz-date"] ?? "", digest = request.headers["x-amz-content-sha256"] ?? ""
         let parts = Array(stamp)
@@ -177,10 +178,19 @@ final class BucketServer: Sendable {
         let names =
             (request.headers["authorization"] ?? "").split(separator: ",")
             .first { $0.hasPrefix("SignedHeaders=") }?.dropFirst(14).split(separator: ";").map(String.init) ?? []
+        let required = request.headers.keys.filter {
+            ["host", "content-md5", "content-type"].contains($0) || $0.hasPrefix("x-amz-")
+        }
+        guard required.allSatisfy(names.contains) else { return .error(403, "AccessDenied") }
+        let md5 = Data(Insecure.MD5.hash(data: request.body)).base64EncodedString()
+        guard request.headers["content-md5", default: md5] == md5 else { return .error(400, "BadDigest") }
+        // The server signs its own encoding of the path and the query, whatever the client has sent.
+        let path = percentEncoded(request.path.removingPercentEncoding ?? "", keeping: "/")
+        let query = RequestSignature.query(request.fields.map { ($0.key, $0.value) })
         let own = ["host", "x-amz-content-sha256", "x-amz-date", "x-amz-security-token"]
         let signature = RequestSignature(credentials: credentials, region: "us-east-1", time: time)
         let signed = signature.headers(
-            request.method, request.path, query: request.query, authority: request.headers["host"] ?? "",
+            request.method, path, query: query, authority: request.headers["host"] ?? "",
             names.filter { !own.contains($0) }.map { ($0, request.headers[$0] ?? "") }, digest: digest)
         let isRight = signed.last?.value == request.headers["authorization"]
         return isRight ? nil : .error(403, "SignatureDoesNotMatch", "<Message>it is another</Message>")

@@ -172,6 +172,7 @@ extension BlackBox {
             let inside = ["nsenter", "--net=/run/netns/\(node.netns)"]
             let server = try ChildProcess(
                 inside + [
+                    "\(Repository.root)/Tests/Harness/strict_s3.py",
                     BackupTools.seaweedFS ?? "weed", "server", "-dir=\(directory.path)", "-ip=\(node.address)", "-s3",
                     "-s3.config=\(users)", "-master.volumeSizeLimitMB=64", "-volume.max=32", "-master.telemetry=false",
                 ], log: directory.file("log"))
@@ -180,7 +181,7 @@ extension BlackBox {
                     try await Shell.run(
                         inside + [
                             "curl", "-sf", "-m", "5", "--noproxy", "*", "-X", "PUT", "--aws-sigv4",
-                            "aws:amz:us-east-1:s3",
+                            "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
                             "--user", "test:sesame", "http://\(node.address):8333/backups",
                         ]
                     ).succeeded

@@ -131,7 +131,8 @@ class Projects(NodeTest):
         (node.directory / "users.json").write_text(json.dumps(users))
         flags = "-ip=127.0.0.1 -dir=. -s3 -s3.config=users.json -master.telemetry=false -master.volumeSizeLimitMB=64"
         sockets = [f"-{part}.localSocket={node.directory}/{part}.sock" for part in ("s3", "filer")]
-        self.serve(node, CACHE / "backup-tools/bin/weed", "server", *flags.split(), "-volume.max=64", *sockets)
+        weed = [CHECKOUT / "Tests/Harness/strict_s3.py", CACHE / "backup-tools/bin/weed"]
+        self.serve(node, *weed, "server", *flags.split(), "-volume.max=64", *sockets)
         eventually(lambda: node.run("curl", "-sf", "-T", "users.json", "127.0.0.1:8888/buckets/backups/first"))
         eventually(lambda: node.run("curl", "-s", "127.0.0.1:8333"))
         node.cli("secret", "set", "word", stdin="one")

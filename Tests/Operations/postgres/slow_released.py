@@ -45,7 +45,8 @@ class Upgrade(UpgradeTest):
                 return super().new_node(programs=own_programs(), **options)
 
         cluster = self.keep(Installed(is_current=is_current))
-        server, first = self.enterContext(bucket_server(cluster.network)), cluster[0]
+        server = self.enterContext(bucket_server(cluster.network, accepts_unsigned_md5=version == "0.4.0"))
+        first = cluster[0]
         # On a busy machine a restart can take longer than the default, after which tasks move.
         first.cli("cluster", "set", "--down-after", "60s")
         cluster.create("--replicas", "2")
@@ -100,7 +101,8 @@ class Upgrade(UpgradeTest):
 
     def test_a_database_comes_back_from_a_cluster_backup_of_the_latest_release(self):
         cluster = self.keep(DatabaseCluster(1, programs=released(LATEST_RELEASE)))
-        server, old = self.enterContext(bucket_server(cluster.network)), cluster[0]
+        server = self.enterContext(bucket_server(cluster.network, accepts_unsigned_md5=LATEST_RELEASE == "0.4.0"))
+        old = cluster[0]
         cluster.create("--replicas", "1")
         cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")
         old.cli("secret", "set", "keys", stdin=KEYS)
@@ -117,3 +119,21 @@ class Upgrade(UpgradeTest):
         new.cli(*restore_command(new, "s3://backups/prod", recovery_code(cluster), server), "--force", timeout=600)
         self.assertEqual(cluster.sql("TABLE steps"), "1\n2")
         eventually(lambda: has_new_tools(cluster), "the new tools", within=240)
+
+    def test_a_database_whose_uploads_fail_under_0_4_0_is_backed_up_after_the_upgrade(self):
+        cluster = self.keep(DatabaseCluster(1, programs=released("0.4.0")))
+        server, node = self.enterContext(bucket_server(cluster.network)), cluster[0]
+        cluster.create("--replicas", "2")
+        cluster.sql("CREATE TABLE steps AS SELECT 1 AS n")
+        node.cli("secret", "set", "keys", stdin=KEYS)
+        place = ["--to", "s3://backups/prod", "--credentials", "keys", "--endpoint", endpoint(server)]
+        node.cli("cluster", "backup", *place, "--schedule", "@yearly", "--now", code=None, timeout=600)
+        eventually(lambda: "not signed: content-md5" in server.log, "a rejected upload")
+        cluster.sql("INSERT INTO steps VALUES (2); SELECT pg_switch_wal()")
+
+        node.programs = PROGRAMS
+        node.restart()
+        eventually(lambda: has_new_tools(cluster), "the new tools", within=240)
+        eventually(lambda: any("/backup.manifest" in name for name in Objects(server).list()), "a backup", within=240)
+        node.cli("cluster", "backup", timeout=600)
+        self.assertIn("can be restored", node.cli("database", "verify", "db", timeout=300).stdout)

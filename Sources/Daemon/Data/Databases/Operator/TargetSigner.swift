@@ -51,7 +51,7 @@ struct TargetSigner: Sendable {
         let headers: [RequestSignature.Field] = signature.headers(
             request.method, "\(host.path)/\(percentEncoded(request.key, keeping: "/"))",
             query: RequestSignature.query(request.query.map { ($0.name, $0.value) }), authority: host.authority,
-            digest: request.digest)
+            (request.headers ?? [:]).map { ($0.key, $0.value) }, digest: request.digest)
         return Answer(headers: [["host", host.authority]] + headers.map { [$0.name, $0.value] })
     }
 }

@@ -15,7 +15,11 @@ package struct TargetRequest: Hashable, Codable, Sendable {
     package var query: [Parameter]
     /// The SHA-256 of the body, in hexadecimal.
     package var digest: String
+    /// The headers that describe the body, which Amazon S3 accepts only if they are signed. The tools of 0.4.0 send none.
+    package var headers: [String: String]?
 
+    /// Any other header could change the operation, as `x-amz-copy-source` does.
+    private static let bodyHeaders: Set<String> = ["content-md5", "content-type"]
     private static let listing: Set<String> = ["list-type", "prefix", "delimiter", "continuation-token", "max-keys"]
     private static let operations: [String: [Set<String>]] = [
         "GET": [[]], "HEAD": [[]], "PUT": [[], ["partNumber", "uploadId"]], "POST": [["uploads"], ["uploadId"]],
@@ -33,13 +37,19 @@ package struct TargetRequest: Hashable, Codable, Sendable {
             ? method == "GET" && names.isSubset(of: Self.listing)
             : Self.operations[method]?.contains(names) == true
         guard isKnown, names.count == query.count, digest.utf8.count == 64,
-            digest.utf8.allSatisfy("0123456789abcdef".utf8.contains), Self.isPlain(path, below: "\(place.prefix)/")
+            digest.utf8.allSatisfy("0123456789abcdef".utf8.contains), Self.isPlain(path, below: "\(place.prefix)/"),
+            (headers ?? [:]).allSatisfy({ Self.isBodyHeader(name: $0.key, value: $0.value) })
         else {
             throw Problem(.forbidden, "a replica may not send this request to the cluster's target")
         }
         guard mayWrite || !isWrite else {
             throw Problem(.forbidden, "only the primary of a database may change its backups")
         }
+    }
+
+    /// A line break in a value would add another header to the signed text.
+    private static func isBodyHeader(name: String, value: String) -> Bool {
+        bodyHeaders.contains(name) && value.utf8.allSatisfy { (32..<127).contains($0) }
     }
 
     /// Some servers resolve dots, backslashes or a second percent encoding in a name.
