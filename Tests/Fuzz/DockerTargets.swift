@@ -37,7 +37,7 @@ extension FuzzTarget {
         },
         FuzzTarget("compressed-tar", kib: 16) { try survey($0) },
         FuzzTarget("dockerfile", kib: 1024) { input in
-            _ = (Dockerfile.secrets(in: input.text), Dockerfile.adaptedForBuildah(input.text))
+            _ = (Dockerfile.secrets(in: input.text), Dockerfile.adaptedForBuildah(input.text, buildID: "1"))
             try accept(if: !Dockerfile.images(in: input.text, arguments: ["A": "given"]).isEmpty)
         },
         FuzzTarget("dockerignore", kib: 64) { input in

@@ -3,26 +3,62 @@ internal import BaseText
 
 /// Rewrites the flags that Buildah lacks, or understands differently from Docker.
 extension Dockerfile {
-    package static func adaptedForBuildah(_ text: String) -> String {
-        var lines: ArraySlice<String> = ArraySlice(text.splitBytes(at: "\n", omittingEmpty: false))
-        var result: [String] = []
-        while let first = lines.popFirst() {
-            var instruction: [String] = [first]
-            var isContinued: Bool = !isComment(first) && words(of: first).last?.hasByteSuffix("\\") == true
-            while isContinued, let line = lines.popFirst() {
-                instruction.append(line)
-                if !isComment(line), let last = words(of: line).last { isContinued = last.hasByteSuffix("\\") }
+    /// An instruction, a comment or an empty line.
+    struct Step {
+        var lines: [String]
+        /// The instruction on one line.
+        var joined: String = ""
+        /// The lines of its heredocs, with their terminators.
+        var heredocs: [String] = []
+    }
+
+    /// - Parameter buildID: letters and digits that no earlier build has used.
+    package static func adaptedForBuildah(_ text: String, buildID: String) -> String {
+        steps(in: text).flatMap { step in
+            let lines = adapted(step.lines, before: step.heredocs.first ?? "") ?? step.lines
+            return (isUncacheable(step) ? bypassingCache(lines, buildID: buildID) : lines) + step.heredocs
+        }.joined(separator: "\n")
+    }
+
+    static func steps(in text: String) -> [Step] {
+        var lines = ArraySlice(text.splitBytes(at: "\n", omittingEmpty: false))
+        let directives = lines.prefix(while: isComment).map { words(of: $0).joined().lowercased() }
+        let escape = UInt8(ascii: directives.contains("#escape=`") ? "`" : "\\")
+        // Without this, each `<<` that starts no heredoc would search the rest of the file.
+        let lastIndex = Dictionary(lines.indices.map { (words(of: lines[$0]), $0) }) { $1 }
+        var steps: [Step] = []
+        while !lines.isEmpty {
+            var step = Step(lines: [])
+            var isContinued = false
+            repeat {
+                let line = lines.removeFirst()
+                step.lines.append(line)
+                guard !isComment(line), let last = line.utf8.lastIndex(where: { $0 > 32 }) else { continue }
+                isContinued = line.utf8[last] == escape
+                step.joined += String(decoding: line.utf8[...last].dropLast(isContinued ? 1 : 0), as: UTF8.self)
+            } while isContinued && !lines.isEmpty
+            for name in heredocNames(in: step.joined) where lastIndex[[name]] ?? -1 >= lines.startIndex {
+                let end = lines.firstIndex { words(of: $0) == [name] } ?? lines.startIndex
+                step.heredocs += lines[...end]
+                lines = lines[(end + 1)...]
             }
-            result += adapted(instruction, before: lines.first ?? "") ?? instruction
+            steps.append(step)
         }
-        return result.joined(separator: "\n")
+        return steps
+    }
+
+    private static func heredocNames(in instruction: String) -> [String] {
+        words(of: instruction).filter { $0.hasBytePrefix("<<") }.map { word in
+            String(
+                decoding: word.utf8.drop(while: "<-".utf8.contains).filter { !"\"'".utf8.contains($0) }, as: UTF8.self)
+        }
     }
 
     private static func words(of line: String) -> [String] {
         line.utf8.split { $0 <= 32 }.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    private static func isComment(_ line: String) -> Bool { line.utf8.first { $0 > 32 } == UInt8(ascii: "#") }
+    static func isComment(_ line: String) -> Bool { line.utf8.first { $0 > 32 } == UInt8(ascii: "#") }
 
     /// Nil if the instruction needs no change.
     private static func adapted(_ lines: [String], before next: String) -> [String]? {

@@ -88,14 +88,37 @@ struct BuildTests {
 
     @Test func `only the flags that Buildah lacks are rewritten`() {
         let same = "FROM a\r\nRUN --mount=type=secret,id=a \\\n  # note\n  true\nCOPY --exclude=*.md . /\n"
-        #expect(Dockerfile.adaptedForBuildah(same) == same)
+        #expect(Dockerfile.adaptedForBuildah(same, buildID: "1") == same)
         #expect(
-            Dockerfile.adaptedForBuildah("COPY --exclude=*.md \\\n ./docs/ /d")
+            Dockerfile.adaptedForBuildah("COPY --exclude=*.md \\\n ./docs/ /d", buildID: "1")
                 == "COPY --exclude=*.md --exclude=docs/*.md ./docs/ /d")
         #expect(
-            Dockerfile.adaptedForBuildah("RUN --mount=type=secret,id=a,env=A make")
+            Dockerfile.adaptedForBuildah("RUN --mount=type=secret,id=a,env=A make", buildID: "1")
                 == "RUN --mount=type=secret,id=a,target=/run/secrets/.env-A,mode=0444 :; "
                 + #"[ ! -e /run/secrets/.env-A ] || export A="$(cat /run/secrets/.env-A)"; make"#)
+    }
+
+    @Test(arguments: [
+        "RUN @--mount=type=bind,from=build,target=/in cp /in/a /a",
+        "run @--mount=from=0,target=/in [\"cp\", \"/in/a\", \"/a\"]",
+        "RUN @--mount=target=/in cp /in/a /a",
+        "RUN --network=none @--mount=type=cache,target=/c --mount=type=cache,from=build,target=/d make",
+        "RUN\\\r\n  # --mount=note\r\n\r\n  @--mount=type=bind,\\ \r\nfrom=${STAGE},target=/in make\r\n",
+        "RUN @--mount=type=bind,target=\"/a b\",'from=tools' make",
+        "RUN @--mount=type=bind,$OPTIONS make",
+        "RUN @--mount=type=$KIND,target=/in make",
+        "RUN @--mount=from=build,target=/in <<END\nmake \\\nEND\nRUN @--mount=from=build,target=/in make",
+        "RUN echo $((1 <<2))\nONBUILD RUN @--mount=from=build,target=/in make",
+        "# escape=`\nRUN `\n  @--mount=from=build,target=/in make",
+        "RUN --mount=type=bind,target=/in --mount=type=cache,target=$HOME/.npm --mount=type=tmpfs,target=/t make",
+        "RUN docker run --mount=from=a\n# RUN --mount=from=a\nCOPY --from=build /a /a",
+        "COPY <<-'END' /Dockerfile\nRUN --mount=from=build,target=/in make\n\tEND\n",
+    ])
+    func `a step whose mounted files are not in its cache key differs in each build`(marked: String) {
+        let text = marked.replacing("@", with: "")
+        let expected = marked.replacing("@", with: "--mount=type=secret,id=no-cache-x7 ")
+        #expect(Dockerfile.adaptedForBuildah(text, buildID: "x7") == expected)
+        #expect(Dockerfile.hasUncacheableStep(text) == (marked != text))
     }
 
     @Test func `a base image gets a history entry for each layer`() throws {

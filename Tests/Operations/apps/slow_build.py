@@ -60,6 +60,15 @@ class OneNode(BuildTest):
         self.assertEqual((self.read("/id"), self.read("/note")), (first, "second\n"))
         self.assertEqual(self.one.api("GET", f"/v1/volumes?namespace={self.team}")["items"], [])
 
+    def test_a_reverted_stage_reaches_the_step_that_mounts_it(self):
+        # The last step makes each Dockerfile new, so that no earlier image is deployed again.
+        for number, code in enumerate(["good", "bad", "good"]):
+            first = [f"RUN echo {code} >/code", "FROM base:1"]
+            mount = "RUN --mount=type=bind,from=build,target=/in cp /in/code /code"
+            self.push(*first, mount, f"RUN echo {number} >/note", base="base:1 AS build")
+            (self.sync if number else self.set)()
+            self.assertEqual(self.read("/code"), f"{code}\n")
+
     def test_a_dockerfile_gets_no_image_of_another_team_and_no_file_of_the_node(self):
         archive = busybox_image(self.repo.directory / "other.tar", "127.0.0.1:1/other:1")
         self.one.run(

@@ -38,6 +38,28 @@ class Dockerfiles(DockerfileTest):
             self.one.cli("build", "-t", "cached:1", self.context({"Dockerfile": f"FROM base:1\n{step}"}))
         self.assertEqual(self.read("cached:1", "/note"), "a\nb\n")
 
+    def test_a_step_gets_the_current_files_of_each_mount(self):
+        steps = {
+            "stage": "RUN --mount=type=bind,from=build,target=/in cp /in/code /stage",
+            "context": 'RUN --mount=target=/in ["cp", "/in/code", "/context"]',
+            "named": "RUN --mount=type=tmpfs,target=/t \\\n --mount=from=extra,target=/in <<END\ncp /in/code /named\nEND",
+            "image": "ARG IMAGE=code:1\nRUN --mount=from=$IMAGE,target=/in cp /in/code /image",
+            "cache": "RUN --mount=type=cache,from=build,target=/in cp /in/code /cache",
+        }
+        # Each step has its own stage, because a step that runs again makes all later ones run.
+        lines = ["FROM base:1 AS build", "COPY code /", *(f"FROM base:1 AS {name}-\n{steps[name]}" for name in steps)]
+        lines += ["FROM base:1", "RUN --mount=type=cache,target=/c cat /proc/sys/kernel/random/uuid >/id"]
+        lines += [*(f"COPY --from={name}- /{name} /out/" for name in steps), "RUN cat /id /out/* >/result"]
+        ids = set()
+        for code, build in [("good", self.one.cli), ("bad", self.one.cli), ("good", self.buildx)]:
+            context = self.context({"Dockerfile": "\n".join(lines), "code": f"{code}\n"})
+            self.one.cli("build", "-t", "code:1", "--target", "build", context)
+            build("build", "-t", "mounts:1", "--build-context", f"extra={context}", context)
+            first, *codes = self.read("mounts:1", "/result").split()
+            self.assertEqual(dict(zip(sorted(steps), codes, strict=True)), dict.fromkeys(steps, code))
+            ids.add(first)
+        self.assertEqual(len(ids), 1, "the other steps are cached")
+
     def test_a_repository_is_the_context(self):
         repository = self.keep(Repository(self.net.gateway))
         repository.push({"web/Dockerfile": "FROM base:1\nCOPY note /\n", "web/note": "cloned"})

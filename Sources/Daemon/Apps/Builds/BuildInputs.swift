@@ -101,7 +101,9 @@ struct BuildInputs {
                 ignore = try await read(path + suffix)
             }
         }
-        let adapted = await CPUShare.value { [text = dockerfile] in Dockerfile.adaptedForBuildah(text) }
+        let buildID = String(UInt64.random(in: .min ... .max), radix: 36)
+        let adapted = await CPUShare.value { [text = dockerfile] in Dockerfile.adaptedForBuildah(text, buildID: buildID)
+        }
         try await store(Array(adapted.utf8), as: "Dockerfile")
         guard let ignore else { return }
         try await store(Array(ignore.utf8), as: "ignore")

@@ -59,6 +59,7 @@ struct BuiltImages: Sendable {
         guard !build.isRemote else { return Hexadecimal.text(hash.finalize()) }
         let context: String = try folder.requireInside(build.context, "the build context")
         var ignoreFiles: [String] = ["\(build.context)/.dockerignore"]
+        var dockerfile = build.dockerfileText ?? ""
         if build.dockerfileText == nil {
             let usual: [String] = Dockerfile.defaultNames.map { "\(build.context)/\($0)" }
             let file: String = build.file ?? usual.first { folder.files.kind($0) == .file } ?? usual[0]
@@ -66,9 +67,13 @@ struct BuiltImages: Sendable {
             guard folder.files.kind(file) == .file else {
                 throw CLIError.usage("Dockerfile `\(file)` does not exist", hint: "check `build` in the Compose file")
             }
-            hash.update(data: Data(try folder.files.read(file)))
+            let bytes = try folder.files.read(file)
+            hash.update(data: Data(bytes))
+            dockerfile = String(decoding: bytes, as: UTF8.self)
             ignoreFiles.insert("\(file).dockerignore", at: 0)
         }
+        // The image that 0.4.0 built from the same inputs may have such a step from an earlier build.
+        if Dockerfile.hasUncacheableStep(dockerfile) { hash.update(data: Data("uncached steps\0".utf8)) }
         try Self.add("", in: context, ignoring: try rules(in: ignoreFiles, &hash), to: &hash)
         build.context = context
         return Hexadecimal.text(hash.finalize())

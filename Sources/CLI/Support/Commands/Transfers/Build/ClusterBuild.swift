@@ -95,10 +95,7 @@ struct ClusterBuild {
             name.containsBytes("=") ? name : terminal.environment(name).map { "\(name)=\($0)" }
         }
         if !given.isRemote {
-            // Docker looks for `-f` in the working directory, and Buildah also in the context.
-            let paths: [String] =
-                given.file.map { [$0, "\(given.context)/\($0)"] }
-                ?? Dockerfile.defaultNames.map { "\(given.context)/\($0)" }
+            let paths: [String] = given.dockerfilePaths
             let file: String = paths.first { $0 == "-" || access($0, F_OK) == 0 } ?? paths[0]
             guard let dockerfile = given.dockerfileText ?? text(at: file) else {
                 throw CLIError(

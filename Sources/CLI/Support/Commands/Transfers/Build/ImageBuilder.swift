@@ -3,6 +3,7 @@ package import APIClient
 package import APIModel
 internal import ArgumentParser
 package import Console
+internal import Dockerfiles
 package import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
@@ -94,6 +95,22 @@ extension ImageBuild {
         return Answer(value: images, body: Array(try JSON.encode(images)), status: 200)
     }
 
+    /// The files that a builder may take for the Dockerfile. Docker looks for `-f` in the working directory, and
+    /// Buildah also in the context.
+    var dockerfilePaths: [String] {
+        file.map { [$0, "\(context)/\($0)"] } ?? Dockerfile.defaultNames.map { "\(context)/\($0)" }
+    }
+
+    private var hasUncacheableStep: Bool {
+        dockerfilePaths.contains { path in
+            // Reading a pipe would leave nothing for the builder.
+            var info = stat()
+            guard stat(path, &info) == 0, info.st_mode & S_IFMT == S_IFREG else { return false }
+            let bytes = FileManager.default.contents(atPath: path) ?? Data()
+            return Dockerfile.hasUncacheableStep(String(decoding: bytes, as: UTF8.self))
+        }
+    }
+
     private func runHere(_ client: Client, _ terminal: Terminal) async throws -> Answer<ItemList<ImageSummary>> {
         let builder: Builder? = try BuildKitCommand.isChosen(terminal) ? nil : Self.builder(terminal)
         let archive = try TemporaryFile("image")
@@ -108,6 +125,8 @@ extension ImageBuild {
         }
         var build: ImageBuild = self
         if let dockerfileText { build.file = try stored(Array(dockerfileText.utf8)) }
+        // These two read the Dockerfile themselves, so the cache cannot be bypassed for a single step.
+        if builder == .podman || builder == .buildah, build.hasUncacheableStep { build.isWithoutCache = true }
         let mounts: [String] = try secrets.map { "id=\($0.key),src=\(try stored($0.value.bytes))" }.sorted()
         let commands: [[String]] =
             builder?.commands(build, archive: archive.path, secrets: mounts)
