@@ -8,6 +8,8 @@ public import HopsStorage
 public struct OfflineRead {
     public let query: RowQuery
     private let view: FeatureView
+    /// A read without labels computes nothing from them, even if the entities have them.
+    private let transformations: [Transformation]
     private let entities: EntityTable?
     private let clock: ReadTime?
     /// The expression that transformations get instead of the stored event time.
@@ -20,6 +22,7 @@ public struct OfflineRead {
         end: Timestamp? = nil
     ) throws {
         (self.view, self.entities, clock) = (view, entities, ReadTime(plan.tables[0]))
+        transformations = view.transformations.applicable(to: plan.columns.map(\.field) + view.unstoredValues)
         guard let entities else {
             if let value = view.unstoredValues.first {
                 throw HopsError(
@@ -70,15 +73,16 @@ public struct OfflineRead {
     /// Computes the statistics that the transformations need.
     /// - Parameter rows: a query for the columns `query.names` of the training split.
     public func fit(on rows: String, in context: StoreContext) throws -> TransformationStatistics {
-        try view.transformations.fit(on: inputs(rows), usesOldRules: query.plan.usesOldRules, in: context)
+        try transformations.fit(on: inputs(rows), usesOldRules: query.plan.usesOldRules, in: context)
     }
 
     /// A query for the transformed rows, in the same order.
     public func transform(_ rows: String, statistics: TransformationStatistics, in context: StoreContext) throws
         -> String
     {
-        let result = try view.transformations.apply(
-            to: inputs(rows), statistics: statistics, usesOldRules: query.plan.usesOldRules, in: context)
+        let result = try transformations.apply(
+            to: inputs(rows), labels: view.label, statistics: statistics, usesOldRules: query.plan.usesOldRules,
+            in: context)
         guard let name = timeInput?.name else { return result }
         let isKept = try context.engine.columns(of: result).contains { $0.name == name }
         let restored = isKept ? " REPLACE (_hops_stored_time AS \(name.sqlName))" : ""

@@ -307,24 +307,32 @@ class TrainingDataset:
 
     def read(self, split: str | None = None, *, dataframe_type: FrameType = "pandas") -> Frame:
         """All columns of one split, or of all splits."""
-        result = self._view._call("GET", "dataset-rows", tdVersion=self.version, split=split, format="parquet")
-        return tables.to_frame(tables.download(self._view._connection, result), dataframe_type)
+        return tables.to_frame(tables.download(self._view._connection, self._rows(split)), dataframe_type)
 
     def get_split(
         self, split: str | None = None, *, labels: Sequence[str] | None = None, dataframe_type: FrameType = "pandas"
     ) -> tuple[Frame, Frame]:
-        """X and y. X has the columns of an online vector, in their order. y has the view's labels or else `labels`."""
-        table, view = self.read(split, dataframe_type="arrow"), self._view.info
-        targets = tables.folded(labels) or [name for name in self.info["label"] if name in table.column_names]
-        if unknown := set(targets) - set(table.column_names):
-            raise HopsError("invalid", f"the dataset has no column `{min(unknown)}`")
-        stored = [column["name"] for column in view["features"] + view.get("requestValues", [])]
-        passed = {column["name"] for column in self.info.get("entities", {}).get("columns", [])}
-        inputs = [name for name in dict.fromkeys(stored) if name in table.column_names]
-        inputs += [name for name in table.column_names if name not in stored and name not in passed]
-        inputs = [name for name in inputs if name not in targets and name not in self.info["label"]]
+        """X and y. X has the columns of an online vector, in their order.
+
+        y has `labels`, or else the labels of the dataset and all columns that are computed from them.
+        """
+        result = self._rows(split, names(labels))
+        if "inputColumns" not in result:
+            hint = "upgrade hops to the version of this client"
+            raise HopsError("invalid", "this version of hops does not report a model's inputs", hint)
+        table = tables.download(self._view._connection, result)
+        inputs, targets = result["inputColumns"], result["labelColumns"]
+        # Up to 0.4.0, a function of a label and a feature could drop the feature.
+        if missing := set(inputs) - set(table.column_names):
+            command = f"hops td compute {self._view.name} {self._view.version} --td-version {self.version}"
+            raise HopsError("invalid", f"the dataset lacks the input `{min(missing)}`", f"run `{command}`")
         y = tables.to_frame(table.select(targets), dataframe_type) if targets else None
         return tables.to_frame(table.select(inputs), dataframe_type), y
 
     def delete(self) -> None:
         self._view._call("DELETE", "datasets", str(self.version))
+
+    def _rows(self, split: str | None, labels: list[str] | None = None) -> Any:
+        return self._view._call(
+            "GET", "dataset-rows", tdVersion=self.version, split=split, labels=labels, format="parquet"
+        )

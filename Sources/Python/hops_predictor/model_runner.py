@@ -210,7 +210,7 @@ class Features:
         features = store.call(f"/v1/models/{model['name']}/features", version=model["version"])
         self.keys: list[str] = features["keys"] + [value["name"] for value in features.get("requestValues", [])]
         self.types: dict[str, str] = {column["name"]: column["type"] for column in features["columns"]}
-        self.names = list(self.types)
+        self.names: list[str] = features.get("inputColumns", list(self.types))
         self.warnings: list[str] = []
 
     def get(

@@ -182,6 +182,48 @@ class Cases:
         model = self.registry.python.create_model("m", feature_view=view).save({})
         self.assertEqual(model.get_feature_view().get_feature_vectors([{"order": 1, "sum": 3}]), vector.values.tolist())
 
+    def homes(self, steps, labels):
+        rows = [{"id": n, "rooms": n + 1, "price": 100.0 * (n + 1), "kind": "ab"[n % 2]} for n in range(8)]
+        query = self.group("homes", rows).select(["rooms", "price", "kind"])
+        functions = [
+            "from hopsworks import udf",
+            "@udf(float)\ndef twice(x): return x * 2.0",
+            "@udf(float, drop=['x', 'y'])\ndef ratio(x, y): return x / y",
+        ]
+        self.fs.create_transformation_functions("\n".join(functions))
+        return self.fs.create_feature_view("v", query, labels=labels, transformation_functions=steps)
+
+    def check_columns(self, view, inputs, targets):
+        x_train, x_test, y_train, y_test = view.train_test_split(0.25)
+        self.assertEqual([[*x_train], [*x_test], [*y_train], [*y_test]], [inputs, inputs, targets, targets])
+        spine = pd.DataFrame({"id": [1], "price": [5.0], "note": ["x"]})
+        self.assertEqual([[*part] for part in view.training_data(spine=spine)], [inputs, targets])
+        view.init_serving(1)
+        self.assertEqual([*view.get_feature_vector({"id": 1}, return_type="dict")], inputs)
+        self.assertEqual([*view.get_batch_data()], inputs)
+        self.assertEqual([*view.get_batch_data(spine=spine)], [*spine, *inputs])
+
+    def test_the_outputs_of_labels_are_not_inputs(self):
+        steps = ["log_transform:price", "min_max_scaler:log_transform_price_", "one_hot_encoder:kind", "twice:rooms"]
+        targets = ["min_max_scaler_log_transform_price__", "one_hot_encoder_kind_0", "one_hot_encoder_kind_1"]
+        self.check_columns(self.homes(steps, ["price", "kind"]), ["rooms", "twice_rooms_"], targets)
+
+    def test_a_function_of_a_label_and_a_feature_takes_no_input_away(self):
+        view = self.homes(["ratio:price,rooms", "twice:price"], "price")
+        self.check_columns(view, ["rooms", "kind"], ["ratio_price_rooms_", "twice_price_"])
+        x, y = view.get_training_data(1, labels="twice_price_")
+        self.assertEqual(([*x], [*y]), (["rooms", "kind"], ["twice_price_"]))
+
+    def test_the_outputs_of_a_datasets_labels_are_not_inputs(self):
+        view = self.homes(["log_transform:price", "twice:rooms"], None)
+        x, y = view.training_data(labels="price")
+        self.assertEqual(([*x], [*y]), (["rooms", "kind", "twice_rooms_"], ["log_transform_price_"]))
+        self.registry.python.create_model("m", feature_view=view).save({})
+        self.assertEqual(self.project.call("GET", "/v1/models/m/features")["inputColumns"], [*x])
+        x, y = view.get_training_data(1, labels="rooms")
+        self.assertEqual(([*x], [*y]), (["kind"], ["rooms"]))
+        self.raises("invalid", "did you mean `rooms`", view.get_training_data, 1, labels="room")
+
     def test_a_selection_keeps_its_windows_and_a_dataset_its_labels(self):
         users, shops = self.users(ttl="1000w"), self.group("shops", [{"id": 1, "rent": 5, "size": 6}])
         self.assertEqual(users.info["ttlSeconds"], 1000 * 7 * 86400)

@@ -200,13 +200,20 @@ private func read(_ request: ReadDatasetRequest, with runner: JoinRunner, in con
     if dataset.numRows == nil || !names.allSatisfy({ Files.exists(directory + $0) }) {
         directory = try recompute(&dataset, of: view, with: runner, in: context)
     }
+    let chosen = (request.labels ?? []).map(Name.folded)
+    let labels = try view.labelColumns(of: dataset, chosen: chosen)
+    var result: RowResult
     if request.format == .parquet, request.limit == nil, names.count == 1 {
-        return RowResult(
+        result = RowResult(
             columns: dataset.columns,
             rowCount: dataset.splits.first { $0.name == split }?.numRows ?? dataset.numRows ?? 0,
             file: try context.export(directory + names[0], name: "rows.parquet"))
+    } else {
+        let limit = request.limit.map { " LIMIT \(min($0, 1 << 60))" } ?? ""
+        result = try context.result(
+            of: "SELECT * FROM \(Engine.parquet(names.map { directory + $0 }))\(limit)", format: request.format)
     }
-    let limit = request.limit.map { " LIMIT \(min($0, 1 << 60))" } ?? ""
-    return try context.result(
-        of: "SELECT * FROM \(Engine.parquet(names.map { directory + $0 }))\(limit)", format: request.format)
+    result.inputColumns = view.modelInputs(statistics: dataset.statistics, without: dataset.label + chosen).map(\.name)
+    result.labelColumns = labels
+    return result
 }

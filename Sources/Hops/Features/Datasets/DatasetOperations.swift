@@ -61,6 +61,8 @@ public struct ReadDatasetRequest: Codable, Sendable {
     public var tdVersion: Int?
     /// Nil for all splits, one after the other.
     public var split: String?
+    /// Columns that a model predicts, instead of the dataset's labels.
+    public var labels: [String]?
     public var limit: Int?
     public var format: ResultFormat?
 

@@ -11,6 +11,8 @@ public struct ModelFeatures: Codable, Sendable {
     public var requestValues: [Field]?
     /// The features of a vector, after the transformations.
     public var columns: [Field]
+    /// The columns that the model gets. The labels of its dataset are not among them. Nil from a server of 0.4.0.
+    public var inputColumns: [String]?
 }
 
 extension RegisteredModel {
@@ -47,8 +49,10 @@ extension RegisteredModel {
         let view = try store.get(FeatureView.self, featureView)
         let plan = try store.plan(of: view, withLabels: false)
         let statistics = try store.statistics(of: view, datasetVersion: trainingDatasetVersion).values
+        let labels = try trainingDatasetVersion.map { try store.dataset(of: view, version: $0).label } ?? []
         return ModelFeatures(
             keys: plan.servingKeys.map(\.name), requestValues: view.requestValues,
-            columns: view.transformations.outputFields(of: view.inputFields, statistics: statistics))
+            columns: view.modelInputs(statistics: statistics),
+            inputColumns: view.modelInputs(statistics: statistics, without: labels).map(\.name))
     }
 }

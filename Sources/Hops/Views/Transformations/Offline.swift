@@ -23,7 +23,10 @@ extension [Transformation] {
     }
 
     /// A query for the transformed rows, in the same order. Python functions run now and write scratch files.
-    func apply(to query: String, statistics: TransformationStatistics, usesOldRules: Bool, in context: StoreContext)
+    func apply(
+        to query: String, labels: [String], statistics: TransformationStatistics, usesOldRules: Bool,
+        in context: StoreContext
+    )
         throws -> String
     {
         guard !isEmpty else { return query }
@@ -31,7 +34,8 @@ extension [Transformation] {
         let all = try applicable(to: fields).stages.reduce(query) {
             try $1.addOutputs(to: $0, statistics, usesOldRules, in: context)
         }
-        return "SELECT \(outputFields(of: fields, statistics: statistics).map(\.name).sqlNames) FROM (\(all)\n)"
+        let outputs = outputFields(of: fields, labels: labels, statistics: statistics)
+        return "SELECT \(outputs.map(\.name).sqlNames) FROM (\(all)\n)"
     }
 
     /// Runs of transformations in which none reads the output of another.

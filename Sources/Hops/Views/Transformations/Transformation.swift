@@ -177,9 +177,14 @@ extension [Transformation] {
     public var needsStatistics: Bool { contains { !$0.definition.statistics.isEmpty } }
 
     /// The features that are not dropped, and then the outputs.
-    public func outputFields(of fields: [Field], statistics: TransformationStatistics? = nil) -> [Field] {
+    /// - Parameter labels: a function of a label drops no input of the model, because online reads do not run it.
+    func outputFields(of fields: [Field], labels: [String] = [], statistics: TransformationStatistics?) -> [Field] {
         let active = applicable(to: fields)
-        let dropped = Set(active.flatMap(\.dropped))
+        let fromLabels = active.columns(from: labels, statistics: statistics)
+        let dropped = Set(
+            active.flatMap { item in
+                fromLabels.isDisjoint(with: item.inputs) ? item.dropped : item.dropped.filter(fromLabels.contains)
+            })
         return (fields + active.flatMap { $0.outputs(statistics) }).filter { !dropped.contains($0.name) }
     }
 

@@ -47,7 +47,7 @@ struct ViewInfo: ParsableCommand {
         details.append(("Request values", view.requestValues?.map { "\($0.name):\($0.type)" }.listed))
         details += [("Labels", view.label.listed), ("Transformations", view.transformations.map(\.description).listed)]
         if !view.transformations.isEmpty {
-            details.append(("Model inputs", view.transformations.outputFields(of: view.inputFields).map(\.name).listed))
+            details.append(("Model inputs", view.modelInputs(statistics: nil).map(\.name).listed))
         }
         try output.details(details)
         try output.line("")
