@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import BaseText
 import Compose
 import FoundationEssentials
 import Model
@@ -60,6 +61,40 @@ import Testing
         // Names it gets as every service of a file does.
         for index in after.services.indices { after.services[index].aliases = nil }
         #expect(try SpecChange.between(before.services, after.services) == [], "\(text)")
+    }
+
+    @Test(arguments: ["${KEY}", "$KEY", "$$KEY", "${KEY:-x}", "$\u{301}{KEY}$"])
+    func `no text of an export reads a variable of the shell that deploys it`(text: String) throws {
+        var volume = MountSpec(source: .volume("data"), target: "/data/\(text)")
+        volume.subPath = "part\(text)"
+        var web = ServiceSpec(
+            name: "web", image: "web", entrypoint: [text], command: [text], environment: ["A": text],
+            workingDirectory: "/srv/\(text)", labels: ["a": text, "<<": text],
+            mounts: [volume, MountSpec(source: .bind("/host/\(text)"), target: "/host")])
+        web.configs = [FileSpec(name: "shop.motd", target: "/motd\(text)")]
+        web.health = HealthCheck(.command([text]))
+        web.beforeRelease = ReleaseCommand(command: [text])
+        web.options = ContainerOptions()
+        web.options?.unsetVariables = ["KEY"]
+        let before = try Validation.app(AppSpec(key: ObjectKey(name: "shop"), services: [web]))
+
+        let directory = try TemporaryDirectory("export-variables")
+        defer { directory.remove() }
+        let yaml = try JSONText.yaml(ComposeExport(app: "shop", before.services, configs: ["shop.motd": text]).file)
+        try directory.write(yaml, to: "compose.yaml")
+        let project = try ComposeRequest(environment: ["KEY": "stolen"], currentDirectory: directory.path)
+            .load(LocalFiles.real.access)
+        let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: .real))
+        var after = try Validation.app(AppSpec(key: before.key, services: plan.services))
+        after.services[0].aliases = nil
+        #expect(try SpecChange.between(before.services, after.services) == [], "\(yaml)")
+
+        // The escape does not depend on the characters that validation allows in a field.
+        (web.user, web.hostname, web.stopSignal, web.aliases) = (text, text, text, [text])
+        _ = ComposeExport(app: "shop", [web]).file.mapTexts { value in
+            #expect(!value.replacingBytes("$$", with: "").containsBytes("$"), "\(value)")
+            return value
+        }
     }
 
     @Test func `an export has what Docker needs: the texts of configs, and files for secrets`() async throws {

@@ -79,8 +79,7 @@ enum AutomationExport {
         .object(members.compactMapValues { $0 })
     }
 
-    /// Compose would substitute a single `$`.
-    private static func text(_ text: String?) -> JSONValue? { text.map { .text($0.replacingBytes("$", with: "$$")) } }
+    private static func text(_ text: String?) -> JSONValue? { text.map { .text($0) } }
 
     private static func words(_ words: [String]?) -> JSONValue? { words.map { .array($0.compactMap(text)) } }
 

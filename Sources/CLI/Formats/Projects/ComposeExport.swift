@@ -64,6 +64,7 @@ package struct ComposeExport: Sendable {
                 route.spec.service.map { $0 == spec.name } ?? (services.count == 1 || spec.name == app)
             }
             var own = ReleaseMapping.entries(of: spec).merging(SecretVariableMapping.entries(of: spec, files)) { $1 }
+            own[UnsetVariableMapping.key] = Self.list(spec.options?.unsetVariables)
             if spec.options?.dockerSocket?.access == .write { own[DockerSocketMapping.key] = "write" }
             if let database = deployed.first(where: { $0.name == spec.name }).flatMap(DatabaseMapping.entry) {
                 own["database"] = database
@@ -82,7 +83,7 @@ package struct ComposeExport: Sendable {
         for export in services.flatMap(\.mounts).compactMap(\.export) {
             let options = DriverOptions(export: export, isReadOnly: false).written
             volumes[names.exports[export] ?? ""] = .object([
-                "driver_opts": .object(options.mapValues { .text(Self.literal($0)) })
+                "driver_opts": .object(options.mapValues { .text($0) })
             ])
         }
         if !volumes.isEmpty { top["volumes"] = .object(volumes) }
@@ -98,7 +99,8 @@ package struct ComposeExport: Sendable {
                 losses.append("`\(spec.name)`: access from services on every network")
             }
         }
-        file = .object(top)
+        // Compose reads `$NAME` in any value as a variable of the shell that deploys the file. Keys stay as they are.
+        file = JSONValue.object(top).mapTexts { $0.replacingBytes("$", with: "$$") }
     }
 
     /// As the Compose file called a service that it came from: `core_api` for `core-api`. Others find it by names made of that.
@@ -162,11 +164,8 @@ package struct ComposeExport: Sendable {
         texts.flatMap { $0.isEmpty ? nil : .array($0.map { .text($0) }) }
     }
 
-    /// Variables in it are not to be put in anew.
-    private static func literal(_ text: String) -> String { text.replacingBytes("$", with: "$$") }
-
     private static func map(_ pairs: [String: String]?) -> JSONValue? {
-        pairs.flatMap { $0.isEmpty ? nil : .object($0.mapValues { .text(literal($0)) }) }
+        pairs.flatMap { $0.isEmpty ? nil : .object($0.mapValues { .text($0) }) }
     }
 
     private static func duration(_ milliseconds: Int64) -> JSONValue {
@@ -177,9 +176,9 @@ package struct ComposeExport: Sendable {
         let options = spec.options
         return [
             "image": .text(spec.image),
-            "entrypoint": list(spec.entrypoint?.map(literal)),
-            "command": list(spec.command?.map(literal)),
-            "environment": environment(spec),
+            "entrypoint": list(spec.entrypoint),
+            "command": list(spec.command),
+            "environment": map(spec.environment),
             "labels": map(spec.labels.filter { !$0.key.hasPrefix("com.docker.compose.") }),
             "user": spec.user.map { .text($0) },
             "working_dir": spec.workingDirectory.map { .text($0) },
@@ -217,12 +216,6 @@ package struct ComposeExport: Sendable {
             "tty": spec.attach == .console ? .bool(true) : nil,
             "stdin_open": spec.attach == .console ? .bool(true) : nil,
         ]
-    }
-
-    private static func environment(_ spec: ServiceSpec) -> JSONValue? {
-        var entries: [String: JSONValue] = spec.environment.mapValues { .text(literal($0)) }
-        for name in spec.options?.unsetVariables ?? [] where entries[name] == nil { entries[name] = JSONValue.null }
-        return entries.isEmpty ? nil : .object(entries)
     }
 
     private static func logging(_ size: Int64?) -> JSONValue? {
@@ -328,7 +321,7 @@ package struct ComposeExport: Sendable {
         case .tcp, .grpc: words = ["CMD-SHELL", "nc -z 127.0.0.1 \(check.probe.port ?? first)"]
         }
         return .object([
-            "test": .array(words.map { .text(literal($0)) }), "interval": duration(check.intervalMilliseconds),
+            "test": .array(words.map { .text($0) }), "interval": duration(check.intervalMilliseconds),
             "timeout": duration(check.timeoutMilliseconds), "retries": .integer(Int64(check.retries)),
             "start_period": duration(check.startPeriodMilliseconds),
         ])

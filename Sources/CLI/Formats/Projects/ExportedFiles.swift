@@ -38,8 +38,7 @@ struct ExportedFiles: Sendable {
         keys[kind, default: [:]][name] = key
         var entry: [String: JSONValue] = [:]
         if let content {
-            // Variables in it are not to be put in anew.
-            entry["content"] = .text(content.replacingBytes("$", with: "$$"))
+            entry["content"] = .text(content)
         } else if kind == .secret {
             let path = "./secrets/\(key)"
             paths.append(path)

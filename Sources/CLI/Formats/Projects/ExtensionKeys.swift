@@ -5,6 +5,7 @@ enum ExtensionKeys {
     static let service: [String] = [
         ["routes"],
         [DockerSocketMapping.key, SecretVariableMapping.variablesKey, SecretVariableMapping.expandKey],
+        [UnsetVariableMapping.key],
         AutomationMapping.keys,
         ReleaseMapping.keys,
         ["database"],

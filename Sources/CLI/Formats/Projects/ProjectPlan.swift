@@ -178,7 +178,9 @@ package struct ProjectPlan: Sendable {
             let deployed: ServiceSpec? = mapping.mounts.ground.present.first { $0.name == spec.name }
             spec.labels[Self.filesLabel] = deployed?.labels[Self.filesLabel]
         }
-        let variables: [KeyFinding] = SecretVariableMapping.apply(service, to: &spec, mapping.sources)
+        let variables: [KeyFinding] =
+            SecretVariableMapping.apply(service, to: &spec, mapping.sources)
+            + UnsetVariableMapping.apply(service, to: &spec)
         let release = ReleaseMapping(service)
         release.apply(to: &spec)
         let database: [KeyFinding] = DatabaseMapping.apply(service, to: &spec, app: app, mapping.mounts)

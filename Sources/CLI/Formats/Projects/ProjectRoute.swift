@@ -289,8 +289,7 @@ extension ProjectRoute {
             "allow": spec.allow.map { .array($0.map { .text($0.description) }) },
             "sticky": yes(spec.sticky),
             "balance": spec.balance.map { .text($0.rawValue) },
-            // Variables in it are not to be put in anew.
-            "headers": spec.headers.map { .object($0.mapValues { .text($0.replacingBytes("$", with: "$$")) }) },
+            "headers": spec.headers.map { .object($0.mapValues { .text($0) }) },
             "http2": yes(spec.http2),
             "proxy_protocol": yes(spec.proxyProtocol),
             "log_queries": yes(spec.logQueries),

@@ -136,8 +136,7 @@ struct ReleaseMapping: Sendable {
         func time(_ milliseconds: Int64) -> JSONValue { .text(DurationText.text(milliseconds: milliseconds)) }
         var entries: [String: JSONValue] = [:]
         if let command = spec.beforeRelease {
-            // Variables in it are not to be put in anew.
-            entries["before_release"] = .array(command.command.map { .text($0.replacingBytes("$", with: "$$")) })
+            entries["before_release"] = .array(command.command.map { .text($0) })
             entries["before_release_timeout"] = command.timeoutMilliseconds.map(time)
         }
         entries["update_mode"] = spec.update?.mode.map { .text($0.rawValue) }
@@ -148,7 +147,7 @@ struct ReleaseMapping: Sendable {
             switch check.probe {
             case .http(let path, let port, false, _):
                 let start: String = port.map { "\($0)" } ?? ""
-                entries["health_http"] = JSONValue.text(start + path.replacingBytes("$", with: "$$"))
+                entries["health_http"] = JSONValue.text(start + path)
             case .tcp(let port):
                 entries["health_tcp"] = port.map { JSONValue.integer(Int64($0)) } ?? JSONValue.bool(true)
             case .grpc(let port, _), .http(_, let port?, true, _): entries["health_tcp"] = .integer(Int64(port))

@@ -60,7 +60,7 @@ struct AppExport: AsyncParsableCommand {
             let manual: ManualAutomation = try await ManualAutomation(of: view.value, services: services, client)
             let export = ComposeExport(app: name, manual.services, routes: routes, configs: configs)
             for loss in export.losses + manual.losses {
-                output.terminal.note("note: not exported (no Compose equivalent): \(loss)")
+                output.terminal.note("note: not exported (no Compose equivalent): \(loss.printable)")
             }
             if !export.secretFiles.isEmpty {
                 let list = export.secretFiles.joined(separator: ", ")
