@@ -39,6 +39,38 @@ import Testing
         }
     }
 
+    @Test func `only callers with the same build cache share an image`() async throws {
+        func image(cache: String) async throws -> String? {
+            try await translate { $0.cacheKey = cache }.builds.first?.image
+        }
+        let limited = try #require(try await image(cache: "limited"))
+        #expect(try await image(cache: "limited") == limited)
+        #expect(try await image(cache: "owner") != limited)
+    }
+
+    @Test func `a running image of version 0.4.0 stays, unless it would get a secret or the caller is limited`()
+        async throws
+    {
+        let older = "git.hive.internal/default/shop/web:b8156c84abfe87cc"
+        func keeps(isLimited: Bool, hasSecret: Bool) async throws -> Bool {
+            try await withTemporaryDirectory { directory in
+                var job = ProjectJob(app: ObjectKey(name: "shop"), origin: .commit, directory: directory.path)
+                try FileManager.default.createDirectory(atPath: "\(job.folder)/app", withIntermediateDirectories: true)
+                let secrets = hasSecret ? "[key]" : "[]"
+                let compose = "services: {web: {build: app, secrets: \(secrets)}}\nsecrets: {key: {file: key}}"
+                for (path, text) in ["compose.yaml": compose, "key": "value", "app/Dockerfile": "FROM scratch\n"] {
+                    try Data(text.utf8).write(to: URL(filePath: "\(job.folder)/\(path)"))
+                }
+                job.keepsOlderImages = !isLimited
+                job.cluster.services = [ServiceSpec(name: "web", image: older)]
+                return try ReceivedProject.translate(job).builds.first?.image == older
+            }
+        }
+        #expect(try await keeps(isLimited: false, hasSecret: false))
+        #expect(try await !keeps(isLimited: false, hasSecret: true))
+        #expect(try await !keeps(isLimited: true, hasSecret: false))
+    }
+
     private func edit(_ first: ProjectTranslation, replacing old: String, by new: String) throws -> ProjectTranslation {
         let kept = try #require(first.request.project)
         var edit = ProjectEdit(version: 1)

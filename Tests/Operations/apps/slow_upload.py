@@ -36,6 +36,32 @@ class UploadedBuilds(BuildTest):
         self.assertEqual(settled(self.one, "shop", self.team)["services"][0]["spec"], before)
         self.assertEqual(self.read("/mark"), "first\n")
 
+    def test_a_deploy_with_a_secret_does_not_run_the_image_of_a_limited_token(self):
+        def project(step, **keys):
+            top = {"secrets": {"key": {"file": "key"}}} if keys else None
+            files = compose(build="web", command=["/bin/sleep", "3600"], stop_grace_period="0s", top=top, **keys)
+            return files | {"key": "value", "web/Dockerfile": f"FROM base:1\nRUN --mount=type=cache,target=/c {step}\n"}
+
+        def send(files, limits):
+            status, reply = upload(self.node, "shop", archive(files), "", {"Hivemind-Limits": limits})
+            self.assertEqual(status, 202, reply)
+            settled(self.one, "shop", self.team)
+            return self.read("/mark")
+
+        step = "echo $(cat /c/mark) own >/mark"
+        limited = f"{self.limits}; without=secret"
+        send(project("echo planted >/c/mark; echo >/mark"), limited)
+        self.assertEqual(send(project(step), limited), "planted own\n")
+        self.assertEqual(send(project(step, secrets=["key"]), self.limits), "own\n")
+
+        # `up` finds an image under its tag, and builds again only before the image gets its first secret.
+        self.cli("image", "tag", "base:1", "web:1")
+        self.repo.push(project(step, secrets=["key"]))
+        before = len(self.jobs())
+        for _ in range(2):
+            self.cli("up", self.repo.work, "-p", "shop", timeout=300)
+            self.assertEqual((self.read("/mark"), len(self.jobs())), ("own\n", before + 1))
+
     def test_a_long_build_does_not_replace_a_later_deploy(self):
         self.pack("RUN sleep 8")
         with ThreadPoolExecutor() as pool:
@@ -70,10 +96,10 @@ class UploadedBuilds(BuildTest):
         self.assertEqual(settled(self.one, "shop", self.team)["image"], plan["builds"][0])
         self.assertEqual(self.read("/mark"), "built\n")
 
-        # The same files from git are the same image, so nothing is built or restarted.
+        # The same files from git are built again, because a git source has its own cache.
         self.set()
         releases = self.one.api("GET", f"/v1/apps/shop/releases?namespace={self.team}")["items"]
-        self.assertEqual((len(self.jobs()), len(releases)), (1, 1))
+        self.assertEqual((len(self.jobs()), len(releases)), (2, 2))
 
         self.pack("RUN echo the$((1+1))cause && false")
         status, problem = self.send()

@@ -48,6 +48,10 @@ package struct ProjectJob: Codable, Sendable {
     package var env: Secret?
     /// Part of the name of each image that must be built for every deploy.
     package var revision: String = ""
+    /// Names the build cache. It is part of each image's name, because a build can plant files in its cache.
+    package var cacheKey: String = ""
+    /// Whether a running image may keep a name from before 0.5.0, which does not tell who built it.
+    package var keepsOlderImages: Bool = false
     /// Rejects a project that would shorten a variable of a deployed service.
     package var guardsVariables: Bool = false
     /// Set for a preview of a git branch.

@@ -53,7 +53,6 @@ package struct ProjectDeploy: Sendable {
     private let caller: Caller
     /// Its user owns the unpacked files. An administrator's share differs on each call, so it is kept.
     private let share: String
-    private let cacheKey: String
     private let deadline: Int64
 
     /// - Parameters:
@@ -62,8 +61,12 @@ package struct ProjectDeploy: Sendable {
     package init(
         _ job: ProjectJob, as caller: Caller, backend: NodeBackend, builder: Builder, cacheKey: String, deadline: Int64
     ) {
+        var job = job
+        job.cacheKey = cacheKey
+        // A caller that lacks a permission must never build under a name that others use.
+        job.keepsOlderImages = caller.without.isEmpty
         (self.job, self.caller, self.backend, self.builder) = (job, caller, backend, builder)
-        (self.share, self.cacheKey, self.deadline) = (caller.share, cacheKey, deadline)
+        (self.share, self.deadline) = (caller.share, deadline)
     }
 
     /// Changes nothing and builds nothing.
@@ -222,7 +225,7 @@ package struct ProjectDeploy: Sendable {
                 let folder: String = Builder.path(job.folder, inside: job.directory)
             else { throw Problem(.internal, "the translation of the project has an invalid build") }
             var request: BuildRequest = try BuildRequest(
-                image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: cacheKey,
+                image, inside: folder, caller: caller, namespace: job.app.namespace, cacheKey: job.cacheKey,
                 deadline: deadline)
             (request.basePull, request.memoryBytes, request.fileShare) = (.always, buildMemoryBytes, share)
             request.ceiling = Resources(cpuMillis: 2_000, memoryBytes: 2 << 30)

@@ -30,8 +30,9 @@ struct BuiltImages: Sendable {
             build.arguments.removeAll { !$0.contains("=") }
             let isAlwaysBuilt: Bool =
                 build.isWithoutCache || build.pulls || build.isRemote || plan.rebuilt.contains(build.image)
-            let tag: Substring = try digest(of: &build, revision: isAlwaysBuilt ? job.revision : "").prefix(16)
-            let name: String = "\(job.imagePrefix)\(ObjectName.make(project.services[first].name)):\(tag)"
+            let inputs = try digest(of: &build, revision: isAlwaysBuilt ? job.revision : "")
+            let hasSecrets = plan.services.contains { $0.image == build.image && !$0[.secret].isEmpty }
+            let name = imageName(of: project.services[first].name, inputs: inputs, hasSecrets: hasSecrets)
             renamed.append((build.image, name))
             (build.image, build.tags) = (name, [])
             builds.append(build)
@@ -42,6 +43,17 @@ struct BuiltImages: Sendable {
             }
         }
         return builds
+    }
+
+    /// Only callers that share a build cache get the same name.
+    private func imageName(of service: String, inputs: String, hasSecrets: Bool) -> String {
+        let repository = "\(job.imagePrefix)\(ObjectName.make(service))"
+        // An upgrade restarts nothing, so a running image keeps its older name until it would get its first secret.
+        let older = "\(repository):\(inputs.prefix(16))"
+        let isRunning = job.cluster.services.contains { $0.image == older && (!hasSecrets || !$0[.secret].isEmpty) }
+        if job.keepsOlderImages, isRunning { return older }
+        let tag = Hexadecimal.text(SHA256.hash(data: Data("\(inputs) \(job.cacheKey)".utf8)))
+        return "\(repository):\(tag.prefix(16))"
     }
 
     /// Hashes the options and files of a build, and replaces its paths by those of the node.

@@ -28,9 +28,11 @@ struct CommitRun: Sendable {
     private var app: ObjectKey { deployment.app }
     private var isPreview: Bool { deployment.domain != nil }
 
-    /// A new source, or one with another repository, must not get the layers that an earlier one has left.
+    /// A new source, or one with another repository, must not get the layers that an earlier one has left. Nor must
+    /// an owner get those of an earlier owner that lacked a permission.
     static func cacheKey(of source: Source) -> String {
-        "git\(String(StableHash.of("\(source.id) \(source.settings.git ?? "")".utf8), radix: 36))"
+        let words = [source.id, source.settings.git ?? ""] + (source.grant.without ?? []).map(\.rawValue).sorted()
+        return "git\(String(StableHash.of(words.joined(separator: " ").utf8), radix: 36))"
     }
 
     func perform() async throws {

@@ -52,7 +52,8 @@ struct SourceReview: Sendable {
         var checkout: CommitCheckout = CommitCheckout(source: source, store: store, owner: caller, directory: directory)
         try await checkout.write(commit, of: git, to: job.folder)
         var review: ProjectReview = try await ProjectDeploy(
-            job, as: caller, backend: store.backend, builder: builder, cacheKey: "", deadline: Clock.monotonic()
+            job, as: caller, backend: store.backend, builder: builder, cacheKey: CommitRun.cacheKey(of: source),
+            deadline: Clock.monotonic()
         ).review()
         (review.branch, review.commit, review.subject) = (branch, commit, subject)
         return review
