@@ -98,6 +98,10 @@ class Directory(NodeTest):
         self.one.cli("cluster", "backup", "--schedule", "off")
         eventually(lambda: not self.backups("v0")["schedules"], "the end of the rules")
         self.assertTrue(self.backups("v0", "&look=true")["files"])
+        place = self.backups("v0")["files"][0]["path"].rsplit("/", 1)[0]
+        path = f"/v1/volumes/v0/backups?namespace=team&forget=true&to={place}"
+        status, problem = self.one.http("DELETE", path, None, {"Hivemind-Limits": "role=operator; namespace=team"})
+        self.assertEqual(status, 409, problem)
 
     def backups(self, volume, query=""):
         return self.one.api("GET", f"/v1/volumes/{volume}/backups?namespace=team{query}")

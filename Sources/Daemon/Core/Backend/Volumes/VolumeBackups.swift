@@ -3,6 +3,7 @@ package import APIModel
 internal import DaemonSupport
 internal import Findings
 internal import FoundationEssentials
+internal import HTTPAPI
 package import Model
 internal import Orchestrator
 internal import Replication
@@ -194,6 +195,10 @@ extension NodeBackend {
         }
         if let rule = ended.first, rule.isOfCluster, place != nil || !forgets || !hasOwnTarget {
             try await rejectClusterTarget(rule.directory, of: key)
+        }
+        // Also without a schedule, the cluster's backup needs the list of the volume's files in its target.
+        if let place, forgets, try RequestContext.required()?.caller.isRestricted == true {
+            try await rejectClusterTarget(place, of: key)
         }
         try await permit(changingBackupsOf: key, to: place)
         var change = PutVolumeBackup(volume: key, rule: nil, place: place, forgets: forgets ? true : nil)

@@ -22,8 +22,11 @@ extension Authorization {
     /// The leader creates declared objects without a caller, so the deploy needs the permissions of their own routes.
     private static func judge(_ caller: Caller, declaring automation: ServiceAutomation) throws(Problem) {
         if automation.autoscale?.command != nil { try require(.exec, of: caller, to: "declare an autoscaling command") }
-        if automation.backups != nil || automation.standbys != nil {
-            try require(.secret, of: caller, to: "declare backups or standbys of volumes")
+        // The keys that need no `secret` are named, so that a new key needs it until it is added here.
+        var rest = automation
+        (rest.schedules, rest.autoscale) = (nil, nil)
+        if rest.normalised != nil {
+            try require(.secret, of: caller, to: "declare backups or standbys of volumes, or `cluster_backup: false`")
         }
         for rule in (automation.backups ?? []).map(\.rule) {
             if rule.before != nil || rule.after != nil {
