@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import BaseText
 internal import DaemonSupport
 package import Logging
 package import Model
@@ -124,7 +125,22 @@ package final class WebPublisher: Service {
             let found: [WebObstacle] = try await networking.serve(table)
             obstacles.loaded(table, index: index)
             return found + faults
-        } catch { return [WebObstacle(reason: reason(for: error))] + faults }
+        } catch {
+            return Self.obstacles(for: reason(for: error), domains: table.targets.map(\.address.domain)) + faults
+        }
+    }
+
+    /// Every namespace sees a fault of the whole proxy, so one that names a route is told in general words. Its details
+    /// get the empty domain, which belongs to no namespace.
+    static func obstacles(for fault: Reason, domains: [String]) -> [WebObstacle] {
+        // Foreign text: HAProxy quotes any line of its configuration.
+        guard domains.contains(where: { fault.description.containsBytes($0) }) else {
+            return [WebObstacle(reason: fault)]
+        }
+        let general = Reason(
+            fault.code, "the web proxy cannot apply the latest changes to its routes",
+            hint: "ask an admin to run `hivemind doctor` on that node")
+        return [WebObstacle(reason: general), WebObstacle(domain: "", reason: fault)]
     }
 
     private func take(_ found: [WebObstacle], index: UInt64) {

@@ -11,7 +11,8 @@ internal import Store
 
 /// This node and the cluster: how they are, who leads, settings of the cluster.
 extension NodeBackend {
-    package func status() async throws -> StatusView {
+    /// - Parameter namespace: the only one that the caller may read; nil for all.
+    package func status(visibleIn namespace: String?) async throws -> StatusView {
         let info = await effects.runtime.info()
         let status = core.status
         let counts = try await sharedReads.counts.answer(to: try await stateIndex()) { [self] in
@@ -28,9 +29,10 @@ extension NodeBackend {
         if !info.isReady {
             conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
         }
-        conditions += refusedPortReasons.map(\.message)
+        let faults = try await trafficFaults(visibleIn: namespace)
+        conditions += faults.ports.map(\.message)
         let obstacles = networkRepair.obstacles
-        conditions += (obstacles + webObstacles.all.map(\.reason)).map(\.message)
+        conditions += (obstacles + faults.routes).map(\.message)
         if let condition = status.condition { conditions.insert(condition, at: 0) }
         let noLeader = "no leader: changes are rejected until a majority of the voters is reachable"
         if membership.isRemoved() {

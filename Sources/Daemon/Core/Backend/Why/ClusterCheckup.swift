@@ -37,7 +37,7 @@ extension NodeBackend {
         let own: [Finding] = report.findings.filter {
             $0.object.namespace ?? namespace == namespace ?? $0.object.namespace
         }
-        let others: [Finding] = try await conditions(besides: own) + network + work
+        let others: [Finding] = try await conditions(besides: own, visibleIn: visibleNamespace) + network + work
         report.findings = CheckupPlan.listed(own, schedules: schedules, others: others)
         return report
     }
@@ -47,23 +47,15 @@ extension NodeBackend {
         try await findings(in: FindingScope(apps: apps, visibleNamespace: namespace)).findings
     }
 
-    var refusedPortReasons: [Reason] {
-        publisher.refusedPorts.map {
-            Reason(
-                .portInUse,
-                "cannot publish port \($0.hostPort)/\($0.protocol.rawValue): another program on this node uses it",
-                hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another port")
-        }
-    }
-
     /// The conditions that `hivemind status` reports for this node.
-    private func conditions(besides found: [Finding]) async throws -> [Finding] {
-        let status: StatusView = try await self.status()
-        var known: [Reason] = (status.obstacles ?? []) + webObstacles.all.map(\.reason) + refusedPortReasons
+    private func conditions(besides found: [Finding], visibleIn namespace: String?) async throws -> [Finding] {
+        let status: StatusView = try await self.status(visibleIn: namespace)
+        let faults = try await trafficFaults(visibleIn: namespace)
+        var known: [Reason] = (status.obstacles ?? []) + faults.routes + faults.ports
         if let text: String = status.loopbackCondition {
             known.append(Reason(.waiting, text, hint: StatusView.loopbackHint))
         }
-        let ports: [String] = found.contains { $0.reason.code == .portInUse } ? refusedPortReasons.map(\.message) : []
+        let ports: [String] = found.contains { $0.reason.code == .portInUse } ? faults.ports.map(\.message) : []
         let hasLeaderFinding: Bool = found.contains { ["no_leader", "quorum_lost"].contains($0.code) }
         return status.conditions.compactMap { (text: String) -> Finding? in
             guard !ports.contains(text) else { return nil }

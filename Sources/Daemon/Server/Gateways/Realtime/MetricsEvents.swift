@@ -35,7 +35,8 @@ struct MetricsEvents: BodySource {
 
     private func sample() async throws -> ByteBuffer {
         let text: String = await backend.metrics() + requests.text
-        let view: MonitorRuntimeView = MonitorRuntimeView(try await backend.status(), metrics: text, at: Clock.now())
+        let view: MonitorRuntimeView = MonitorRuntimeView(
+            try await backend.status(visibleIn: nil), metrics: text, at: Clock.now())
         var frame: ByteBuffer = ByteBuffer(string: "event: metrics\ndata: ")
         frame.writeBytes(try JSON.encode(view))
         frame.writeString("\n\n")

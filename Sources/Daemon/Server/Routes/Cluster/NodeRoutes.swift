@@ -50,13 +50,13 @@ package enum NodeRoutes {
             Route(NodeAPI.delete, dryRun: .supported) { request in
                 APIReply(.noContent, index: try await backend.removeNode(request.names["id"] ?? ""))
             },
-            Route(SystemAPI.status, reads: .local) { _ in try await status(backend) },
-            Route(ManagerAPI.systemInfo, reads: .local) { _ in try await status(backend) },
+            Route(SystemAPI.status, reads: .local) { try await status($0, backend) },
+            Route(ManagerAPI.systemInfo, reads: .local) { try await status($0, backend) },
         ]
     }
 
-    private static func status(_ backend: NodeBackend) async throws -> JSONReply<StatusView> {
-        let status = try await backend.status()
+    private static func status(_ request: APIRequest, _ backend: NodeBackend) async throws -> JSONReply<StatusView> {
+        let status = try await backend.status(visibleIn: request.caller.namespace)
         return try .json(status, index: status.appliedIndex)
     }
 

@@ -43,7 +43,7 @@ package enum TokenRoutes {
                 var view = IdentityView(
                     kind: caller.kind.rawValue, name: caller.name, token: caller.token, role: caller.role.rawValue,
                     namespace: caller.namespace, expiresAt: caller.expiresAt,
-                    node: try await backend.status().node)
+                    node: try await backend.status(visibleIn: request.caller.namespace).node)
                 if !caller.without.isEmpty { view.without = caller.without }
                 view.session = caller.session?.source
                 if try request.flag("endpoints") {

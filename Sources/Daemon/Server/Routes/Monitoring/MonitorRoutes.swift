@@ -17,7 +17,8 @@ package enum MonitorRoutes {
         let connectivity: ConnectivityChecks = ConnectivityChecks(backend: backend)
         return [
             Route(MonitorAPI.health, reads: .local) { request in
-                let status = try await backend.status(), nodes = try await backend.nodes()
+                let status = try await backend.status(visibleIn: request.caller.namespace),
+                    nodes = try await backend.nodes()
                 var view: MonitorHealthView = MonitorHealthView(status, nodes.items, at: Clock.now())
                 let hub: HubState = await HubState.read(request.api)
                 view.controlPlane = hub.view(for: request.caller)
@@ -35,7 +36,7 @@ package enum MonitorRoutes {
                 return try .json(view, index: nodes.index)
             },
             Route(MonitorAPI.features, reads: .local) { request in
-                let status = try await backend.status()
+                let status = try await backend.status(visibleIn: request.caller.namespace)
                 var view: MonitorFeaturesView = MonitorFeaturesView(status, at: Clock.now())
                 for name in ["k8s_proxy", "websocket_commands"] { view.features[name] = true }
                 view.features["control_plane"] = await HubState.read(request.api).isConfigured
@@ -45,7 +46,7 @@ package enum MonitorRoutes {
                 try .json(try await connectivity.view(request), index: backend.appliedIndex)
             },
             Route(MonitorAPI.runtime, reads: .local) { request in
-                let status = try await backend.status()
+                let status = try await backend.status(visibleIn: request.caller.namespace)
                 let text = await backend.metrics() + request.metrics.text
                 return try .json(
                     MonitorRuntimeView(status, metrics: text, at: Clock.now()), index: status.appliedIndex)

@@ -27,7 +27,8 @@ struct ConnectivityChecks: Sendable {
     init(backend: NodeBackend) { self.backend = backend }
 
     func view(_ request: APIRequest) async throws -> MonitorConnectivityView {
-        let status: StatusView = try await backend.status(), nodes: [NodeView] = try await backend.nodes().items
+        let status: StatusView = try await backend.status(visibleIn: request.caller.namespace),
+            nodes: [NodeView] = try await backend.nodes().items
         var view: MonitorConnectivityView = MonitorConnectivityView(status, nodes, at: Clock.now())
         async let measured: [String: Test] = nodeTests.answer(to: 0) { try await pingNodes() }
         let hub: HubState = await HubState.read(request.api)

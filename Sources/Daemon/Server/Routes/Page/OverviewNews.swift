@@ -146,7 +146,8 @@ struct OverviewNews: Sendable {
         try await states.answer(to: Question(audience: audience, position: nil, beat: beat)) {
             var frames = ByteBuffer()
             // First: it says why there is no leader.
-            frames.writeImmutableBuffer(try Self.frame("status", try await backend.status()))
+            let status = try await backend.status(visibleIn: audience.isBound ? audience.filter.namespace : nil)
+            frames.writeImmutableBuffer(try Self.frame("status", status))
             frames.writeImmutableBuffer(try Self.frame("cluster", try await backend.cluster()))
             // Their events are in no namespace.
             if audience.filter.namespace != nil {
