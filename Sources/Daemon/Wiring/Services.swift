@@ -134,7 +134,6 @@ struct Services {
         let copies = LogCopies(dataDirectory: configuration.dataDirectory)
         let calls = NodeCalls(own: identity.id, state: state, files: files, log: log)
         let logs = LocalLogs(own: identity.id, state: state, runtime: effects.runtime, requests: requests)
-        let jobProgress = LocalJobProgress(logs: logs)
         let restorer = VolumeRestorer(
             node: identity.id, core: core, runtime: effects.runtime, volumes: effects.volumes, log: log)
         let volumes = NodeVolumes(
@@ -151,6 +150,7 @@ struct Services {
             own: identity.id, state: state, files: files, calls: calls, makesKey: cluster?.isFixed ?? true, log: log)
         let identities = try TaskIdentities(
             dataDirectory: configuration.dataDirectory, node: identity.id, state: state)
+        let jobProgress = LocalJobProgress(logs: logs, filter: { await seal.filter(for: $0) })
         let logins = RegistryLogins(seal: seal)
         let docker = DockerWiring(configuration)
         effects.runtime.useLogins { registry, refused in
@@ -192,7 +192,7 @@ struct Services {
         SessionCall.register(with: calls, runtime: effects.runtime, sessions: sessions)
         LogCall.register(with: calls, logs: logs, progress: jobProgress, copies: copies)
         LogTargetCall.register(with: calls, desk: logTargetDesk)
-        TaskCall.register(with: calls, runtime: effects.runtime)
+        TaskCall.register(with: calls, runtime: effects.runtime, seal: seal)
         NetworkCall.register(with: calls, networking: effects.networking, names: effects.names, repair: networkRepair)
         JoinCall.register(with: calls, networking: effects.networking)
         AddressCall.register(with: calls, transport: peers?.transport)

@@ -6,6 +6,15 @@ import Testing
 @testable import FeatureAPI
 
 @Suite struct DatabaseHealthTests {
+    @Test func `a secret is hidden in the messages of a heartbeat, and not in its state`() {
+        var beat = ReplicaHeartbeat(report: .init(epoch: 1, state: "primary", responsive: true))
+        beat.report.fault = "syntax error near 'primary'"
+        beat.action = ReplicaHeartbeat.Action(kind: .finish, error: "wrong password primary")
+        let shown = beat.hidingSecrets(with: SecretFilter(SecretBytes(Array("primary".utf8))))
+        #expect(shown.report.fault == "syntax error near '<redacted>'" && shown.report.state == "primary")
+        #expect(shown.action?.error == "wrong password <redacted>")
+    }
+
     /// A primary and its synchronous standby, which both report the findings.
     static func plan(_ findings: [ReplicaHeartbeat.Finding], standbyTools: String? = "new") -> RolePlan {
         var state = DatabaseState(id: "x", app: "db", service: "db", synchronous: true)

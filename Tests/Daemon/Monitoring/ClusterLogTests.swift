@@ -33,7 +33,7 @@ import Testing
             output.yield(TaskLogBatch([line, line]))
             output.finish()
         }
-        let lines: [TaskLogLine] = try await ObservationCall.shortLines(of: batches)
+        let lines: [TaskLogLine] = try await ObservationCall.shortLines(of: batches, SecretFilter())
         #expect(lines.map(\.text.utf8.count) == [1_000, 1_000] && lines.first?.bytes == nil)
     }
 

@@ -72,7 +72,8 @@ import Testing
         let runtime = SimulatedRuntime()
         let progress = LocalJobProgress(
             logs: LocalLogs(
-                own: "n", state: ground.state, runtime: runtime, requests: RequestLog(dataDirectory: directory.path)))
+                own: "n", state: ground.state, runtime: runtime, requests: RequestLog(dataDirectory: directory.path)),
+            filter: { _ in SecretFilter() })
         for line in ["::progress 10 begun", "::progress 42 half", "some words"] { runtime.write(line, by: "t1") }
         runtime.write("nothing of that kind", by: "t2")
         runtime.write("::progress 99", by: "t3")
@@ -101,7 +102,8 @@ import Testing
             let progress = LocalJobProgress(
                 logs: LocalLogs(
                     own: "n", state: ground.state, runtime: runtime,
-                    requests: RequestLog(dataDirectory: directory.path)), files: Files())
+                    requests: RequestLog(dataDirectory: directory.path)), files: Files(),
+                filter: { _ in SecretFilter() })
             // A look does not wait long for files.
             let said: [SaidProgress] = try await eventually("the file is read") {
                 let said = try await progress.look()

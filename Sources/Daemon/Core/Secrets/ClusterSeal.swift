@@ -16,6 +16,7 @@ package struct ClusterSeal: Sendable {
     /// There was no `cluster init` to make a key: the node is alone, or its cluster is a list of peers.
     let makesKey: Bool
     package let log: Logger
+    let filters: SecretFilters = SecretFilters()
 
     package init(own: NodeID, state: StateMachine, files: ClusterFiles, calls: NodeCalls, makesKey: Bool, log: Logger) {
         self.own = own

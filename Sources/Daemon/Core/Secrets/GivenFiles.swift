@@ -23,7 +23,7 @@ package final class GivenFiles: Sendable {
 
     package let identities: TaskIdentities
     private let state: StateMachine
-    private let seal: ClusterSeal
+    package let seal: ClusterSeal
     private let held = Mutex<[TaskID: [Key: SecretBytes]]>([:])
     /// Replicas that start together, and the mounts of one container, share the bytes of a config.
     private let configs: SharedAnswers<Key, SecretBytes> = SharedAnswers(countMax: 10_000)
@@ -90,16 +90,9 @@ package final class GivenFiles: Sendable {
     private func secret(_ name: ObjectKey, _ version: UInt64, of task: TaskID) async throws -> SecretBytes {
         let key = Key(name: name, version: version)
         if let known = held.withLock({ $0[task]?[key] }) { return known }
-        guard let row = try await state.read({ try $0.secret(name, version: version) }) else {
-            throw Self.gone("secret", name, version)
-        }
-        let responder = SecretResponder(state: state, files: seal.files)
-        let bytes: SecretBytes
+        let opened: SecretBytes?
         do {
-            bytes = try await seal.open(
-                SealCall.secret(SecretCall(secret: name, version: version)), result: \.secret,
-                here: { try responder.open(row) }
-            )
+            opened = try await seal.openForTask(name, version: version)
         } catch let fault as ClusterSeal.Fault {
             throw AgentError(
                 reason: Reason(
@@ -107,6 +100,7 @@ package final class GivenFiles: Sendable {
                     hint: "this is retried automatically; run `hivemind node ls` to check that the voters are "
                         + "reachable", cause: .secretUnusable, subject: name.name))
         }
+        guard let bytes = opened else { throw Self.gone("secret", name, version) }
         return held.withLock { held in
             // Replicas share one copy.
             let shared = held.values.compactMap { $0[key] }.first { $0 == bytes } ?? bytes

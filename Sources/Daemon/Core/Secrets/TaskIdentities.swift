@@ -12,7 +12,7 @@ package import Store
 /// A token names a task and its own end, with a code that only this node can make. Nothing is kept of it: what it may do is in the
 /// state, for as long as the task lives here.
 package struct TaskIdentities: Sendable {
-    static let tokenPrefix = "hmt_"
+    static let tokenPrefix = SecretFilter.tokenPrefix
     static let lifeMilliseconds: Int64 = 3_600_000
     /// The container gets another one after so long.
     static let renewalMilliseconds: Int64 = 1_200_000

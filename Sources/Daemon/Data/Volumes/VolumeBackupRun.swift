@@ -5,6 +5,7 @@ internal import Logging
 internal import Model
 internal import Orchestrator
 internal import Programs
+internal import Secrets
 internal import Store
 
 /// Makes one backup of a volume of this node: a command in its app, all files, another command.
@@ -138,7 +139,8 @@ struct VolumeBackupRun: Sendable {
                 fault = Problem(
                     .conflict, "cannot read all files of volume `\(key)`: \(unread.text)",
                     hint: source.fault?.hint
-                        ?? "use --freeze, or --before and --after, to keep programs from changing files")
+                        ?? "move or delete the file that is named; if programs change it during the backup, use "
+                        + "--freeze, or --before and --after")
             }
         }
         throw fault ?? Problem(.internal, "cannot read volume `\(key)`")
@@ -232,10 +234,11 @@ struct VolumeBackupRun: Sendable {
                 hint: "test the command in a shell: hivemind shell \(task.app.name)")
         }
         guard outcome.code == 0 else {
+            let text = await places.seal.filter(for: task.id).hide(in: outcome.text)
             throw Problem(
                 .conflict,
                 "`\(shown)` exited with code "
-                    + "\(outcome.code)\(outcome.text.isEmpty ? "" : ": \(outcome.text.prefix(500))")",
+                    + "\(outcome.code)\(text.isEmpty ? "" : ": \(text.prefix(500))")",
                 hint: "test the command in a shell: hivemind shell \(task.app.name)")
         }
     }

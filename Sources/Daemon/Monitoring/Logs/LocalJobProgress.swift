@@ -40,12 +40,16 @@ package actor LocalJobProgress {
 
     private let logs: LocalLogs
     private let files: (any FileEndReading)?
+    private let filter: @Sendable (TaskID) async -> SecretFilter
     private var copies: [TaskID: Copy] = [:]
     /// Tasks whose files are being read.
     private var asked: Set<TaskID> = []
 
     /// - Parameter files: nil for the runtime's.
-    package init(logs: LocalLogs, files: (any FileEndReading)? = nil) {
+    package init(
+        logs: LocalLogs, files: (any FileEndReading)? = nil, filter: @escaping @Sendable (TaskID) async -> SecretFilter
+    ) {
+        self.filter = filter
         self.logs = logs
         self.files = files ?? (logs.runtime as? any FileEndReading)
     }
@@ -63,7 +67,10 @@ package actor LocalJobProgress {
             var now = (try? await read(one, after: known)) ?? known
             now.written = copies[one.task]?.written
             copies[one.task] = now
-            if let last = now.last { said.append(last) }
+            guard var last = now.last else { continue }
+            let isCut = last.line.count >= Self.lineCharactersMax
+            last.line = await filter(one.task).hide(in: last.line, isCut: isCut)
+            said.append(last)
         }
         return said
     }

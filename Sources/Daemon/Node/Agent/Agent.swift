@@ -126,7 +126,8 @@ package final class Agent: Service {
                 self.report(.stopped(task, container))
             }
         case .probe(let task, let request):
-            let result = await probe(request)
+            var result = await probe(request)
+            if case .check = request.question { result = await hidingSecrets(in: result, of: task) }
             if request.question == .idle {
                 report(.idle(request.container))
             } else if !Task.isCancelled {
@@ -205,6 +206,14 @@ package final class Agent: Service {
         } catch {
             return ProbeResult(.failed, reason(for: error).message)
         }
+    }
+
+    private func hidingSecrets(in result: ProbeResult, of task: TaskID) async -> ProbeResult {
+        // The output of a passed check is never shown, so it is not worth a search.
+        guard result.outcome != .passed else { return ProbeResult(.passed) }
+        var shown = result
+        shown.detail = await files.seal.filter(for: task).hide(in: result.detail)
+        return shown
     }
 
     private func attempt(
@@ -340,9 +349,20 @@ package final class Agent: Service {
             nameServers: [AddressRanges.nameServer], searchDomains: domains,
             hostname: Self.hostname(for: request))
         (container.networkOf, container.hostContainer) = (request.networkOf, request.hostContainer)
-        let started = try await effects.runtime.start(container)
+        let started = try await startHidingSecrets(container)
         for volume in unseeded { try await effects.volumes.markSeeded(volume) }
         return started
+    }
+
+    /// The runtime's errors quote the command, and the output of hooks.
+    private func startHidingSecrets(_ container: ContainerSpec) async throws -> StartedContainer {
+        do {
+            var started = try await effects.runtime.start(container)
+            started.hookFailure = started.hookFailure.map { SecretFilter(container.files).hide(in: $0) }
+            return started
+        } catch {
+            throw AgentError(reason: SecretFilter(container.files).hide(in: reason(for: error)))
+        }
     }
 
     /// As in Docker, a container in the node's network has the node's host name.

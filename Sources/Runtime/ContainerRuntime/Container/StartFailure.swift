@@ -12,10 +12,8 @@ enum StartFailure {
         }
         switch error.code {
         case .unknown, .internalError, .invalidArgument, .failedPrecondition, .notFound:
-            // The text may quote the command or the environment, which can hold secrets.
-            let secrets = container.files.filter { $0.kind == .secret && $0.spec.variable != nil }
-                .map { Secret(String(decoding: $0.content.bytes, as: UTF8.self)) }
-            return RuntimeError(reason(text: Secret.hide(secrets, in: error.message)))
+            // `reason` splits the text at colons and quotes, after which a secret in it could not be found.
+            return RuntimeError(reason(text: SecretFilter(container.files).hide(in: error.message)))
         default:
             return RuntimeError.make(error, doing: "start container `\(container.id)`")
         }

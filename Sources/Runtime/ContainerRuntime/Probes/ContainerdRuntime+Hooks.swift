@@ -18,12 +18,9 @@ extension ContainerdRuntime {
                 continue
             }
             try await stop(id, signal: "SIGKILL", timeoutMilliseconds: 0)
-            let secrets: [Secret] = container.files.filter { $0.kind == .secret }
-                .map { Secret(String(decoding: $0.content.bytes, as: UTF8.self)) }
             return Reason(
                 .startFailed,
-                "post_start hook \(index + 1) (\(Validation.shown(hook.command.first ?? ""))) failed: "
-                    + String(Secret.hide(secrets, in: detail).prefix(500)),
+                "post_start hook \(index + 1) (\(Validation.shown(hook.command.first ?? ""))) failed: \(detail)",
                 hint: "fix the hook; it starts together with the container, so it must wait for a server that it needs")
         }
         try files.setNextHook(nil, of: id)
@@ -76,7 +73,7 @@ extension ContainerdRuntime {
         } catch {
             try Task.checkCancellation()
             if (error as? RPCError)?.code == .unavailable { throw error }
-            detail = (error as? RuntimeError)?.reason.message ?? "\(error)"
+            detail = RuntimeError.shortened((error as? RuntimeError)?.reason.message ?? "\(error)")
         }
         // A container that exits kills its hooks, and containerd reports their exits first.
         await hub.waitForExit(id, atMost: .milliseconds(200))

@@ -5,6 +5,7 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import Logs
 internal import Model
+internal import Secrets
 
 /// Follows the operation of a commit's deploy to its end.
 struct CommitRollout: Sendable {
@@ -57,7 +58,8 @@ struct CommitRollout: Sendable {
                 for try await batch in try await backend.logs(app, LogFilter(task: task.raw, tail: 20, follow: false)) {
                     lines += batch.map(\.text)
                 }
-                return lines
+                let filter = await backend.seal.filter(for: task)
+                return lines.map { filter.hide(in: $0) }
             }
             group.addTask {
                 try await Task.sleep(for: .seconds(5))

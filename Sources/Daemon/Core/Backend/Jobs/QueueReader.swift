@@ -2,6 +2,7 @@
 package import Model
 package import Orchestrator
 internal import Replication
+internal import Secrets
 internal import Store
 
 /// Runs the command that says how much waits for a service, in a container of its app.
@@ -19,7 +20,7 @@ package struct QueueReader: Sendable {
     package func read(_ command: [String], in task: TaskID?, of service: String, _ app: ObjectKey) async
         -> QueueAnswer.Reading
     {
-        let answer = QueueAnswer(command, in: "\(app.name)/\(service)")
+        var answer = QueueAnswer(command, in: "\(app.name)/\(service)")
         guard let task else { return answer.absent(service) }
         do {
             try await backend.permit(running: CoreWork(app, .autoscale(service: nil, command: command)))
@@ -27,12 +28,13 @@ package struct QueueReader: Sendable {
             let problem = error as? Problem
             return .fault(Reason(.stopped, problem?.detail ?? failureText(error), hint: problem?.hint))
         }
+        answer.filter = await backend.seal.filter(for: task)
         do {
             let session = try await backend.openSession(.run(ProgramSpec(command: command)), in: task)
             let reading = await read(session, answer)
             await session.close()
             return reading ?? answer.brokenOff("timed out after \(Self.limit.components.seconds) s")
-        } catch { return answer.brokenOff("could not be started: \(failureText(error))") }
+        } catch { return answer.brokenOff("could not be started: \(answer.filter.hide(in: failureText(error)))") }
     }
 
     /// - Returns: nil when it takes too long.

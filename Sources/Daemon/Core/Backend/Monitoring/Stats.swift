@@ -63,7 +63,9 @@ extension NodeBackend {
         }
         var found: [TaskProcess] = []
         if row.node == identity.id {
-            do { found = try await effects.runtime.processes(of: task) } catch { throw problem(for: error) }
+            do { found = try await TaskCall.processes(of: task, effects.runtime, seal) } catch {
+                throw problem(for: error)
+            }
         } else {
             let answers = try await calls.askOthers(TaskCall.processes(task), among: [row.node], deadline: .seconds(4))
             let (lists, silent) = Self.gathered(answers, from: nodes.filter { $0.id == row.node }, \.processes)

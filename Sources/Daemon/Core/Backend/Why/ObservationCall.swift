@@ -5,6 +5,7 @@ internal import Findings
 internal import Model
 internal import NodeAgent
 internal import Replication
+internal import Secrets
 internal import Store
 
 /// The one call with which a node reports all that the rules need.
@@ -22,11 +23,14 @@ enum ObservationCall: NodeCall {
     fileprivate static let logBytesMax: Int = 256 << 10
 
     /// Keeps only the start of each line. A line can have 1 MiB, and the logs of many tasks are read together.
-    static func shortLines(of batches: AsyncThrowingStream<TaskLogBatch, any Error>) async throws -> [TaskLogLine] {
+    static func shortLines(of batches: AsyncThrowingStream<TaskLogBatch, any Error>, _ filter: SecretFilter)
+        async throws -> [TaskLogLine]
+    {
         var lines: [TaskLogLine] = []
         for try await batch in batches {
             for line in batch.lines {
-                let text: String = String(decoding: line.text.utf8.prefix(lineBytesMax), as: UTF8.self)
+                let start = String(decoding: line.text.utf8.prefix(lineBytesMax), as: UTF8.self)
+                let text = filter.hide(in: start, isCut: line.text.utf8.count > lineBytesMax)
                 lines.append(TaskLogLine(at: line.at, stream: line.stream, text: text))
             }
         }
@@ -76,7 +80,8 @@ extension NodeBackend {
             query.isEnding = task.status.state == .stopping && task.status.pid == nil
             var lines: [TaskLogLine] = []
             do {
-                lines = try await ObservationCall.shortLines(of: effects.runtime.logs(query))
+                let filter = await seal.filter(for: task.id)
+                lines = try await ObservationCall.shortLines(of: effects.runtime.logs(query), filter)
             } catch {
                 log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
                 continue

@@ -4,6 +4,7 @@ internal import ContainerRuntime
 internal import Findings
 internal import Logging
 internal import Model
+internal import Secrets
 internal import Store
 internal import TaskInspection
 internal import Volumes
@@ -30,7 +31,9 @@ extension NodeBackend {
             networkNamespace: nil, address: nil, nameServers: [], hostname: spec.name)
         var lines: [TaskLogLine] = []
         do {
-            lines = try await ObservationCall.shortLines(of: runtime.logs(TaskLogQuery(task: task.id, tail: 40)))
+            let filter = await seal.filter(for: task.id)
+            lines = try await ObservationCall.shortLines(
+                of: runtime.logs(TaskLogQuery(task: task.id, tail: 40)), filter)
         } catch {
             // The counters and the mounts are as true without it.
             log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])

@@ -12,6 +12,8 @@ public struct QueueAnswer: Sendable {
     static let bytesMax = 64 << 10
     private static let wordsMax = 200
 
+    /// Hides the secrets of the task in the output that a fault quotes.
+    package var filter: SecretFilter = SecretFilter()
     private let command: String
     private let place: String
     private var output: [UInt8] = []
@@ -37,11 +39,11 @@ public struct QueueAnswer: Sendable {
             output += bytes
             return output.count > Self.bytesMax ? fault(.exited, "printed more than \(Self.bytesMax >> 10) KiB") : nil
         case .errorOutput(let bytes):
-            errors = Array((errors + bytes).suffix(Self.wordsMax * 4))
+            errors = Array((errors + bytes).suffix(Self.bytesMax))
             return nil
         case .ended(code: 0): return number()
         case .ended(let code):
-            let said = Self.lastLine(errors).map { ": \($0)" } ?? ""
+            let said = Self.lastLine(errors).map { ": \(quoted($0))" } ?? ""
             return fault(.exited, "exited with code \(code)\(said)")
         }
     }
@@ -61,7 +63,7 @@ public struct QueueAnswer: Sendable {
     private func number() -> Reading {
         guard let line = Self.lastLine(output) else { return fault(.exited, "printed nothing") }
         guard let number = Double(line), number.isFinite, number >= 0 else {
-            return fault(.exited, "printed `\(line)` as its last line; expected a number of 0 or more")
+            return fault(.exited, "printed `\(quoted(line))` as its last line; expected a number of 0 or more")
         }
         return .number(number)
     }
@@ -73,6 +75,10 @@ public struct QueueAnswer: Sendable {
                 hint: "the replica count is unchanged; test the command: hivemind shell \(place)"))
     }
 
+    private func quoted(_ line: String) -> String {
+        String(String.UnicodeScalarView(filter.hide(in: line).unicodeScalars.prefix(Self.wordsMax)))
+    }
+
     /// The last one with something in it.
     private static func lastLine(_ bytes: [UInt8]) -> String? {
         let lines = String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline)
@@ -80,7 +86,7 @@ public struct QueueAnswer: Sendable {
             let words = line.split(whereSeparator: \.isWhitespace).joined(separator: " ")
             // It is shown on terminals.
             let clean = words.unicodeScalars.filter { $0.value >= 0x20 && $0.value != 0x7f }
-            if !clean.isEmpty { return String(String.UnicodeScalarView(clean.prefix(wordsMax))) }
+            if !clean.isEmpty { return String(String.UnicodeScalarView(clean)) }
         }
         return nil
     }

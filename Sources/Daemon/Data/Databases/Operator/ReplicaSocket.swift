@@ -31,8 +31,13 @@ package enum ReplicaSocket {
                 guard request.body.readableBytes <= 16_384 else {
                     throw Problem(.payloadTooLarge, "the heartbeat is too large")
                 }
-                let call: DatabaseCall = .databaseHeartbeat(
-                    task: TaskID(request.caller.token ?? ""), beat: try request.json(for: heartbeat))
+                let task = TaskID(request.caller.token ?? "")
+                var beat = try request.json(for: heartbeat)
+                // The filter may ask a voter for the secrets. A heartbeat without messages must not wait for that.
+                if beat.hidingSecrets(with: .hidingAll) != beat {
+                    beat = beat.hidingSecrets(with: await backend.seal.filter(for: task))
+                }
+                let call: DatabaseCall = .databaseHeartbeat(task: task, beat: beat)
                 guard let reply = try await call.ask(backend, deadline: .milliseconds(1_500)).reply else {
                     throw Keepers.noLeader
                 }

@@ -87,6 +87,27 @@ package struct ReplicaHeartbeat: Hashable, Codable, Sendable {
 
     package var report: Report
     package var action: Action?
+
+    /// Filters the messages, which quote PostgreSQL and its tools.
+    package func hidingSecrets(with filter: SecretFilter) -> ReplicaHeartbeat {
+        func hide(_ text: String?) -> String? { text.map { filter.hide(in: $0) } }
+        var shown = self
+        shown.report.fault = hide(report.fault)
+        shown.report.backupFault = hide(report.backupFault)
+        shown.report.notices = report.notices?.map { filter.hide(in: $0) }
+        for (index, target) in (report.targets ?? []).enumerated() {
+            shown.report.targets?[index].fault = hide(target.fault)
+        }
+        for (index, finding) in (report.findings ?? []).enumerated() {
+            shown.report.findings?[index].text = filter.hide(in: finding.text)
+        }
+        shown.action?.error = hide(action?.error)
+        shown.action?.notes = action?.notes?.map { filter.hide(in: $0) }
+        for (index, result) in (action?.results ?? []).enumerated() {
+            shown.action?.results?[index].notes = result.notes?.map { filter.hide(in: $0) }
+        }
+        return shown
+    }
 }
 
 /// The orchestrator's facts about one replica.
