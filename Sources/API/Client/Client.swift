@@ -64,6 +64,9 @@ public struct Client: Sendable {
     public var imageOwner: String?
     /// The daemon grants each request no more than this, even if the caller has more permissions.
     public var limits: CallerLimits?
+    /// Decides whether to repeat, with the caller's confirmation, a request that would put a second server on the files of
+    /// a database. It throws the error to report instead.
+    public var confirmSharedWrites: (@Sendable (_ refusal: CLIError) throws -> Void)?
     private var staleness: Staleness?
 
     /// - Parameter note: receives a warning for the user, at most once, if a node without a leader sends old state.
@@ -128,7 +131,16 @@ public struct Client: Sendable {
     /// - Throws: `CLIError` for any status outside 2xx.
     public func send(_ request: APIRequest) async throws -> APIReply {
         let reply = try await transport.send(request)
-        guard reply.isSuccess else { throw Self.error(reply, request) }
+        guard reply.isSuccess else {
+            let error: CLIError = Self.error(reply, request)
+            guard error.cause == .sharedWrites, request.headers[SharedWriteConsent.header] == nil,
+                let confirmSharedWrites
+            else { throw error }
+            try confirmSharedWrites(error)
+            var confirmed: APIRequest = request
+            confirmed.headers[SharedWriteConsent.header] = SharedWriteConsent.confirmation
+            return try await send(confirmed)
+        }
         staleness?.note(reply)
         if request.method != "GET", let run = DryRun.current {
             try run.note(reply)

@@ -343,7 +343,7 @@ struct UpdateTests {
 
     // MARK: Shared data
 
-    @Test func `replicas that would write one volume are asked about, once`() async throws {
+    @Test func `for an older cluster, replicas that would write one volume are asked about, once`() async throws {
         let one = ServiceSpec(
             name: "web", image: "x", mounts: [MountSpec(source: .volume("data"), target: "/data")])
         var two = one

@@ -148,10 +148,6 @@ extension BlackBox {
             try await browser.click("mounts-add")
             try await browser.fill("mounts.0.source", "data")
             try await browser.fill("mounts.0.target", "/data")
-            try await browser.click("advanced")
-            try await browser.fill("replicas", "2")
-            try await shows("sharing", "2 replicas would write to data")
-            try await browser.fill("replicas", "1")
             for mark in ["review", "apply", "open-app"] { try await browser.click(mark) }
             try await shows("sentence", "1 of 1 replica ready.")
             try await daemon.cli("exec", "store", "--", "sh", "-c", "printf kept > /data/note").checked()

@@ -75,6 +75,18 @@ class AppActions(PageTest):
         by_form, by_cli = ({**self.spec(name), "name": "", "ports": []} for name in ("byform", "bycli"))
         self.assertEqual(by_form, by_cli)
 
+    def test_a_second_database_server_needs_a_confirmation(self):
+        page = self.page
+        self.one.cli("deploy", "plain", "--image", "web:1", "--volume", "plain:/var/lib/postgresql/data")
+        page.go("apps/default/plain")
+        page.press("more")
+        page.press("scale")
+        page.shows("form-error", "PostgreSQL files in volume plain")
+        self.assertEqual(self.app("plain")["replicas"]["desired"], 1)
+        page.press("accept-risk")
+        page.press("confirm")
+        page.shows("sentence", "2 of 2")
+
     def test_an_app_is_scaled_renamed_and_deleted(self):
         page = self.page
         self.one.cli("deploy", "old", "--image", "web:1", "--cpu", "1")

@@ -22,9 +22,10 @@ extension Terminal {
         return RenewingTransport(context, file: file, connect: remote, warn: { Terminal.current.note($0) })
     }
 
-    /// A client that prints its notes on the current terminal.
+    /// A client that prints its notes and asks its questions on the current terminal.
     package static func client(transport: any Transport, namespace: String?) -> Client {
-        Client(transport: transport, namespace: namespace) { Terminal.current.note($0) }
+        let client: Client = Client(transport: transport, namespace: namespace) { Terminal.current.note($0) }
+        return client.confirmingSharedWrites(yes: nil)
     }
 }
 

@@ -144,6 +144,7 @@ package final class NodeBackend: Sendable {
         if let operation = change.impact.operation {
             for serviceOperator in serviceOperators { try await serviceOperator.admit(operation, self) }
         }
+        try await guardSharedWrites(change)
         return try await grantRecords(for: change)
     }
 

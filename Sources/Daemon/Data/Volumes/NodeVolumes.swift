@@ -64,6 +64,13 @@ package struct NodeVolumes: Sendable {
         return try await VolumeFolder(root: try await volumes.ensure(key).path, volume: key).list(path)
     }
 
+    /// Only the daemon reads the result, to recognise the files of a database in a host path.
+    func listHostFiles(_ path: String) async throws -> VolumeFilesView {
+        let slot = try await Self.walks.take(for: "host paths", within: .seconds(5))
+        defer { slot.release() }
+        return try await VolumeFolder(root: "/", volume: ObjectKey(name: "host")).list(path)
+    }
+
     func edit(_ key: ObjectKey, _ path: String) async throws -> VolumeEdit {
         try await state.read { try $0.checkHome(of: key, is: own) }
         return try VolumeEdit(root: try await volumes.ensure(key).path, volume: key, path: path)

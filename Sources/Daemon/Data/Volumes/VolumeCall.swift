@@ -14,6 +14,8 @@ package enum VolumeCall: NodeCall {
     case openVolume(ObjectKey, FilePurpose)
     /// What is in a directory of a volume there.
     case listFiles(ObjectKey, path: String)
+    /// The entries of a directory of that node. Nodes before 0.5.0 reject it.
+    case listHostFiles(path: String)
     /// Copies all files of a volume of any node into a new one there. The session ends when that is over.
     case cloneVolume(ObjectKey, into: ObjectKey)
     /// Backups of volumes there.
@@ -69,6 +71,7 @@ extension VolumeCall {
             switch call {
             case .volumes(let call): return Answer(volumes: try await local.ownVolumes(call))
             case .listFiles(let key, let path): return Answer(files: try await local.listFiles(key, path))
+            case .listHostFiles(let path): return Answer(files: try await local.listHostFiles(path))
             case .readVolumeFile(let key, let path): return Answer(file: try await local.edit(key, path).read())
             case .deleteVolumeFile(let key, let path):
                 try await local.checkEditable(key)

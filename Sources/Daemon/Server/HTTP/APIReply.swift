@@ -59,6 +59,7 @@ package struct APIReply: Sendable {
 }
 
 extension HTTPField.Name {
+    static let hivemindConfirm = hivemind(SharedWriteConsent.header)
     static let hivemindIndex = hivemind("Hivemind-Index")
     static let hivemindLeaderless = hivemind("Hivemind-Leaderless-Milliseconds")
     static let hivemindLimits = hivemind(CallerLimits.header)

@@ -29,12 +29,17 @@ package final class RequestContext: Requester {
     package let sender: Caller?
     /// False for a request that changes nothing, although its method is not GET.
     let isAudited: Bool
+    /// The caller allows a second server on the files of a database. A request inside this one inherits that.
+    package let confirmsSharedWrites: Bool
     private let state: Mutex<(act: Act, isRecorded: Bool)>
     private let warned = Mutex<[String]>([])
     private let editing = Mutex<(edit: ObjectEdit?, isLost: Bool)>((nil, false))
     private static let warningsMax: Int = 20
 
-    package init(caller: Caller, act: Act, isAudited: Bool = true, sender: Caller? = nil) {
+    package init(
+        caller: Caller, act: Act, isAudited: Bool = true, sender: Caller? = nil, confirmsSharedWrites: Bool = false
+    ) {
+        self.confirmsSharedWrites = confirmsSharedWrites || Self.current?.confirmsSharedWrites == true
         self.caller = caller
         self.sender = sender
         self.isAudited = isAudited

@@ -88,7 +88,7 @@ package struct AppDeploy: AsyncParsableCommand {
         }
         let name = try app.required()
         let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
         let timeout = try wait.deadline()
         let domains: [String]? = try Self.domains(domain)
         let spec = try await service.checkingNetworks(client).spec(name: name, command: command, terminal: terminal)
@@ -104,7 +104,7 @@ package struct AppDeploy: AsyncParsableCommand {
         let checked: AppPlanView? =
             plan != nil || domains != nil || review.needsPlan(terminal, yes: isConfirmed)
             ? try await planned.check(client, holding: plan, login: login, timeout: timeout) : nil
-        let headers = try review.settle(checked, terminal, yes: isConfirmed)
+        let headers = try await review.settle(checked, client, terminal, yes: isConfirmed)
         let answer: Answer<AppView>
         do {
             answer = try await login.retrying { [plan, request] in

@@ -26,6 +26,8 @@ package struct AppRollback: AsyncParsableCommand {
     @OptionGroup package var apps: AppNamesArgument
     @Option(help: ArgumentHelp("Release number to roll back to; see `hivemind app history`.", valueName: "release"))
     var to: Int?
+    @Flag(name: [.customShort("y"), .long], help: "Do not ask for confirmation before putting data at risk.")
+    var yes: Bool = false
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") package var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -48,7 +50,7 @@ package struct AppRollback: AsyncParsableCommand {
     private func goBack(_ word: String, _ output: Output) async throws {
         let terminal = output.terminal
         let started = terminal.elapsed()
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
         let name = try await AppWords.app(word, client)
         let answer = try await client.call(AppAPI.rollback, name, body: RollbackRequest(to: to))
         terminal.warn(of: (answer.value.losses ?? []).filter(\.isGrave))
@@ -58,7 +60,7 @@ package struct AppRollback: AsyncParsableCommand {
         }
         // The number of replicas is kept, and the release may be one of a single one.
         for service in answer.value.services {
-            try terminal.warn(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)
+            try await client.warnForOlderCluster(of: SharedWrites(from: nil, to: service.spec), before: "", yes: true)
         }
         let outcome = RolloutOutcome(client: client, output: output, app: name, verb: "rollback")
         try await outcome.finish(answer, wait: wait, started: started)

@@ -40,12 +40,12 @@ struct AppScale: AsyncParsableCommand {
         let started = terminal.elapsed()
         let (word, replicas) = try target()
         let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
         let (name, service) = try part(of: try await KindName.meant([word], client).first ?? word)
         if replicas > 1, let app = try await CurrentApp.find(name, client), let index = app.service(service) {
             var scaled = app.services[index]
             scaled.replicas = replicas
-            try terminal.warn(
+            try await client.warnForOlderCluster(
                 of: SharedWrites(from: app.services[index], to: scaled), before: "scale `\(name)` to \(replicas)",
                 yes: yes)
         }

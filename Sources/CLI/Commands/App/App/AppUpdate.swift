@@ -57,7 +57,7 @@ struct AppUpdate: AsyncParsableCommand {
         let started = terminal.elapsed()
         let word = try app.required()
         let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: yes)
         let name = try await AppWords.app(word, client)
         let change = try await ServiceChange(
             ServiceFlags(
@@ -113,7 +113,7 @@ struct AppUpdate: AsyncParsableCommand {
         while true {
             let (app, index, services) = try await changed(change, name, client)
             if attempt == 1 {
-                try terminal.warn(
+                try await client.warnForOlderCluster(
                     of: SharedWrites(from: app.services[index], to: services[index]),
                     before: "update `\(name)` anyway", yes: yes)
             }

@@ -74,7 +74,8 @@ package struct UpCommand: AsyncParsableCommand {
         let terminal = Terminal.current
         let started = terminal.elapsed()
         let output = try global.result(namespace: scope.namespace)
-        let client = global.client(namespace: scope.namespace)
+        // Scripts pass --yes to replace an app, so it covers only the replicas that the command itself names.
+        let client = global.client(namespace: scope.namespace).confirmingSharedWrites(yes: scale.isEmpty ? nil : yes)
         let timeout = try wait.deadline()
         let (source, names) = project.parted(from: self.services, terminal)
         let chosen = try ChosenServices(names, takesDependencies: !noDeps, scale: scale)
@@ -125,7 +126,7 @@ package struct UpCommand: AsyncParsableCommand {
         checked.request.project = recorded.kept
 
         for service in made.services where !scale.isEmpty {
-            try terminal.warn(
+            try await client.warnForOlderCluster(
                 of: SharedWrites(from: deploy.current?.services.first { $0.name == service.name }, to: service),
                 before: "run \(plural(service.replicas, "replica")) of `\(service.name)`", yes: yes)
         }

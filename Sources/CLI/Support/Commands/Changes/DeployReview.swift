@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import APIClient
 package import APIModel
 internal import BaseText
 package import Console
@@ -32,7 +33,9 @@ package struct DeployReview: Sendable {
     /// Warns, and asks on a terminal about what is grave.
     /// - Returns: headers for the write: a yes is about the app as it was shown.
     /// - Throws: `CLIError` after a no.
-    package mutating func settle(_ plan: AppPlanView?, _ terminal: Terminal, yes: Bool) throws -> [String: String] {
+    package mutating func settle(_ plan: AppPlanView?, _ client: Client, _ terminal: Terminal, yes: Bool) async throws
+        -> [String: String]
+    {
         var isAsking: Bool = false
         if needsPlan(terminal, yes: yes) {
             let losses: [DeployLoss] =
@@ -41,7 +44,7 @@ package struct DeployReview: Sendable {
             shown = losses
             isAsking = losses.contains { $0.isGrave && !isIntended($0) }
         }
-        try terminal.warn(of: writes, before: "deploy `\(app)` anyway", yes: yes || isAsking)
+        try await client.warnForOlderCluster(of: writes, before: "deploy `\(app)` anyway", yes: yes || isAsking)
         guard isAsking, let current else { return [:] }
         try terminal.confirm("deploy `\(app)` anyway", yes: false)
         return ["If-Match": "\"\(plan?.version ?? current.version)\""]

@@ -3,7 +3,7 @@ package import APIClient
 internal import Console
 package import Model
 
-/// Several replicas that write the same files. Few programs are made for it, and databases are not among them.
+/// Several replicas that write the same files. The CLI looks for them only for a daemon that does not.
 package struct SharedWrites: Sendable {
     /// `volume data`, `/srv/data of a node`.
     private(set) var sources: [String] = []
@@ -42,13 +42,15 @@ package struct SharedWrites: Sendable {
     }
 }
 
-extension Terminal {
-    /// Says what replicas would do to one another's data; on a terminal asks when they did not do so before.
+extension Client {
+    /// Warns of shared writes if the cluster may have a node before 0.5.0, which does not check them. On a terminal, it
+    /// asks before new ones.
     /// - Parameter question: what is about to be done.
-    package func warn(of writes: SharedWrites, before question: String, yes: Bool) throws(CLIError) {
-        guard !writes.sources.isEmpty else { return }
-        for warning in writes.warnings { note("warning: \(warning.printable)") }
-        note("hint: \(SharedWrites.hint)")
-        if writes.isNew, canAsk { try confirm(question, yes: yes) }
+    package func warnForOlderCluster(of writes: SharedWrites, before question: String, yes: Bool) async throws {
+        guard !writes.sources.isEmpty, await featureLevel() ?? .first < .level8 else { return }
+        let terminal: Terminal = Terminal.current
+        for warning in writes.warnings { terminal.note("warning: \(warning.printable)") }
+        terminal.note("hint: \(SharedWrites.hint)")
+        if writes.isNew, terminal.canAsk { try terminal.confirm(question, yes: yes) }
     }
 }

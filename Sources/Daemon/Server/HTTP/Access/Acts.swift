@@ -11,7 +11,10 @@ extension Authorization {
         guard route.method != .get else { return nil }
         // A session is recorded by `entering`, which names the task. Its input and output are not recorded.
         let isAudited = route.verb == .write && !route.isPublic && route.isAudited && route.kind != .exec
-        return RequestContext(caller: request.caller, act: act(of: request, route), isAudited: isAudited)
+        let isConfirmed: Bool = request.headers[.hivemindConfirm] == SharedWriteConsent.confirmation
+        return RequestContext(
+            caller: request.caller, act: act(of: request, route), isAudited: isAudited,
+            confirmsSharedWrites: isConfirmed)
     }
 
     /// The action in the audit records of an endpoint.

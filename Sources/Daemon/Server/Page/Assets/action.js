@@ -17,6 +17,8 @@ export const actions = [];
 
 const valueOf = (given, ...values) => (typeof given === 'function' ? given(...values) : given);
 const parametersOf = endpoint => [...endpoint.matchAll(/{(\w+)}/g)].map(([, name]) => name);
+/** The daemon rejects a second server on the files of a database until the user confirms it. */
+const needsConfirmation = error => error?.problem?.cause === 'shared_writes';
 let forms = 0;
 
 /**
@@ -65,7 +67,12 @@ export function action(description) {
     run: (subject, preset) => attempt(busyKey(description, subject), async () => {
       const form = newForm(description, subject, preset);
       await load(form);
-      finish(form, await perform(form), true);
+      try {
+        finish(form, await perform(form), true);
+      } catch (error) {
+        if (!needsConfirmation(error)) throw error;
+        openDialog(Object.assign(form, { error }));
+      }
     }),
     /** Null if the action is not allowed. */
     button: (subject, { label = description.label, preset, ...props } = {}) => (self.allowed(subject) ? button(valueOf(label, subject), {
@@ -121,12 +128,22 @@ function bodyOf({ description, values, subject, current, operation: { body, quer
   return body && Object.fromEntries(Object.entries(values).filter(([name]) => belongs(name)));
 }
 
+/** A confirmation covers only the refusal that the user has read. */
+async function sendConfirmed(form, method, path, options) {
+  try {
+    return await send(method, path, options);
+  } catch (error) {
+    if (!needsConfirmation(error) || error.message !== form.confirmed) throw error;
+    return send(method, path, { ...options, headers: { ...options.headers, 'Hivemind-Confirm': 'shared-writes' } });
+  }
+}
+
 async function request(form, isDryRun, options = {}) {
   const { description, values, subject, current } = form, { endpoint = description.endpoint } = options, isMain = endpoint === description.endpoint;
   if (!isMain && ![description.also, description.sometimes].flat().includes(endpoint)) throw new Error(`The action does not declare \`${endpoint}\`.`);
   const [method] = endpoint.split(' '), target = await operation(endpoint);
   const condition = form.etag ? { 'If-Match': form.etag } : valueOf(description.creates, subject) || form.isAbsent ? { 'If-None-Match': '*' } : {};
-  const answer = await send(method, pathOf(form, endpoint, options.path), {
+  const answer = await sendConfirmed(form, method, pathOf(form, endpoint, options.path), {
     query: { ...isMain ? queryOf(form, target) : 'namespace' in target.query && { namespace: values.namespace ?? subject?.namespace }, ...isDryRun && { dry_run: true }, ...options.query },
     body: 'body' in options || !isMain ? options.body : await bodyOf(form),
     headers: { ...method === 'POST' && !isDryRun && once(), ...isMain && { ...target.isConditional && condition, ...description.headers?.(values, subject, current) }, ...options.headers } });
@@ -270,6 +287,10 @@ function commandView(form) {
     text ? copyable(text, 'command') : h('p.dim', 'Complete the form to see the command.'));
 }
 
+const confirmationView = form => h('label.check', { key: 'shared-writes' },
+  h('input', { type: 'checkbox', 'data-test': 'accept-risk', checked: form.confirmed === form.error.message, onchange: event => { form.confirmed = event.target.checked && form.error.message; draw(); } }),
+  h('span', 'Continue anyway. I accept that data can be lost.'));
+
 const previewsAtOnce = form => form.description.preview && form.fields?.length === 0;
 const isReady = form => Boolean(form.fields) && !(previewsAtOnce(form) && !form.plan && !form.error) && (valueOf(form.description.confirm, form.subject) ?? form.typed) === form.typed.trim();
 const submitLabel = ({ description: { preview, submit: label, label: name, fields }, subject, plan }) => (preview && fields && !plan ? 'Review' : valueOf(label ?? (fields && !preview ? 'Save' : preview ? 'Apply' : name), subject));
@@ -289,6 +310,7 @@ function formView(form) {
     (form.error || form.isConflict) && h('div', { key: 'error', 'data-test': form.isConflict ? 'conflict' : 'form-error', made: node => node.scrollIntoView({ block: 'nearest' }) },
       form.isConflict ? note('bad', h('p', 'Someone else changed this while you were editing. Nothing was saved.'),
         button('Load their changes and keep mine', { 'data-test': 'merge', onclick: () => merge(form) })) : refused(form.error)),
+    needsConfirmation(form.error) && confirmationView(form),
     description.command && commandView(form));
 }
 

@@ -15,7 +15,6 @@ import { appRoutes } from './routes.js';
 import { newConfig, newSecret } from './secrets.js';
 import { shellOf, shellView } from './shell.js';
 import { sizing } from './sizing.js';
-import { sharing } from './spec.js';
 import { all, can, isRead, known, need, one, tasks } from './state.js';
 import { findingCard, logLink, timeline } from './timeline.js';
 import { editService } from './update.js';
@@ -136,7 +135,6 @@ function overview(app, mine) {
     app.services.map(service => h('section', { key: service.name },
       h('header.split', h('h3', isMany ? service.name : 'Replicas', isMany && h('small.mono', shortImage(service.image))), h('div.tools', replicas(app, service), serviceTools(app, service))),
       service.reason && isMany && !causes.some(cause => cause.object.service === service.name) && why(service.reason, service.reason.code === 'completed' ? 'idle' : 'warn'),
-      targets.get(targetKey(app, service)) > service.replicas.desired && sharing(service.spec.mounts, targets.get(targetKey(app, service))),
       !mine.some(task => task.service === service.name) ? h('p.dim', 'No replicas.') : small(['#', 'State', 'Node', 'CPU', 'Memory', 'Restarts', 'Started', ''], mine.filter(task => task.service === service.name).map(task => {
         const now = used.get(task.id);
         return { key: task.id, cells: [h('a', { href: appLink(app, 'replica', task.id), title: task.id, 'data-test': 'replica' }, task.replica ?? task.id.slice(0, 6)), [state(taskState(task)), task.reason && !task.ready && !causes.some(cause => cause.object.service === service.name) && h('small', prose(task.reason.message))],

@@ -8,7 +8,7 @@ import { button, field, note, refused, tabs } from './parts.js';
 import { gitNotice, planView } from './plan.js';
 import { follow, progressView, sourceLink } from './progress.js';
 import { sourcePage } from './source.js';
-import { serviceFields, serviceFlags, sharing, toSpec, valuesOf } from './spec.js';
+import { serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 import { can, keyOf, need, one } from './state.js';
 import { templatePicker } from './templates.js';
 import { filesBelow, nameIn, projectRequest, readFiles, readFolder } from './upload.js';
@@ -240,7 +240,7 @@ const deployImage = action({
   values: () => valuesOf(),
   view(values, { id }) {
     if (id === draft.id) draft.image = values;
-    return [sharing(values.mounts, values.replicas), domainView(values, namespaceOf(values))];
+    return domainView(values, namespaceOf(values));
   },
   async run(values, _, request) {
     const { name, namespace, spec, files } = imageApp(values), routes = values.domain && [{ address: values.domain, spec: { app: name, port: values.port } }];

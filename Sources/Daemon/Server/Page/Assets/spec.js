@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The form fields of a service, for apps and jobs, and the CLI flags that are equivalent to them.
 import { coresText, flags, sizeText } from './action.js';
-import { h } from './dom.js';
-import { note } from './parts.js';
-import { hostText, prose } from './words.js';
+import { hostText } from './words.js';
 
 /** Words of a command line, with quotes as a shell knows them. */
 export function split(line) {
@@ -103,13 +101,6 @@ export function toSpec(values, name = values.base.name) {
     spec[kind] = values[kind]?.map(file => (base[kind]?.some(old => old.name === file.name && old.version === file.version) ? file : { ...file, version: undefined }));
   }
   return JSON.parse(JSON.stringify(spec));
-}
-
-/** A warning where several replicas write the same files. */
-export function sharing(mounts = [], replicas) {
-  const shared = mounts.filter(({ source, type, read_only: isRead }) => source && !isRead && ['volume', 'bind'].includes(type) && !source.includes('{replica}'));
-  return replicas > 1 && shared.length > 0 && note('warn', h('p', { 'data-test': 'sharing' }, prose(`${replicas} replicas would write to ${shared.map(mount => `\`${mount.source}\``).join(', ')} at the same time, which can corrupt a database.`)),
-    h('p.dim', prose('Use one replica, or one volume per replica: `data-{replica}`.')));
 }
 
 // MARK: Flags

@@ -4,7 +4,7 @@ import { action, appSchema, flags, inNamespace } from './action.js';
 import { at, get } from './api.js';
 import { h } from './dom.js';
 import { gitNotice, planView } from './plan.js';
-import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, sharing, toSpec, valuesOf } from './spec.js';
+import { configFields, isSame, ownHints, secretFields, serviceFields, serviceFlags, toSpec, valuesOf } from './spec.js';
 import { all, keep, known, one } from './state.js';
 
 const PLAN = 'POST /v1/apps/{name}/plan';
@@ -49,7 +49,6 @@ export const editService = action({
     canary: { label: 'Canary', advanced: true, placeholder: 'None: update all replicas', options: ['10%', '25%', '50%'].map(share => [share, `${share} of the replicas`]),
       hint: 'The other replicas are updated when you promote the canary.', when: values => values.replicas > 1 } }),
   values: (app, current) => valuesOf(specOf(current ?? app, app.service)),
-  view: values => sharing(values.mounts, values.replicas),
   async run(values, subject, request) {
     // A rollout or the autoscaler also gives the app a new version, but only a change to these settings is a conflict.
     const app = await readApp(subject), { base } = values, now = specOf(app, subject.service), spec = toSpec(values);
@@ -58,7 +57,7 @@ export const editService = action({
     if (!isScaled) spec.replicas = now.replicas;
     return deploy(request, app, spec, { canary: values.canary, isResize: !isSame(spec.resources ?? {}, base.resources ?? {}) });
   },
-  preview: (plan, values) => [planView(withValues(plan, values.base, toSpec(values))), sharing(values.mounts, values.replicas)],
+  preview: (plan, values) => planView(withValues(plan, values.base, toSpec(values))),
   done(app) {
     location.hash = location.hash.replace(/\/settings.*/, '');
     return deployed(app);
