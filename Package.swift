@@ -128,7 +128,9 @@ let targets: [Target] = [
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "ContainerRuntime VolumeData"),
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan"),
     module("Databases", "Daemon/Data/Databases/Operator", [.loose], uses: "CReplica CustomResources DatabasePlan"),
-    module("ClusterBackups", "Daemon/Data/ClusterBackups", [.loose], uses: "Databases OfflineTools StandbyPlan"),
+    module(
+        "ClusterBackups", "Daemon/Data/ClusterBackups", [.loose],
+        uses: "Databases OfflineTools ProjectDeploys StandbyPlan"),
 
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),

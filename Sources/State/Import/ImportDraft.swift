@@ -62,6 +62,11 @@ public final class ImportDraft: Sendable {
             hint: "install the version that wrote the backup")
     }
 
+    /// Edits every stored spec, also those of earlier releases and of schedules.
+    public func editSpecs(_ edit: (_ owner: ObjectKey, inout ServiceSpec) -> Void) throws {
+        try state.database.write { db in try db.rewriteSpecs(edit) }
+    }
+
     // MARK: - Feature records and volumes
 
     /// Deletes the records that must not come back. Those of a copy then move to its namespace.

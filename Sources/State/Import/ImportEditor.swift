@@ -167,9 +167,6 @@ struct ImportEditor {
             for address in spec.ports.compactMap(\.hostAddress?.v4?.description) where addresses.contains(address) {
                 notes.append(("\(subject) publishes a port only on \(address), the address of an old node", app))
             }
-            for case .bind(let path) in spec.mounts.map(\.source) {
-                notes.append(("\(subject) mounts the host path `\(path)`, whose files are not in the backup", app))
-            }
             guard spec.standalone != nil else { return }
             spec.standalone?.node = home
             spec.standalone?.run = nil

@@ -35,7 +35,7 @@ enum StoredWorkTable {
             adminOnly
         ),
         ("cluster_backup cluster_backup_exclusion cluster_backup_status cluster_backup_target", adminOnly),
-        ("cluster_restore cluster_restore_part", adminOnly),
+        ("cluster_backup_excluded_path cluster_restore cluster_restore_part", adminOnly),
         ("APITokenRow.rotationKind oidc_session oidc_used", .inert("it authenticates a caller, and runs nothing")),
         (
             "audit_target container-exit declaration_failure discovery_node event helm_kept image_findings image_scan "

@@ -17,10 +17,10 @@ package enum ClusterBackupAPI {
         summary: "Start a test of the cluster's newest backups", statuses: [202])
     package static let exclude = Endpoint<NoBody, NoBody>(
         .put, "/v1/cluster/backup/exclusions/{name}", access: .write(.snapshot), group: .cluster,
-        summary: "Leave a volume out of the cluster's backups", query: ["namespace"], statuses: [204])
+        summary: "Leave a volume or host path out of the cluster's backups", query: ["namespace"], statuses: [204])
     package static let include = Endpoint<NoBody, NoBody>(
         .delete, "/v1/cluster/backup/exclusions/{name}", access: .write(.snapshot), group: .cluster,
-        summary: "Include a volume in the cluster's backups again", query: ["namespace"], statuses: [204])
+        summary: "Include a volume or host path in the cluster's backups again", query: ["namespace"], statuses: [204])
     /// Only for admins, because it also deletes in the cluster's target.
     package static let deleteVolumeData = Endpoint<NoBody, ItemList<VolumeBackupFile>>(
         .delete, "/v1/volumes/{name}/backups/files", access: .write(.snapshot), group: .data,
@@ -136,6 +136,11 @@ package struct ClusterBackupPiece: Hashable, Codable, Sendable {
     package var bytes: Int64?
     /// Why it failed or was skipped.
     package var reason: Reason?
+    /// True if `name` is a path on a node. Its kind is then `volume`, because older clients reject a new kind.
+    package var hostPath: Bool?
+
+    /// Its kind for people.
+    package var noun: String { hostPath == true ? "host path" : kind.rawValue }
 
     package init(
         _ kind: Kind, _ name: String, _ status: Status, at: Timestamp? = nil, bytes: Int64? = nil, reason: Reason? = nil

@@ -70,14 +70,20 @@ package struct ClusterRestoreView: Hashable, Codable, Sendable {
         package var dataAt: Timestamp?
         /// Why it waits, has failed or was skipped, or what is unusual about its result.
         package var reason: Reason?
+        /// True if `name` is a path on a node. Its kind is then `volume`, because older clients reject a new kind.
+        package var hostPath: Bool?
 
         package init(kind: Kind, namespace: String?, name: String) {
             (self.kind, self.namespace, self.name) = (kind, namespace, name)
         }
 
+        /// Its kind for people.
+        package var noun: String { hostPath == true ? "host path" : kind.rawValue }
+
         /// Such as ``volume `shop/data` ``.
         package var title: String {
-            "\(kind.rawValue) `\(namespace.map { ObjectKey(namespace: $0, name: name).description } ?? name)`"
+            if hostPath == true { return "\(noun) `\(name)`" }
+            return "\(noun) `\(namespace.map { ObjectKey(namespace: $0, name: name).description } ?? name)`"
         }
     }
 

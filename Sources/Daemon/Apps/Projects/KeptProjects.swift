@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-internal import Backend
+package import Backend
 internal import FeatureAPI
 internal import FoundationEssentials
-internal import Model
+package import Model
 internal import Raft
 internal import Replication
 internal import Secrets
@@ -82,5 +82,17 @@ struct KeptProjects: Sendable {
             throw Problem(.conflict, "this node does not have the cluster key")
         }
         return Secret(try key.open(sealed))
+    }
+}
+
+extension NodeBackend {
+    /// The directory from which an app's Compose project was deployed; nil if the cluster has not kept the project.
+    package func projectDirectory(of app: ObjectKey) async throws -> String? {
+        do { return try await KeptProjects(backend: self).read(app).view.project.directory } catch let problem
+            as Problem
+            where problem.code == .notFound
+        {
+            return nil
+        }
     }
 }

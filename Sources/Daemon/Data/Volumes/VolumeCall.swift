@@ -25,6 +25,8 @@ package enum VolumeCall: NodeCall {
     case deleteVolumeFile(ObjectKey, path: String)
     /// Opens a session whose input becomes the file.
     case putVolumeFile(ObjectKey, path: String, condition: Precondition)
+    /// Opens a session for a directory of a Compose project there.
+    case openHostDirectory(HostDirectoryCall)
 
     package struct Answer: SessionAnswer {
         package var session: UInt64?
@@ -82,6 +84,8 @@ extension VolumeCall {
                     session: try await sessions.add(try await local.putFile(key, path, if: condition), for: member))
             case .openVolume(let key, let purpose):
                 return Answer(session: try await sessions.add(try await local.openVolume(key, purpose), for: member))
+            case .openHostDirectory(let call):
+                return Answer(session: try await sessions.add(try await local.open(call), for: member))
             case .cloneVolume(let source, let target):
                 let session = try await local.cloneVolume(source, into: target)
                 return Answer(session: try await sessions.add(session, for: member))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Model
 internal import Store
+internal import Volumes
 
 /// Opens all files of a volume that this node has.
 struct VolumeReading: Sendable {
@@ -8,6 +9,8 @@ struct VolumeReading: Sendable {
     let state: StateMachine
     let runtime: any Runtime
     let volumes: any VolumeDriver
+    /// The names in its keys are host paths. See `HostDirectoryCall`.
+    var isOfHost: Bool = false
 
     /// - Throws: `Problem` when the volume is deleted, or on another node: its directory, made anew, would pass for one without
     ///   files.
@@ -27,11 +30,17 @@ struct VolumeReading: Sendable {
 
     func path(of key: ObjectKey) async throws -> String {
         try await check(key)
-        return try await volumes.ensure(key).path
+        return isOfHost ? key.name : try await volumes.ensure(key).path
+    }
+
+    /// - Parameter inTurn: waits for the other measurements of the namespace's volumes.
+    func usedBytes(_ key: ObjectKey, inTurn: Bool) async throws -> Int64? {
+        if isOfHost { return try await LocalVolumes.usedBytes(below: key.name) }
+        return try await inTurn ? volumes.usedBytesInTurn(key) : volumes.usedBytes(key)
     }
 
     func check(_ key: ObjectKey) async throws {
-        try await state.read { [node] in try $0.checkHome(of: key, is: node) }
+        try await state.read { view in try isOfHost ? view.checkMounted(key) : view.checkHome(of: key, is: node) }
     }
 }
 

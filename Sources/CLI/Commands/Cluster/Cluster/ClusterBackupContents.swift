@@ -25,7 +25,7 @@ struct ClusterBackupList: AsyncParsableCommand {
 
 struct ClusterBackupExclude: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "exclude", abstract: "Leave a volume out of the cluster's backups.",
+        commandName: "exclude", abstract: "Leave a volume or host path out of the cluster's backups.",
         discussion: "Example:\n  hivemind cluster backup exclude cache")
 
     @OptionGroup var volume: BackupExclusion
@@ -35,7 +35,7 @@ struct ClusterBackupExclude: AsyncParsableCommand {
 
 struct ClusterBackupInclude: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "include", abstract: "Back up an excluded volume again.",
+        commandName: "include", abstract: "Back up an excluded volume or directory again.",
         discussion: "Example:\n  hivemind cluster backup include cache")
 
     @OptionGroup var volume: BackupExclusion
@@ -44,16 +44,18 @@ struct ClusterBackupInclude: AsyncParsableCommand {
 }
 
 struct BackupExclusion: ParsableArguments {
-    @Argument(help: "Name of the volume.") var volume: String
+    @Argument(help: "Name of the volume, or a host path such as ./data.") var volume: String
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var scope: NamespaceOption
 
     func set(isExcluded: Bool) async throws {
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
-        let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, volume)
-        try output.show(json: reply.body, names: [volume]) { _ in
-            "cluster backups now \(isExcluded ? "leave out" : "include") volume `\(volume)`\n"
+        let isPath: Bool = volume.hasPrefix("/") || volume.hasPrefix(".")
+        let name: String = isPath ? AbsolutePath.normalized(output.terminal.absolutePath(volume)) : volume
+        let reply = try await client.send(isExcluded ? ClusterBackupAPI.exclude : ClusterBackupAPI.include, name)
+        try output.show(json: reply.body, names: [name]) { _ in
+            "cluster backups now \(isExcluded ? "leave out" : "include") \(isPath ? "host path" : "volume") `\(name)`\n"
         }
     }
 }

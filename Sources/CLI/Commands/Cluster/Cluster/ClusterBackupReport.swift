@@ -56,7 +56,7 @@ struct ClusterBackupReport {
         guard let piece = failed.first else { return }
         throw CLIError(
             .general,
-            "the \(noun) of \(piece.kind.rawValue) `\(piece.name)`\(failed.count > 1 ? " and \(failed.count - 1) more" : "")"
+            "the \(noun) of \(piece.noun) `\(piece.name)`\(failed.count > 1 ? " and \(failed.count - 1) more" : "")"
                 + " failed: \(piece.reason?.message ?? "")", hint: piece.reason?.hint)
     }
 
@@ -86,7 +86,7 @@ struct ClusterBackupReport {
             let word: String = piece.status == .done ? done : piece.status.rawValue
             let paint: Paint = piece.status == .done ? .good : piece.status == .failed ? .bad : .plain
             return [
-                Cell(piece.kind.rawValue), Cell(piece.name), Cell(piece.bytes.map { Format.bytes($0) }),
+                Cell(piece.noun), Cell(piece.name), Cell(piece.bytes.map { Format.bytes($0) }),
                 Cell(Format.age(piece.at, now: now)),
                 Cell(word + (piece.reason.map { ": \($0.message)" } ?? ""), paint),
             ]

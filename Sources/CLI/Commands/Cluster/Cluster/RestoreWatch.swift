@@ -72,7 +72,7 @@ extension ClusterRestoreView {
         var rows: [[Cell]] = [first + times(backup.at) + [Cell(nil)]]
         for item in items {
             let status: Cell = state == .planned ? "planned" : Cell(item.status, item.paint)
-            let start: [Cell] = [Cell(item.kind.rawValue), Cell(item.namespace), Cell(item.name), status]
+            let start: [Cell] = [Cell(item.noun), Cell(item.namespace), Cell(item.name), status]
             rows.append(start + [Cell(item.node)] + times(item.dataAt) + [Cell(item.reason?.message)])
         }
         var text: String = Table(["KIND", "NAMESPACE", "NAME", "STATUS", "NODE", "DATA AS OF", "AGE", "NOTE"], rows)

@@ -20,6 +20,8 @@ package enum ReceivedProject {
             result.problem = problem
         }
         result.request.project?.domains = job.domains
+        // An edit keeps the bind mounts, and the cluster's backups need to know which of them are in the project.
+        if let kept = job.kept { result.request.project?.directory = kept.directory }
         if job.origin == .commit || job.kept?.hidesVariables == true { result.request.project?.hidesVariables = true }
         inputs.faults = inputs.faults.prefix(100).map(shown)
         if job.isReview { result.inputs = inputs }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import ClusterMembership
 internal import FeatureAPI
 internal import Model
 internal import Replication
@@ -13,11 +14,15 @@ enum ClusterBackupCall: NodeCall {
     case claimBackupTarget(TargetClaim)
     /// Fails unless the node sees the same directory as the leader.
     case checkBackupDirectory(ClusterTarget, owner: String)
+    /// Nodes before version 0.5.0 reject it.
+    case inspectHostPaths([String])
 
     struct Answer: Codable, Sendable {
         var images: [ClusterBackupImage]?
         var parts: [ImageArchives.Part]?
         var claim: TargetClaim.Result?
+        var hostPaths: [HostPathFacts]?
+        var dataDirectory: String?
     }
 
     static func register(_ backend: NodeBackend) {
@@ -28,6 +33,9 @@ enum ClusterBackupCall: NodeCall {
             case .listImageParts(let image):
                 return Answer(parts: try await ImageArchives.parts(of: image, backend.effects.runtime))
             case .claimBackupTarget(let claim): return Answer(claim: try await claim.carryOut(backend))
+            case .inspectHostPaths(let paths):
+                return Answer(
+                    hostPaths: await HostPathFacts.read(paths), dataDirectory: backend.membership.dataDirectory)
             case .checkBackupDirectory(let target, let owner):
                 try await TargetConnection(target, credentials: nil, secret: nil).requireOwner(owner)
                 return Answer()

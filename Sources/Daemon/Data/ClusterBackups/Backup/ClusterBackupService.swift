@@ -1,6 +1,6 @@
-// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+// SPDX-License-Identifier: Apache-2.0
 package import Control
 internal import DaemonSupport
 internal import Databases
@@ -69,8 +69,8 @@ package struct ClusterBackupService: Sendable {
                 }
                 return try .json(try await view(), .accepted)
             },
-            Route(ClusterBackupAPI.exclude) { try await setExclusion(true, of: try $0.key("volume")) },
-            Route(ClusterBackupAPI.include) { try await setExclusion(false, of: try $0.key("volume")) },
+            Route(ClusterBackupAPI.exclude) { try await setExclusion(true, $0) },
+            Route(ClusterBackupAPI.include) { try await setExclusion(false, $0) },
             Route(ClusterBackupAPI.deleteVolumeData, endsByItself: true) { request in
                 let data: DataID = DataID(request.query["data_id"] ?? "")
                 guard data.isValid else {
@@ -113,6 +113,7 @@ package struct ClusterBackupService: Sendable {
             return fault.map { piece.failed(Reason(.volumeFailed, $0)) } ?? piece
         }
         view.pieces = status.pieces + databasePieces + volumes.compactMap { setup.piece(of: $0, since: nil) }
+        view.pieces += try await backend.hostPaths().pieces(status.directories ?? [])
         return view
     }
 
@@ -177,6 +178,27 @@ package struct ClusterBackupService: Sendable {
             try edit(&newRule, &newStatus)
             return (ChangeRecords([try rule.replaced(by: newRule), try status.replaced(by: newStatus)]), ())
         }
+    }
+
+    private func setExclusion(_ isExcluded: Bool, _ request: APIRequest) async throws -> APIReply {
+        guard request.name.hasPrefix("/") else { return try await setExclusion(isExcluded, of: request.key("volume")) }
+        let path: String = request.name
+        try await backend.core.require(.level8)
+        try await backend.readBarrier(.linearizable)
+        let (records, id) = (ClusterBackupRule.excludedPaths, HostPath.id(of: path))
+        let found: HostPath? = try await backend.hostPaths().first { $0.path == path }
+        let isListed: Bool = try await backend.state.read { try $0.version(records, id) != nil }
+        guard found != nil || isListed else {
+            throw Problem(
+                .notFound, "no app writes to the host path \(Validation.shown(path)), or it is inside another one",
+                hint: "run `hivemind cluster risks` to list the host paths")
+        }
+        if !isExcluded, !isListed, let reason = found?.leftOut {
+            throw Problem(.conflict, "cannot include `\(path)`: \(reason.message)", hint: reason.hint)
+        }
+        let item: ChangeRecords.Item = isExcluded ? try records.put(id, path) : records.delete(id)
+        try await backend.write(.changeRecords(ChangeRecords([item])))
+        return APIReply(.noContent)
     }
 
     private func setExclusion(_ isExcluded: Bool, of key: ObjectKey) async throws -> APIReply {

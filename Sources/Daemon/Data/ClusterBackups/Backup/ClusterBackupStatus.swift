@@ -9,6 +9,9 @@ extension ClusterBackupRule {
     /// The volumes that an admin has left out.
     static let exclusions: RecordType<ObjectKey, NoValue> = RecordType(
         "cluster_backup_exclusion", coding: .snakeCase, level: .level7, owner: { .volume($0) })
+    /// The host paths that an admin has left out, by `HostPath.id`.
+    static let excludedPaths: RecordType<String, String> = RecordType(
+        "cluster_backup_excluded_path", coding: .snakeCase, level: .level8)
 }
 
 /// What the leader has written to the target of the rule. Volumes and databases have their own status.
@@ -51,6 +54,8 @@ struct ClusterBackupStatus: Hashable, Codable, Sendable {
     var images: [ClusterBackupImage] = []
     /// The images that the newest backup lacks.
     var missingImages: [ClusterBackupPiece] = []
+    /// The directories of Compose projects in the newest backup. Nil for none.
+    var directories: [DirectoryBackup]?
     /// When the next scheduled backup of the state is due.
     var nextAt: Timestamp?
     /// Why the last backup of the state failed.

@@ -11,7 +11,7 @@ internal import OfflineTools
 internal import Replication
 internal import VolumeData
 
-/// Writes the state and the images to the repository `cluster`, and reads them back. It holds one piece in memory.
+/// Writes the state, the images and the projects' directories to the repository `cluster`, and reads them back. It holds one piece in memory.
 struct StateBackup: Sendable {
     struct Outcome: Sendable {
         var entry: ClusterBackupEntry
@@ -19,13 +19,15 @@ struct StateBackup: Sendable {
         var bytes: Int64
         var images: [ClusterBackupImage]
         var missingImages: [ClusterBackupPiece]
+        var hostPaths: [HostPath]
+        var directories: [DirectoryBackup]
         var expiryFailure: Reason?
     }
 
     let backend: NodeBackend
     let setup: BackupSetup
 
-    /// An image that cannot be stored does not fail the backup of the state.
+    /// An image or directory that cannot be stored does not fail the backup of the state.
     func make(_ kind: ClusterBackupEntry.Kind) async throws -> Outcome {
         let target: OpenTarget = try await OpenTarget(setup, backend)
         try await target.connection.requireOwner(setup.clusterID)
@@ -34,22 +36,28 @@ struct StateBackup: Sendable {
         let repairs: Bool = setup.status.test?.failure != nil
         if repairs { try await repository.restic.rebuildIndex() }
         let (images, missing) = try await storeImages(in: repository, again: repairs)
+        let hostPaths: [HostPath] = try await backend.hostPaths()
+        let directories: [DirectoryBackup] = try await DirectoryArchives(backend: backend, repository: repository)
+            .store(hostPaths, kind, earlier: setup.status.directories ?? [])
 
         try await target.connection.requireOwner(setup.clusterID)
-        let (entry, tags) = repository.contents.next(kind, at: Clock.now(), images: images.map(\.digest))
+        let (entry, tags) = repository.contents.next(
+            kind, at: Clock.now(), images: images.map(\.digest), directories: directories.compactMap(\.fileName))
         let stream: BackupStream = try await backend.backup()
         let bytes: Int64 = try await repository.write(RepositoryContents.stateName(entry.id)) { take in
             try await BackupFile.produce(stream.reader, stream.worker, node: stream.node, take)
         }
         let manifest: ClusterManifest = ClusterManifest(
             clusterId: setup.clusterID, createdAt: entry.at, recoveryCode: Secret(target.key.recoveryCode),
-            dataKey: target.keys.dataKey, rule: setup.rule, credentials: setup.stored.value.secret, images: images)
+            dataKey: target.keys.dataKey, rule: setup.rule, credentials: setup.stored.value.secret, images: images,
+            directories: directories.isEmpty ? nil : directories)
         try await repository.write(RepositoryContents.manifestName(entry.id), tags: tags) { take in
             try await take(Array(try JSON.encode(manifest)))
         }
 
         var outcome: Outcome = Outcome(
-            entry: entry, backups: [entry] + repository.backups, bytes: bytes, images: images, missingImages: missing)
+            entry: entry, backups: [entry] + repository.backups, bytes: bytes, images: images, missingImages: missing,
+            hostPaths: hostPaths, directories: directories)
         do {
             try await repository.refresh()
             let expired: [RepositoryContents.File] = repository.contents.expired(keep: setup.rule.keep)
@@ -116,7 +124,7 @@ struct StateBackup: Sendable {
     }
 
     /// Reads the newest backup from the target. Restic authenticates every block that it returns.
-    /// - Returns: the ID of that backup, and the result for the state and for each image.
+    /// - Returns: the ID of that backup, and the result for the state and for each image and directory.
     func test() async throws -> (backup: String, pieces: [ClusterBackupPiece]) {
         var pieces: [ClusterBackupPiece] = []
         let id: String = setup.status.backups.first?.id ?? ""
@@ -144,11 +152,23 @@ struct StateBackup: Sendable {
                     .image, image.name, failures[image.digest] == nil ? .done : .failed, at: entry.at,
                     bytes: image.sizeBytes, reason: failures[image.digest])
             }
+            for backup in manifest.directories ?? [] { pieces.append(try await test(backup, in: repository)) }
         } catch {
             try Task.checkCancellation()
             pieces = [ClusterBackupPiece(.state, "cluster", .failed, reason: VolumeCopy.fault(error))]
         }
         return (id, pieces)
+    }
+
+    private func test(_ backup: DirectoryBackup, in repository: ClusterRepository) async throws -> ClusterBackupPiece {
+        var piece = ClusterBackupPiece(.volume, backup.path, .done, at: backup.file?.at, bytes: backup.file?.bytes)
+        piece.hostPath = true
+        guard let name = backup.fileName else { return piece.failed(Reason(.volumeFailed, "it has no backup")) }
+        do { try await repository.read(name) { _ in } } catch {
+            try Task.checkCancellation()
+            return piece.failed(VolumeCopy.fault(error))
+        }
+        return piece
     }
 }
 

@@ -11,7 +11,7 @@ internal import Store
 internal import Synchronization
 internal import VolumeData
 
-/// Backs up and tests the state and the images: on the schedule, after changes, and as the last step of a requested run.
+/// Backs up and tests the state, the images and the directories: on the schedule, after changes, and as the last step of a requested run.
 /// It is the only writer of the repository `cluster`.
 final class StateBackupMaker: Controller {
     struct Memory: Sendable {
@@ -99,13 +99,14 @@ final class StateBackupMaker: Controller {
         try await backend.updateStatus(of: setup) { status in
             (status.backups, status.stateBytes, status.failure) = (outcome.backups, outcome.bytes, nil)
             (status.images, status.missingImages) = (outcome.images, outcome.missingImages)
+            status.directories = outcome.directories.isEmpty ? nil : outcome.directories
             if kind == .scheduled, status.nextAt == setup.status.nextAt { status.nextAt = next }
             stored = status
         }
         try await backend.record(outcome.expiryFailure, of: .stateExpiry, setup)
         if !outcome.missingImages.contains(where: { $0.status == .failed }) { memory.failedAt = nil }
         backend.log.info("cluster state backed up", metadata: ["backup": "\(outcome.entry.id)", "kind": "\(kind)"])
-        return stored.pieces
+        return stored.pieces + outcome.hostPaths.pieces(outcome.directories)
     }
 
     private func test(_ setup: BackupSetup) async throws -> [ClusterBackupPiece] {

@@ -27,9 +27,11 @@ enum StateBackupPlan {
     ) -> Step {
         let retryAt: Timestamp? = failedAt.map { $0 + retryMilliseconds }
         let scheduledAt: Timestamp? = status.backups.isEmpty ? now : status.nextAt
+        let directoryAt: Timestamp? = status.directories?.compactMap(\.retryAt).min()
         let times: [(at: Timestamp, kind: ClusterBackupEntry.Kind)] = [
             scheduledAt.map { (max($0, status.failure == nil ? $0 : retryAt ?? $0), .scheduled) },
             (retryAt ?? changedAt.map { $0 + changeDelayMilliseconds }).map { ($0, .change) },
+            directoryAt.map { (max($0, retryAt ?? $0), .change) },
         ].compactMap { $0 }
         if let due = times.first(where: { $0.at <= now }) { return .backUp(due.kind) }
         let last = status.test.map { ($0.at, $0.failure != nil, $0.backup == status.backups.first?.id) }
@@ -46,7 +48,8 @@ enum StateBackupPlan {
         switch change {
         case .putApp, .deleteApp, .rollBackApp, .endRollout, .renameApp, .stopApp, .startApp, .putSecret, .deleteSecret,
             .putConfig, .deleteConfig, .putVolume, .deleteVolume, .renameVolume, .restoreVolume, .recordVolumeData,
-            .putVolumeBackup, .putWebRoute, .removeWebRoute, .putWebCertificate, .putCron, .deleteCron, .recordActs:
+            .putVolumeBackup, .putWebRoute, .removeWebRoute, .putWebCertificate, .putCron, .deleteCron, .recordActs,
+            .raiseLevel:
             true
         default: false
         }
@@ -64,6 +67,9 @@ enum StateBackupPlan {
         var failures: [(what: String, reason: Reason)] = status.failure.map { [("back up the state", $0)] } ?? []
         for piece in status.missingImages where piece.status == .failed {
             if let reason = piece.reason { failures.append(("back up image `\(piece.name)`", reason)) }
+        }
+        for backup in status.directories ?? [] {
+            if let reason = backup.failure { failures.append(("back up `\(backup.path)`", reason)) }
         }
         failures += status.taskFailures.map { ($0.task.description, $0.reason) }
         var alerts: [Alert] = failures.prefix(1).map {

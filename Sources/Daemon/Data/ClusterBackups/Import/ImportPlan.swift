@@ -24,9 +24,10 @@ struct ImportPlan: Sendable {
     /// - Parameters:
     ///   - home: the node for standalone containers.
     ///   - path: a file for the draft; nil for memory.
+    ///   - directories: the host directories that the backup has.
     init(
         old: StateMachine, live: StateMachine, scope: StateImporter.Scope, id: String, home: NodeID, path: String?,
-        now: Timestamp
+        directories: [String] = [], now: Timestamp
     ) throws {
         let nodes: [NodeRow] = try live.read { try $0.nodes() }
         isRepeated = try live.read { try $0.isImportCommitted(id) }
@@ -47,6 +48,8 @@ struct ImportPlan: Sendable {
         }
         draft = try ImportDraft(of: old, at: path, scope: rows, nodes: nodes, home: home, now: now)
         report.notes += draft.findings.notes
+        // The path of a copy's directory belongs to the original.
+        try place(move == nil ? directories : [], on: nodes, home: home)
         try chooseRecords(apps)
         let replicas: Set<ObjectKey> = try loseDatabases(id: id)
         try resetStandbys(nodes: Set(nodes.map(\.name)))
@@ -139,6 +142,20 @@ struct ImportPlan: Sendable {
 
     private func source(of key: ObjectKey) -> ObjectKey {
         ObjectKey(namespace: move?.from ?? key.namespace, name: key.name)
+    }
+
+    private mutating func place(_ directories: [String], on nodes: [NodeRow], home: NodeID) throws {
+        let (services, crons) = try draft.state.read { view in
+            (try view.services().filter { !$0.removed }.map { (app: $0.app, spec: $0.spec) }, try view.crons())
+        }
+        let homes = DirectoryHomes(of: directories, for: services, nodes: nodes, home: home)
+        report.directories = homes.directories
+        // Earlier releases get the constraint too, but no notes.
+        for (app, var spec) in services + crons.map({ (app: $0.key, spec: $0.spec.service) }) {
+            report.notes += homes.fit(&spec, of: source(of: app), isCopy: move != nil)
+        }
+        guard !homes.directories.isEmpty else { return }
+        try draft.editSpecs { app, spec in _ = homes.fit(&spec, of: app, isCopy: false) }
     }
 
     // MARK: - Records

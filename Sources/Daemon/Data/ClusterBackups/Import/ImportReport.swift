@@ -49,9 +49,18 @@ struct ImportReport: Hashable, Codable, Sendable {
         var id: String
     }
 
+    /// A directory of a Compose project that the backup has.
+    struct Directory: Hashable, Codable, Sendable {
+        var path: String
+        /// Not empty.
+        var apps: [ObjectKey]
+        var node: NodeID
+    }
+
     var apps: [App] = []
     var volumes: [Volume] = []
     var databases: [Database] = []
+    var directories: [Directory] = []
     /// What was changed or left out, for people.
     var notes: [String] = []
 }

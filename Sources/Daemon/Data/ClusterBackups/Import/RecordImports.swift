@@ -35,7 +35,7 @@ enum RecordImport: Sendable {
         ("fleet_command", .wholeIfFinished),
         ("grant", .grant),
         ("volume_origin", .volume),
-        ("cluster_backup_exclusion", .whole),
+        ("cluster_backup_exclusion cluster_backup_excluded_path", .whole),
         ("database", .database),
         ("volume_standby", .standby),
         // These belong to old nodes or tasks.

@@ -23,6 +23,8 @@ struct StateImporter: Sendable {
     let key: ClusterKey?
     let scope: Scope
     let id: String
+    /// The host directories that the backup has.
+    var directories: [String] = []
 
     /// Runs the whole import on a copy of this cluster's state.
     /// - Throws: what `run` would throw.
@@ -77,7 +79,7 @@ struct StateImporter: Sendable {
         let plan: ImportPlan = try await offThread {
             try ImportPlan(
                 old: old.state, live: backend.state, scope: scope, id: id, home: backend.identity.id,
-                path: "\(directory)/draft.sqlite", now: Clock.now())
+                path: "\(directory)/draft.sqlite", directories: directories, now: Clock.now())
         }
         defer { try? plan.draft.state.close() }
         if plan.isRepeated { return plan.report }

@@ -89,6 +89,7 @@ package struct RestoreController: Controller {
     private func assign(_ part: RestorePart, preferred: NodeID?, term: UInt64?) async throws -> RestorePart {
         var next: RestorePart = part.with(.running, nil, at: Clock.now())
         next.term = term
+        if let id = part.directory?.node { next.item.node = try await backend.state.read { try $0.node(id)?.name } }
         guard let volume = part.volume else { return next }
         let node: NodeRow? = try await backend.state.read { view in
             try volume.pinnedNode.flatMap(view.node)

@@ -12,7 +12,7 @@ package import Store
 internal import Synchronization
 internal import VolumeData
 
-/// Copies the images and volumes that `RestoreController` has set running. The key is the record of a part.
+/// Copies the images, volumes and directories that `RestoreController` has set running. The key is the record of a part.
 package struct RestoreCopier: Controller {
     package struct Memory: Sendable {
         /// When this leader's attempts began to fail.
@@ -64,6 +64,8 @@ package struct RestoreCopier: Controller {
         do {
             if let volume = part.volume {
                 next = try await copy(volume, of: part, key: key, restore.value)
+            } else if let directory = DirectoryRestore(part, backend) {
+                next = try await directory.run(from: try await repository(of: restore), until: restore.value.toTime)
             } else {
                 next = try await copyImage(part, restore)
             }
@@ -80,14 +82,19 @@ package struct RestoreCopier: Controller {
                 memory.failingSince = since
                 return .after(.seconds(2))
             }
-            next = part.with(.failed, Reason(restoreFailure: error, hint: Self.hint(for: part)), at: Clock.now())
+            next = part.with(.failed, Reason(restoreFailure: error, hint: hint(for: part)), at: Clock.now())
         }
         next.since = Clock.now()
         try await update(key) { [next] in $0 = next }
         return .done
     }
 
-    private static func hint(for part: RestorePart) -> String {
+    private func repository(of restore: StoredRecord<String, RestoreRecord>) async throws -> ClusterRepository {
+        try await repositories.answer(to: restore.value.id) { try await RestoreSource(restore, backend).open() }
+    }
+
+    private func hint(for part: RestorePart) -> String {
+        if let directory = DirectoryRestore(part, backend) { return directory.hint }
         guard part.item.kind == .volume else {
             return "repair the target, or import the image with `hivemind image import`"
         }
@@ -125,9 +132,7 @@ package struct RestoreCopier: Controller {
             done.item.bytes = tagged.sizeBytes
             return done
         }
-        let repository: ClusterRepository = try await repositories.answer(to: restore.value.id) {
-            try await RestoreSource(restore, backend).open()
-        }
+        let repository: ClusterRepository = try await repository(of: restore)
         let images: [ImageSummary] = try await backend.withRestoreScratch { directory in
             let archive: String = try await repository.downloadImage(digest, into: directory)
             return try await backend.importImages(archive: archive, name: name) { _ in name }.items

@@ -23,7 +23,10 @@ struct RestoreFacts {
                 switch part.item.kind {
                 case .image: break
                 case .app: if try view.app(part.key)?.deleting != false { facts[part.id] = .gone }
-                case .volume: facts[part.id] = try Self.fact(ofVolume: part.key, databases, view)
+                case .volume:
+                    facts[part.id] =
+                        try part.directory.map { try DirectoryRestore.fact(of: part.item.name, $0, view) }
+                        ?? Self.fact(ofVolume: part.key, databases, view)
                 case .database:
                     facts[part.id] =
                         databases.first { $0.key == part.key }.map { $0.isLost ? .lost(nil) : .present(nil) } ?? .gone

@@ -28,6 +28,7 @@ struct RestoreInventory: Sendable {
     var presentImages: [ClusterBackupImage]
     var isCopy: Bool
     var now: Timestamp
+    var directories: [DirectoryBackup] = []
 
     func parts(of report: ImportReport) -> [RestorePart] {
         let images: [RestorePart] = imageParts(report)
@@ -60,7 +61,7 @@ struct RestoreInventory: Sendable {
             databases.append(part)
         }
         let known: Set<String> = Set((volumes + databases).map(\.id))
-        return images + volumes + databases
+        return images + volumes + report.directories.map(directoryPart) + databases
             + report.apps.map { app in
                 func id(_ kind: ClusterRestoreView.Item.Kind, _ name: String) -> String {
                     RestorePart.id(kind, ObjectKey(namespace: app.key.namespace, name: name))
@@ -68,6 +69,9 @@ struct RestoreInventory: Sendable {
                 var part: RestorePart = RestorePart(.app, app.key, at: now)
                 let data: [String] = app.volumes.map { id(.volume, $0) } + app.databases.map { id(.database, $0) }
                 part.needs = imageNeeds(app) + data.filter(known.contains)
+                part.needs += report.directories.filter { $0.apps.contains(app.key) }.map {
+                    RestorePart.id(directory: $0.path)
+                }
                 part.app =
                     history.heldApps[app.source]
                     ?? RestorePart.App(
@@ -75,6 +79,15 @@ struct RestoreInventory: Sendable {
                         wasRunning: !history.failingApps.contains(app.source))
                 return part
             }
+    }
+
+    private func directoryPart(_ directory: ImportReport.Directory) -> RestorePart {
+        var part = RestorePart(
+            .volume, ObjectKey(namespace: directory.apps[0].namespace, name: directory.path), at: now)
+        let parents = directories.first { $0.path == directory.path }?.parents ?? []
+        part.directory = RestorePart.Directory(apps: directory.apps, node: directory.node, parents: parents)
+        part.item.hostPath = true
+        return part
     }
 
     /// A tag that this cluster has given to another image stays there. Services find their images by digest.

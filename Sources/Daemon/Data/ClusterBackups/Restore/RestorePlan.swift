@@ -73,6 +73,9 @@ struct RestorePlan {
         let state: ClusterRestoreView.Item.State = part.item.state
         switch (part.item.kind, fact) {
         case (_, .gone): return part.with(.skipped, Reason(.stopped, "it was deleted during the restore"), at: now)
+        case (.volume, .present) where state != .running && part.directory != nil:
+            return part.with(
+                .skipped, Reason(.completed, "its app was started with the files that were there"), at: now)
         case (.volume, .present) where state != .running, (.database, .present) where state != .running:
             return part.with(.skipped, Reason(.completed, "it was restored with another command"), at: now)
         case (.database, .present(let time)):
@@ -178,7 +181,7 @@ struct RestorePlan {
                 guard digests.insert(part.digest).inserted else { continue }
                 steps.append(.transfer(part, preferred: part.node))
             case .volume:
-                guard let node = placement.place(part) else { continue }
+                guard let node = part.directory?.node ?? placement.place(part) else { continue }
                 steps.append(.transfer(part, preferred: node))
             }
             room[part.item.kind]? -= 1

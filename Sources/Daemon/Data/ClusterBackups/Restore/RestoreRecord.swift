@@ -36,7 +36,7 @@ struct RestoreRecord: Hashable, Codable, Sendable {
     static func name(ofCopy app: ObjectKey) -> String { "\(app.namespace).\(app.name)" }
 }
 
-/// An image, volume, database or app of a restore.
+/// An image, volume, directory, database or app of a restore.
 struct RestorePart: Hashable, Codable, Sendable {
     struct Volume: Hashable, Codable, Sendable {
         /// What happens if the cluster's target has no backup of it.
@@ -61,6 +61,13 @@ struct RestorePart: Hashable, Codable, Sendable {
         var isExcluded: Bool = false
         /// The name of the database whose data it holds.
         var database: String?
+    }
+
+    /// A directory of a Compose project. Its item has the kind `volume`, and its path as the name.
+    struct Directory: Hashable, Codable, Sendable {
+        var apps: [ObjectKey]
+        var node: NodeID
+        var parents: [HostPathFacts.Parent]
     }
 
     struct Database: Hashable, Codable, Sendable {
@@ -115,6 +122,7 @@ struct RestorePart: Hashable, Codable, Sendable {
     /// Of an image.
     var digest: String?
     var volume: Volume?
+    var directory: Directory?
     var database: Database?
     var app: App?
 
@@ -127,12 +135,17 @@ struct RestorePart: Hashable, Codable, Sendable {
     }
 
     var key: ObjectKey { ObjectKey(namespace: item.namespace ?? "", name: item.name) }
-    var id: String { digest.map { "image/\(item.name)@\($0)" } ?? Self.id(item.kind, key) }
+    var id: String {
+        if directory != nil { return Self.id(directory: item.name) }
+        return digest.map { "image/\(item.name)@\($0)" } ?? Self.id(item.kind, key)
+    }
     var isOver: Bool { item.state == .done || item.state == .skipped }
 
     static func id(_ kind: ClusterRestoreView.Item.Kind, _ key: ObjectKey) -> String {
         "\(kind.rawValue)/\(key.recordName)"
     }
+
+    static func id(directory path: String) -> String { "directory/\(HostPath.id(of: path))" }
 
     func with(_ state: ClusterRestoreView.Item.State, _ reason: Reason?, at now: Timestamp) -> RestorePart {
         var part: RestorePart = self

@@ -88,9 +88,11 @@ struct RestoreStart: Sendable {
             id: newID(), target: source.connection.target,
             backup: ClusterRestoreView.Backup(id: backup.id, at: backup.at), toTime: request.toTime, app: app,
             startedAt: Clock.now())
+        let directories: [DirectoryBackup] = (manifest.directories ?? []).filter { $0.file != nil }
+        if scope == .everything, !directories.isEmpty { try await backend.core.require(.level8) }
         let importer: StateImporter = StateImporter(
             backend: backend, old: old, key: try ClusterKey.parse(recoveryCode: manifest.recoveryCode.text),
-            scope: scope, id: record.id)
+            scope: scope, id: record.id, directories: directories.map(\.path))
         var planned: ImportReport = try await importer.check()
         let (history, cluster): (RestoreInventory.History, OldCluster) = try await old.state.read {
             (try RestoreInventory.History($0, target: record.target), try OldCluster($0))
@@ -105,7 +107,7 @@ struct RestoreStart: Sendable {
         let inventory: RestoreInventory = RestoreInventory(
             history: history, images: manifest.images,
             presentImages: try await LocalImages(backend).images.map(\.image),
-            isCopy: scope != .everything, now: Clock.now())
+            isCopy: scope != .everything, now: Clock.now(), directories: directories)
         if request.dryRun == true {
             return try await plan(name, record, planned, inventory, repository, manifest)
         }
@@ -167,6 +169,9 @@ struct RestoreStart: Sendable {
             times.merge(found.mapValues(\.file.at), uniquingKeysWith: max)
         }
         for index in parts.indices {
+            if let directory = DirectoryRestore(parts[index], backend) {
+                parts[index].item = try await directory.plan(from: repository, until: record.toTime)
+            }
             guard let volume = parts[index].volume else { continue }
             parts[index].item.dataAt = volume.data.compactMap { times[$0] }.max()
             if parts[index].item.dataAt == nil {

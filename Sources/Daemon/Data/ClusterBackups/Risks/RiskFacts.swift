@@ -5,6 +5,7 @@ internal import Findings
 internal import Model
 internal import Orchestrator
 internal import Store
+internal import VolumeData
 
 /// Describes each kind of data by its copies. Pure.
 struct RiskFacts: Sendable {
@@ -140,13 +141,28 @@ struct RiskFacts: Sendable {
         return data
     }
 
-    /// A path of a node that an app writes to. Nothing backs it up.
-    func directory(_ path: String, of app: ObjectKey, on node: String) -> HeldData {
-        HeldData(
-            kind: .directory, key: ObjectKey(namespace: app.namespace, name: path),
-            copies: [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")],
-            exclusion: "app `\(app.name)` writes to this path of its node, and backups include only volumes",
-            backupCommand: "hivemind volume import NAME \(path)\(app.namespaceFlag)")
+    func hostPath(_ path: HostPath) -> HeldData {
+        var data: HeldData = HeldData(kind: .directory, key: path.key)
+        if let node = path.node {
+            data.copies = [HeldData.Copy(place: .node(node), seconds: 0, label: "the directory on `\(node)`")]
+        }
+        if let reason = path.leftOut {
+            data.exclusion = "`\(path.apps[0].name)` writes to it, and backups leave it out, because \(reason.message)"
+            data.backupCommand = reason.hint ?? "hivemind cluster backup include \(path.path)"
+            return data
+        }
+        data.needsBackup = path.facts?.kind != .missing
+        data.backupCommand = isAdmin ? clusterCommand : "ask an admin to run `hivemind cluster backup`"
+        let backup: DirectoryBackup? = status?.directories?.first { path.path.isWithin(directory: $0.path) }
+        if let file = backup?.file { data.copies += clusterCopy(seconds: age(file.at), recovery: Self.clusterRestore) }
+        if let reason = backup?.failure {
+            data.warning = Reason(reason.code, "its last backup failed: \(reason.message)", hint: reason.hint)
+        } else if backup?.file?.isConsistent == false {
+            data.warning = Reason(.volumeFailed, "its latest backup was copied while its files changed")
+        } else if backup != nil, rule?.schedule == nil {
+            data.warning = Reason(.volumeFailed, "it has no backup schedule", hint: data.backupCommand)
+        }
+        return data
     }
 
     /// Nil if a majority of the voters, or no node at all, outlives the dying nodes.

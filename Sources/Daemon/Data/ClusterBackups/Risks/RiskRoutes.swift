@@ -15,22 +15,27 @@ package enum RiskRoutes {
         // Local, because people ask most when nodes are down.
         [
             Route(RiskAPI.list, reads: .local) { request in
+                let namespace: String? = try request.namespaceFilter()
                 let report: RiskReport = try await report(
-                    backend, namespace: try request.namespaceFilter(), node: request.query["node"],
+                    backend, try await backend.hostPaths(namespace: namespace), namespace: namespace,
+                    node: request.query["node"],
                     isAdmin: request.caller.role == .admin && request.caller.namespace == nil)
                 return try .json(report, index: report.index)
             }
         ]
     }
 
-    /// One finding for all data without a backup, because one command protects it all.
+    /// One finding for all data without a backup, because one command protects it all, and one for each host path that
+    /// the backups leave out.
     package static func check(_ backend: NodeBackend) -> @Sendable (APIRequest) async throws -> [Finding] {
         { request in
+            let namespace: String? = try request.namespaceFilter()
+            let paths: [HostPath] = try await backend.hostPaths(namespace: namespace)
             let risks: [DataRisk] = try await report(
-                backend, namespace: try request.namespaceFilter(), node: nil,
+                backend, paths, namespace: namespace, node: nil,
                 isAdmin: request.caller.role == .admin && request.caller.namespace == nil
             ).items.filter(\.unprotected)
-            guard let first: DataRisk = risks.first else { return [] }
+            guard let first: DataRisk = risks.first else { return findings(leftOutOf: paths) }
             let names: String = risks.prefix(5).map(\.subject).joined(separator: ", ")
             let rest: String = risks.count > 5 ? " and \(risks.count - 5) more" : ""
             return [
@@ -38,12 +43,24 @@ package enum RiskRoutes {
                     "no_backup", Finding.Object("backups", name: ""),
                     "there is no backup of \(names)\(rest); see `hivemind cluster risks`", severity: .warning,
                     fix: first.hint)
-            ]
+            ] + findings(leftOutOf: paths)
+        }
+    }
+
+    private static func findings(leftOutOf paths: [HostPath]) -> [Finding] {
+        var seen: Set<String> = []
+        return paths.compactMap { path in
+            guard let reason = path.leftOut, !path.isExcluded, seen.insert(path.path).inserted else { return nil }
+            let accept: String = "to accept that: hivemind cluster backup exclude \(path.path)"
+            return Finding(
+                "no_backup", Finding.Object("backups", name: ""),
+                "the host path `\(path.path)` of `\(path.apps[0])` is left out of backups, because \(reason.message)",
+                severity: .warning, fix: [reason.hint, accept].compactMap(\.self).joined(separator: "; "))
         }
     }
 
     private static func report(
-        _ backend: NodeBackend, namespace: String?, node: String?, isAdmin: Bool
+        _ backend: NodeBackend, _ paths: [HostPath], namespace: String?, node: String?, isAdmin: Bool
     ) async throws -> RiskReport {
         async let images: LocalImages = LocalImages(backend, deadline: .seconds(3))
         let databases: [DatabaseView] = try await DatabaseControl(backend).views(namespace: namespace)
@@ -55,7 +72,7 @@ package enum RiskRoutes {
             facts.nodes = rows.filter { $0.liveness != .down }.map(\.name).sorted()
             facts.rule = try view.get(ClusterBackupRule.records, NoKey())?.value
             facts.status = try view.get(ClusterBackupStatus.records, NoKey())?.value
-            var held: [HeldData] = try volumes(view, namespace, facts, standbys) + directories(view, namespace, facts)
+            var held: [HeldData] = try volumes(view, namespace, facts, standbys) + paths.map(facts.hostPath)
             for database in databases {
                 let files: [VolumeBackupFile] = try database.members.flatMap {
                     try view.ownBackups(of: ObjectKey(namespace: database.namespace, name: $0.volume))
@@ -110,26 +127,6 @@ package enum RiskRoutes {
                 row, on: node, lost: lost, backups: try view.ownBackups(of: row.key),
                 schedules: try view.volumeBackups(of: row.key), standby: standbys[row.key],
                 exclusion: exclusions[row.key])
-        }
-    }
-
-    private static func directories(_ view: StateView, _ namespace: String?, _ facts: RiskFacts) throws -> [HeldData] {
-        // These hold sockets and devices, not data.
-        let system: [String] = ["/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/tmp/", "/etc/"]
-        return try view.services(namespace: namespace).filter { !$0.removed }.flatMap { service -> [HeldData] in
-            let paths: [String] = service.spec.mounts.compactMap { mount in
-                guard case .bind(let path) = mount.source, !mount.readOnly, path != "/",
-                    !system.contains(where: "\(path)/".hasPrefix)
-                else { return nil }
-                return path
-            }
-            guard !paths.isEmpty else { return [] }
-            let tasks: [TaskRow] = try view.tasks(app: service.app).filter {
-                $0.service == service.name && !$0.status.state.isTerminal
-            }
-            return try Set(tasks.compactMap { try view.node($0.node)?.name }).sorted().flatMap { node in
-                paths.map { facts.directory($0, of: service.app, on: node) }
-            }
         }
     }
 }

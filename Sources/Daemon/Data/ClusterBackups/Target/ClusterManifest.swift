@@ -21,6 +21,8 @@ struct ClusterManifest: Hashable, Codable, Sendable {
     /// The secret that the target's credentials were copied from.
     var credentials: ObjectKey?
     var images: [ClusterBackupImage]
+    /// Nil for none.
+    var directories: [DirectoryBackup]?
 
     static func decode(_ bytes: [UInt8]) throws -> ClusterManifest {
         struct Head: Decodable {

@@ -61,6 +61,17 @@ struct ClusterRepository: Sendable {
         try await restic.download(try snapshot(RepositoryContents.imageName(digest)), into: directory)
     }
 
+    func newestBackup(ofDirectory path: String, until limit: Timestamp?) -> (
+        snapshot: ResticRepository.Snapshot, at: Timestamp
+    )? {
+        // A file that no manifest lists is from an interrupted backup.
+        let listed = Set(contents.files.flatMap { $0.values("directory") })
+        let all = snapshots.filter { listed.contains($0.name) }.compactMap { snapshot in
+            RepositoryContents.time(of: snapshot.name, directory: path).map { (snapshot: snapshot, at: $0) }
+        }
+        return all.filter { $0.at <= limit ?? $0.at }.max { $0.at < $1.at }
+    }
+
     func read(_ name: String, _ take: ([UInt8]) async throws -> Void) async throws {
         try await restic.read(try snapshot(name), take)
     }

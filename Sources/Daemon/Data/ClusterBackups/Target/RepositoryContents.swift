@@ -26,6 +26,17 @@ struct RepositoryContents: Sendable {
     static func stateName(_ id: String) -> String { "state-\(id).backup" }
     static func manifestName(_ id: String) -> String { "manifest-\(id).json" }
     static func imageName(_ digest: String) -> String { "image-\(digest.drop { $0 != ":" }.dropFirst()).tar" }
+    static func directoryName(_ path: String, at time: Timestamp) -> String {
+        "directory-\(HostPath.id(of: path))-\(time.milliseconds).tar"
+    }
+
+    /// The time of a directory's backup; nil for any other file.
+    static func time(of name: String, directory path: String) -> Timestamp? {
+        let number = name.dropLast(".tar".count).split(separator: "-").last.flatMap { Int64($0) }
+        guard let number, validMilliseconds.contains(number) else { return nil }
+        let time = Timestamp(milliseconds: number)
+        return name == directoryName(path, at: time) ? time : nil
+    }
 
     /// Newest first. The order comes from a counter, because the clocks of two leaders may differ.
     var backups: [ClusterBackupEntry] {
@@ -39,11 +50,15 @@ struct RepositoryContents: Sendable {
     func has(image digest: String) -> Bool { files.contains { $0.name == Self.imageName(digest) } }
 
     /// The next backup, and the tags of its manifest. They repeat what listing and expiry need to know.
-    func next(_ kind: ClusterBackupEntry.Kind, at time: Timestamp, images: [String]) -> (ClusterBackupEntry, [String]) {
+    /// - Parameter directories: the names of their files.
+    func next(_ kind: ClusterBackupEntry.Kind, at time: Timestamp, images: [String], directories: [String] = []) -> (
+        ClusterBackupEntry, [String]
+    ) {
         let number: Int = (files.compactMap { Self.entry($0)?.number }.max() ?? 0) + 1
         let tags: [String] =
             ["backup=\(number)", "kind=\(kind.rawValue)", "at=\(time.milliseconds)"]
             + Set(images.map { "image=\(Self.imageTag(Self.imageName($0)))" }).sorted()
+            + directories.map { "directory=\($0)" }
         return (ClusterBackupEntry(id: "\(number)", at: time, kind: kind), tags)
     }
 
@@ -59,11 +74,13 @@ struct RepositoryContents: Sendable {
         }
         let names: Set<String> = Set(kept.flatMap { [Self.stateName($0.id), Self.manifestName($0.id)] })
         let images: Set<String> = Set(files.filter { names.contains($0.name) }.flatMap { $0.values("image") })
+        let directories: Set<String> = Set(files.filter { names.contains($0.name) }.flatMap { $0.values("directory") })
         let newest: [String: String] = Dictionary(files.map { ($0.name, $0.id) }) { $1 }
         return files.filter { file in
             if file.name.hasPrefix("image-") {
                 return !images.contains(Self.imageTag(file.name)) || newest[file.name] != file.id
             }
+            if file.name.hasPrefix("directory-") { return !directories.contains(file.name) }
             return ["state-", "manifest-"].contains(where: file.name.hasPrefix) && !names.contains(file.name)
         }
     }

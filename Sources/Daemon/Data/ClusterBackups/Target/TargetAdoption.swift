@@ -52,6 +52,7 @@ extension NodeBackend {
         var (rule, status): (ClusterBackupRule, ClusterBackupStatus) = (manifest.rule, ClusterBackupStatus())
         rule.target = connection.target
         (status.backups, status.images, status.ownedSince) = (repository.backups, manifest.images, Clock.now())
+        status.directories = manifest.directories
         var stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
         if connection.secret == nil, connection.credentials != nil, let secret = manifest.credentials {
             stored.outdatedVersion = try await state.read { try $0.newestSecret(secret)?.version }

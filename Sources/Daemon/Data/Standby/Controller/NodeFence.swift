@@ -5,6 +5,7 @@ internal import Logging
 internal import Model
 internal import StandbyPlan
 internal import Store
+internal import VolumeData
 internal import VolumeDelta
 
 /// Decides which containers of this node are frozen: for a copy, or because their volume's lease has expired.
@@ -192,7 +193,9 @@ actor NodeFence {
 
     private nonisolated func writers(of volumes: [ObjectKey]) async throws -> (Set<Freezer>, [TaskRow]) {
         let tasks: [TaskRow] = try await state.read { [node] view in
-            try view.livingTasks(node: node).filter { volumes.contains(where: $0.mounts) }
+            try view.livingTasks(node: node).filter { task in
+                volumes.contains { task.mounts($0) || task.writes(toHostDirectory: $0) }
+            }
         }
         return (Set(Freezer.all(in: roots).filter { one in tasks.contains { $0.id == one.task } }), tasks)
     }

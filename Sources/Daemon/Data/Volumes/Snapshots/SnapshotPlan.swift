@@ -56,6 +56,7 @@ struct SnapshotPlan: Sendable {
         guard freeze ?? (database != nil && !hasHook) else {
             return (CopyConsistency(isConsistent: false, notes: ["\(start): \(cause.message)"]), nil)
         }
+        if key.isHostDirectory { return (CopyConsistency(isConsistent: false), cause) }
         let other: String = "use --stop, write a dump with --before, or accept an inconsistent copy with --no-freeze"
         let fault: Reason = Reason(
             .volumeFailed, "cannot copy volume `\(key)` consistently: \(cause.message)",

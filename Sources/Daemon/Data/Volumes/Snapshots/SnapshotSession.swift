@@ -20,7 +20,7 @@ final class SnapshotSession: ReadOnlySession {
                 throw CancellationError()
             }
             do {
-                try Self.check(source)
+                try Self.check(source, snapshots)
                 return (source, try await snapshots.open(source))
             } catch {
                 await snapshots.discard(source)
@@ -30,7 +30,8 @@ final class SnapshotSession: ReadOnlySession {
     }
 
     /// The user is present and can choose another way, so a stream fails where a scheduled backup goes on.
-    private static func check(_ source: VolumeSource) throws {
+    private static func check(_ source: VolumeSource, _ snapshots: VolumeSnapshots) throws {
+        if snapshots.reading.isOfHost { return }
         if let fault = source.fault { throw Problem(.conflict, fault.message, hint: fault.hint) }
     }
 
@@ -45,9 +46,11 @@ final class SnapshotSession: ReadOnlySession {
         guard output == .ended(code: 0) else { return output }
         await snapshots.discard(opened.source)
         let source: VolumeSource = try await snapshots.review(opened.source)
-        try Self.check(source)
+        try Self.check(source, snapshots)
         owesEnd.store(true, ordering: .relaxed)
-        return .errorOutput(Array(try JSON.encode(source.consistency)))
+        guard snapshots.reading.isOfHost else { return .errorOutput(Array(try JSON.encode(source.consistency))) }
+        let copy = HostDirectoryCopy(consistency: source.consistency, fault: source.fault)
+        return .errorOutput(Array(try JSON.encode(copy)))
     }
 
     func close() async {

@@ -33,7 +33,7 @@ package struct VolumeSnapshots: Sendable {
     private static let passesMax: Int = 4
     private static let attemptsMax: Int = 4
 
-    let reading: VolumeReading
+    private(set) var reading: VolumeReading
     private let freezer: any VolumeFreezing
     private let log: Logger
 
@@ -44,6 +44,13 @@ package struct VolumeSnapshots: Sendable {
         reading = VolumeReading(node: node, state: state, runtime: runtime, volumes: volumes)
         self.freezer = freezer
         self.log = log
+    }
+
+    /// The same for the directories of a `HostDirectoryCall`.
+    var ofHostDirectories: VolumeSnapshots {
+        var snapshots = self
+        snapshots.reading.isOfHost = true
+        return snapshots
     }
 
     /// The volumes that need a snapshot get it at the same instant. Pass each source to `discard` afterwards.
@@ -118,7 +125,9 @@ package struct VolumeSnapshots: Sendable {
     private func writers(of key: ObjectKey) async throws -> [TaskRow] {
         guard freezer.hasProcesses else { return [] }
         return try await reading.state.read { [node = reading.node] view in
-            try view.tasks(namespace: key.namespace).filter { $0.node == node && $0.writableVolumes.contains(key) }
+            try view.tasks(namespace: key.namespace).filter {
+                $0.node == node && ($0.writableVolumes.contains(key) || $0.writes(toHostDirectory: key))
+            }
         }
     }
 
@@ -131,12 +140,11 @@ package struct VolumeSnapshots: Sendable {
         guard request.freeze != false else { return plan }
         plan.database = try await database(in: request.key)
         // A hook may have locked the app, and its backup has had a turn before the hook.
-        plan.bytes =
-            try? await all.contains(where: \.hasHook)
-            ? reading.volumes.usedBytes(request.key) : reading.volumes.usedBytesInTurn(request.key)
+        plan.bytes = try? await reading.usedBytes(request.key, inTurn: !all.contains(where: \.hasHook))
         // Each file of Redis is complete by itself.
         guard let database = plan.database, ![.redis, .redisSnapshot].contains(database) else { return plan }
-        for other in Set(tasks.flatMap(\.writableVolumes)).subtracting(all.map(\.key)).sorted() {
+        let others = tasks.flatMap { reading.isOfHost ? $0.hostDirectories(besides: request.key) : $0.writableVolumes }
+        for other in Set(others).subtracting(all.map(\.key)).sorted() {
             // Another volume that cannot be read is no reason to give up this backup.
             if (try? await self.database(in: other)) == database { plan.separate = other }
         }

@@ -56,13 +56,13 @@ const include = action({
 });
 
 /** A volume's piece is named `NAMESPACE/NAME`, or only `NAME` in the default namespace. */
-const pieceRow = piece => ({ ...piece, id: `${piece.kind}/${piece.name}`, title: piece.name, name: piece.name.split('/').at(-1), namespace: piece.name.split('/').at(-2) ?? 'default' });
+const pieceRow = piece => ({ ...piece, kind: piece.host_path ? 'host path' : piece.kind, id: `${piece.kind}/${piece.name}`, title: piece.name, name: piece.name.split('/').at(-1), namespace: piece.name.split('/').at(-2) ?? 'default' });
 
 function runNote({ run }) {
   if (!run) return null;
   const failed = run.pieces.filter(piece => piece.status === 'failed'), kind = run.is_test ? 'test' : 'backup';
   if (!run.finished_at) return busy(`The ${kind} is running: ${run.pieces.filter(piece => piece.status !== 'pending').length} of ${plural(run.pieces.length, 'piece')} done.`);
-  return failed.length ? failed.map(piece => why({ ...piece.reason, message: `The ${kind} of ${piece.kind} \`${piece.name}\` failed: ${piece.reason?.message}` }, 'bad')) : note('good', h('p', `The ${kind} succeeded (`, when(run.finished_at), ').'));
+  return failed.length ? failed.map(piece => why({ ...piece.reason, message: `The ${kind} of ${pieceRow(piece).kind} \`${piece.name}\` failed: ${piece.reason?.message}` }, 'bad')) : note('good', h('p', `The ${kind} succeeded (`, when(run.finished_at), ').'));
 }
 
 const backupView = view => [

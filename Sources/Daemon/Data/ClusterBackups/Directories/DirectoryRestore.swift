@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import DaemonSupport
+internal import FeatureAPI
+internal import Model
+internal import Store
+internal import VolumeData
+
+/// Brings a project's directory back at its old path. It never replaces files.
+struct DirectoryRestore: Sendable {
+    let backend: NodeBackend
+    let part: RestorePart
+    let directory: RestorePart.Directory
+
+    /// Nil for a part that is not a directory.
+    init?(_ part: RestorePart, _ backend: NodeBackend) {
+        guard let directory = part.directory else { return nil }
+        (self.backend, self.part, self.directory) = (backend, part, directory)
+    }
+
+    private var path: String { part.item.name }
+
+    var hint: String {
+        let commands = directory.apps.map { "`hivemind start \($0.name)\($0.namespaceFlag)`" }
+        return "move any files at that path away; to keep them, or to do without the backup, create the directory and "
+            + "run \(commands.joined(separator: " and "))"
+    }
+
+    func run(from repository: ClusterRepository, until limit: Timestamp?) async throws -> RestorePart {
+        guard let (snapshot, time) = repository.newestBackup(ofDirectory: path, until: limit) else {
+            throw Problem(.notFound, "`\(repository.connection.target)` has no backup of it")
+        }
+        let node = try await node()
+        let sink = try await backend.openHostDirectory(.restore(part.key, parents: directory.parents), on: node)
+        try await repository.restic.restore(snapshot, of: part.key, into: sink)
+        var done = part.with(.done, nil, at: Clock.now())
+        (done.item.dataAt, done.item.bytes) = (time, snapshot.bytes == 0 ? nil : snapshot.bytes)
+        return done
+    }
+
+    /// Its line in a dry run.
+    func plan(from repository: ClusterRepository, until limit: Timestamp?) async throws -> ClusterRestoreView.Item {
+        let node = try await node()
+        var item = part.item
+        (item.node, item.dataAt) = (node.name, repository.newestBackup(ofDirectory: path, until: limit)?.at)
+        let call = ClusterBackupCall.inspectHostPaths([path])
+        if try await backend.calls.ask(call, ofAny: node, deadline: .seconds(5)).hostPaths?.first?.hasFiles == true {
+            item.reason = Reason(.waiting, "it already has files, and a restore does not overwrite them", hint: hint)
+        }
+        return item
+    }
+
+    private func node() async throws -> NodeRow {
+        guard let node = try await backend.state.read({ try $0.node(directory.node) }), node.liveness != .down else {
+            throw Problem(.conflict, "the node for its apps is not available")
+        }
+        return node
+    }
+
+    /// A user who starts one of its services has chosen the files that are there.
+    static func fact(of path: String, _ directory: RestorePart.Directory, _ view: StateView) throws -> RestorePlan.Fact
+    {
+        let services = try directory.apps.flatMap { try view.services(of: $0) }.filter {
+            !$0.removed && $0.spec.mounts(hostDirectory: path)
+        }
+        guard !services.isEmpty else { return .gone }
+        // The restore itself starts the service of a database.
+        let isStarted = try services.contains {
+            try $0.spec.operatorName == nil && view.stopTime(of: $0.app) == nil
+                && !view.stoppedServices(of: $0.app).contains($0.name)
+        }
+        return isStarted ? .present(nil) : .lost(nil)
+    }
+}
