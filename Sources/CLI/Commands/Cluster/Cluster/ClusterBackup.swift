@@ -14,10 +14,11 @@ package struct ClusterBackup: AsyncParsableCommand {
         commandName: "backup", abstract: "Back up the whole cluster, once or on a schedule.",
         usage: "hivemind cluster backup [<options>]\nhivemind cluster backup <subcommand>",
         discussion: """
-            Backs up the state with its secrets, every volume and database, and every image
-            that no registry has. Everything is encrypted before it leaves a node. To
-            restore, `cluster restore` needs only the target's credentials and the recovery
-            code. A standalone node prints its recovery code here.
+            Backs up the state with its secrets, every volume and database, the directories
+            of Compose projects such as ./data, and every image that no registry has. Other
+            host paths are listed as left out. Everything is encrypted before it leaves a
+            node. To restore, `cluster restore` needs only the target's credentials and the
+            recovery code. A standalone node prints its recovery code here.
 
             Without --schedule, the command makes one backup and waits for it. With
             --schedule, the backups also cover volumes and databases that are created
