@@ -133,10 +133,22 @@ actor NetworkEngine {
 
     /// - Returns: the node's end, with its index; nil for a node that is alone.
     private func ensureOverlay(_ handles: Handles, _ node: NodeNetwork) throws(NetworkError) -> Int32? {
-        let link = try OverlaySetup(node: node).ensureDevice(handles.socket)
+        let link = try changeOverlay(handles, node) { (setup: OverlaySetup) throws(NetworkError) in
+            try setup.ensureDevice(handles.socket)
+        }
         overlay = link?.device
         try followUplink(handles)
         return link?.index
+    }
+
+    /// Lets the firewall follow the device and its entries, also after a change that failed halfway.
+    private func changeOverlay<Value>(
+        _ handles: Handles, _ node: NodeNetwork, _ change: (OverlaySetup) throws(NetworkError) -> Value
+    ) throws(NetworkError) -> Value {
+        let setup = OverlaySetup(node: node)
+        let result: Result<Value, NetworkError> = Result { () throws(NetworkError) -> Value in try change(setup) }
+        try handles.firewall.accept(try setup.senders(handles.socket))
+        return try result.get()
     }
 
     /// Containers take the MTU of the way out; to be called when links or routes of the node have changed.
@@ -171,7 +183,9 @@ actor NetworkEngine {
             }
             return []
         }
-        return try OverlaySetup(node: node).connect(handles.socket, device: index, nodes)
+        return try changeOverlay(handles, node) { (setup: OverlaySetup) throws(NetworkError) in
+            try setup.connect(handles.socket, device: index, nodes)
+        }
     }
 
     /// - Returns: the probe, whose sockets are in this node's namespace, and the nodes this one has no complete way to.

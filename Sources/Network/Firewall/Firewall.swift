@@ -26,6 +26,9 @@ final class Firewall {
     private var handle: UInt64?
     /// How many elements each collection was given.
     private var sizes: [RuleElements.Collection: Int] = [:]
+    /// Every new table gets these.
+    private var senders: OverlaySenders = OverlaySenders()
+    private var areSendersWritten: Bool = false
 
     let family: RuleFamily
 
@@ -96,6 +99,17 @@ final class Firewall {
         try run(RuleElements(family).changes(to: addition, chains: []).transactions.joined())
     }
 
+    /// Lets only these machines send to the VXLAN device. For the table of IPv4.
+    func accept(_ wanted: OverlaySenders) throws(NetworkError) {
+        guard wanted != senders || !areSendersWritten else { return }
+        senders = wanted
+        areSendersWritten = false
+        // A missing table, or that of an earlier version, gets them when it is replaced.
+        guard context.hasChain(OverlaySenders.chain) else { return }
+        try run(wanted.replacement)
+        areSendersWritten = true
+    }
+
     /// Whether connections to an address that begin now get no answer, for a moment (`Ruleset.silence`).
     func silence(_ address: IPv4Address, _ isSilent: Bool) throws(NetworkError) {
         let element = "element \(family.table) silent { \(family.text(address)) }\n"
@@ -113,6 +127,9 @@ final class Firewall {
         for (collection, size) in sizes where size > 0 {
             let least: Int = Self.ofRanges.contains(collection) ? 1 : min(size, Self.countedMax)
             guard try table.has(least, in: collection.rawValue) else { return false }
+        }
+        for (set, values) in senders.elements {
+            guard try table.has(values.count, in: set) else { return false }
         }
         let outline: String = context.outline()
         return Ruleset.ruleCounts(outline) == ruleset.ruleCounts && outline.contains("chain \(ruleset.marker) {")
@@ -163,7 +180,8 @@ final class Firewall {
     private func replace(_ ruleset: Ruleset, _ state: RuleState) throws(NetworkError) {
         applied = nil
         let elements = state.elements
-        try run(ruleset.replacement(elements))
+        try run(ruleset.replacement(elements) + "\n" + senders.additions)
+        areSendersWritten = true
         remember(elements)
         applied = Applied(ruleset: ruleset, state: state, chains: elements.chains, chainsNeeded: elements.chains.count)
     }

@@ -87,8 +87,8 @@ struct Ruleset: Hashable, Sendable {
         )
     }
 
-    /// Nil where nothing is encrypted. Else encapsulated packets come and go by the link that does it, and by no other: of
-    /// those to the overlay's port, the ones for its own network are dropped, as other overlays may share the port.
+    /// Nil where nothing is encrypted. Else encapsulated packets come and go by the link that does it. `OverlaySenders`
+    /// drops those that arrive on another link.
     private func encryptedWay(_ end: OverlayEnd) -> (received: String, sent: String)? {
         guard let port = end.encryption?.end.port else { return nil }
         let (link, own, packet) = (EncryptedLink.name, node.subnet.network, "udp dport \(end.port)")
@@ -96,7 +96,6 @@ struct Ruleset: Hashable, Sendable {
             """
             iifname "\(link)" ip daddr \(own) \(packet) notrack accept
                 iifname "\(link)" drop
-                \(packet) @th,96,24 \(OverlayDevice.identifier) fib daddr type local drop
                 ip daddr \(end.address) udp dport \(port) iifname != "\(LinkName.prefix)*" notrack accept
             """,
             """
@@ -279,8 +278,10 @@ struct Ruleset: Hashable, Sendable {
             ct status dnat \(Self.silence(family).rule)
             ip daddr \(node.ranges.virtual) goto refuse
         }
+        \(OverlaySenders.declarations(isEncrypted: node.overlay?.encryption != nil))
         chain refuse_input {
             type filter hook input priority -10; policy accept;
+            \(OverlaySenders.rule)
             \(patience.rule)
             ip daddr != \(PortReservations.exempt) meta l4proto . th dport @hp_none goto refuse_port
             ip daddr . meta l4proto . th dport @bound_none goto refuse_port

@@ -126,6 +126,16 @@ struct OverlaySetup {
         return plan.refused
     }
 
+    /// The device's port and the nodes that it sends to. They come from the kernel, so a restarted daemon knows them at once.
+    func senders(_ socket: borrowing NetlinkSocket) throws(NetworkError) -> OverlaySenders {
+        guard let device = try socket.link(named: OverlayDevice.name), let tunnel = device.tunnel else {
+            return OverlaySenders()
+        }
+        var senders = OverlaySenders(port: tunnel.port)
+        for case .to(let address) in try forwardings(socket, device.index).values { senders.addresses.insert(address) }
+        return senders
+    }
+
     private func encryptedLink(_ links: [Link]) -> Link? {
         node.overlay?.encryption == nil ? nil : links.first { $0.name == EncryptedLink.name }
     }

@@ -58,6 +58,32 @@ import Testing
         #expect(try messages(freeMiB: 50).isEmpty)
     }
 
+    @Test func `only an unencrypted overlay on a public address is a finding`() throws {
+        func codes(_ address: String, isAlone: Bool = false, isEncrypted: Bool = false, visible: String? = nil) throws
+            -> [String]
+        {
+            var ground = try Ground(nodes: 1)
+            try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))
+            try ground.apply(.setNetwork(SetNetwork(isEncrypted: isEncrypted)))
+            var node = Ground.node(2)
+            node.address = address
+            node.peerAddress = isAlone ? "" : "\(address):4484"
+            try ground.apply(.putNode(node))
+            return try find(ground, visible: visible).map(\.code)
+        }
+        for address in ["203.0.113.5", "192.0.2.1", "198.51.100.1", "100.128.0.1", "172.32.0.1", "198.20.0.1"] {
+            #expect(try codes(address) == ["overlay_unencrypted"], "\(address)")
+        }
+        for address in [
+            "10.1.2.3", "172.31.0.1", "192.168.0.1", "100.127.0.1", "169.254.0.1", "127.0.0.1", "198.19.0.1",
+        ] {
+            #expect(try codes(address).isEmpty, "\(address)")
+        }
+        #expect(try codes("203.0.113.5", isAlone: true).isEmpty)
+        #expect(try codes("203.0.113.5", isEncrypted: true).isEmpty)
+        #expect(try codes("203.0.113.5", visible: "shop").isEmpty)
+    }
+
     @Test func `different versions and the alerts of features are findings, and symptoms are not`() throws {
         var ground = try Ground(nodes: 1)
         try ground.apply(.raiseLevel(RaiseLevel(level: .newest)))

@@ -2,6 +2,6 @@
 
 extension FindingRules {
     static let cluster: [FindingRule] = [
-        Quorum.find, DiskSpace.find, NodeCertificates.find, NodeVersions.find, FeatureAlerts.find,
+        Quorum.find, DiskSpace.find, NodeCertificates.find, NodeVersions.find, PublicOverlay.find, FeatureAlerts.find,
     ]
 }
