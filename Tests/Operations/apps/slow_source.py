@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import databases
@@ -316,6 +317,19 @@ class Simulated(SourceTest):
         view = self.until(lambda view: [preview["state"] for preview in view["previews"]] == ["synced"])
         self.assertEqual(self.one.api("GET", f"/v1/secrets?namespace={view['previews'][0]['namespace']}")["items"], [])
         eventually(lambda: self.one.api("GET", f"/v1/secrets/{self.app}.s3"), "the secret")
+
+    def test_an_observer_changes_variables_concurrently_and_keeps_the_others(self):
+        cluster = self.cluster(1, "--min-healthy", "100ms")
+        observer = cluster.join(cluster.new_node().start(), "--role", "observer")
+        self.repo.push(compose(environment={"KEY": "${KEY}"}))
+        path, names = f"/v1/apps/{self.app}/source", [f"V{number}" for number in range(4)]
+        observer.api("PUT", path, {"git": self.repo.url, "env": "KEY=sesame", "preview_env": "KEY=test"})
+        bodies = [{"env": f"{name}=1", "preview_variables": [{"name": name, "value": "2"}]} for name in names]
+        with ThreadPoolExecutor(len(bodies)) as pool:
+            list(pool.map(lambda body: observer.api("PUT", path, body), bodies))
+        view = observer.api("GET", path)
+        self.assertEqual((view["variables"], view["preview_variables"]), (["KEY", *names], ["KEY", *names]))
+        self.assertNotIn("sesame", str(view))
 
     def test_the_setup_commands_of_the_ci_guides_have_valid_flags(self):
         text = (CHECKOUT / "docs/how-to/deploy-from-ci.md").read_text()

@@ -144,6 +144,25 @@ class Sources(SourceTest):
         self.assertEqual(self.spec()["environment"]["URL"], "db://ana:abc@db")
         self.assertRegex("\n".join(self.view()["warnings"]), r"(?m)^compose.yaml:.*NEVER_SET")
 
+    def test_variables_change_one_by_one_and_no_commit_empties_one(self):
+        odd = "it's \"$HOME\" \\ #\nline"
+        self.repo.push(compose(environment={"KEY": "${KEY}", "WORD": "${WORD:-hello}"}))
+        self.set("--env", f"KEY={odd}", interval="1h")
+        self.assertIn("KEY", self.source("set", "--env-file", "-", stdin="WORD=hi\n").stderr)
+        self.source("set", "--env-file", "-", stdin="")
+        self.source("set", "--env-file", "-", stdin="WORD=bye\nKEY='open\n", code=2)
+        self.source("set", "--env-rm", "KEY", "--dry-run")
+        self.assertEqual(self.spec()["environment"], {"KEY": odd, "WORD": "hi"})
+        self.assertEqual(self.view()["variables"], ["KEY", "WORD"])
+
+        self.repo.push(compose(environment={"KEY": "${NEW_KEY}", "WORD": "${WORD}"}))
+        self.assertIn("`NEW_KEY` is unset", self.source("sync", code=None).stderr)
+        self.assertEqual(self.spec()["environment"], {"KEY": odd, "WORD": "hi"})
+        self.source("set", "--env-file", "-", "--env-rm", "WORD", stdin="NEW_KEY=${KEY}\n")
+        self.assertEqual(self.spec()["environment"], {"KEY": odd, "WORD": ""})
+        self.source("set", "--env-file", "")
+        self.assertEqual((self.spec()["environment"], self.view()["variables"]), ({"KEY": "", "WORD": ""}, []))
+
     def test_a_preview_shares_nothing_with_production_and_goes_with_its_branch(self):
         backup = {"backup": {"schedule": "@daily", "to": str(self.repo.directory)}}
         keys = {"ports": ["8080"], "volumes": ["data:/data"], "x-hivemind": {"routes": ["shop.test"]}}

@@ -50,9 +50,16 @@ package struct SourceSettings: Hashable, Codable, Sendable {
     package var previewTtl: String?
     /// `NAME` or `NAME=SECRET`: secrets that each preview gets a copy of.
     package var previewSecrets: [String]?
-    /// The content of a `.env` file. Replies never contain these two.
+    /// The content of a `.env` file. It sets the variables that it names, and the other stored ones stay.
+    /// Replies contain none of these four.
     package var env: Secret?
     package var previewEnv: Secret?
+    /// Applied after `env`. A variable without a value is removed.
+    package var variables: [KeptProject.Variable]?
+    package var previewVariables: [KeptProject.Variable]?
+
+    package var changesVariables: Bool { env != nil || variables?.isEmpty == false }
+    package var changesPreviewVariables: Bool { previewEnv != nil || previewVariables?.isEmpty == false }
 
     package init(git: String? = nil) { self.git = git }
 }

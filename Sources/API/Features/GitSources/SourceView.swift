@@ -62,6 +62,9 @@ package struct SourceView: Hashable, Codable, Sendable {
     package var warnings: [String] = []
     package var previews: [Preview] = []
     package var webhookPath: String?
+    /// The names of the stored variables. Nil in a list, and while they cannot be decrypted.
+    package var variables: [String]?
+    package var previewVariables: [String]?
     /// Each `set` and `sync` raises it. The result is known once `observedRevision` has reached it.
     package var revision: Int = 0
     package var observedRevision: Int = 0

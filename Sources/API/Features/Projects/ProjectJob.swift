@@ -52,8 +52,8 @@ package struct ProjectJob: Codable, Sendable {
     package var cacheKey: String = ""
     /// Whether a running image may keep a name from before 0.5.0, which does not tell who built it.
     package var keepsOlderImages: Bool = false
-    /// Rejects a project that would shorten a variable of a deployed service.
-    package var guardsVariables: Bool = false
+    /// For a commit: the variables that a user has removed or emptied. Only these may empty a value of the running app.
+    package var clearedVariables: Set<String> = []
     /// Set for a preview of a git branch.
     package var previewDomain: String?
     /// Routes to add, as `ProjectDomain` reads them.

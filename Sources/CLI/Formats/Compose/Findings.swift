@@ -73,6 +73,7 @@ struct Findings: Sendable {
     private(set) var faults: [Fault] = []
     private(set) var remarks: [Remark] = []
     var uses: [VariableUse] = []
+    var blanks: [BlankUse] = []
     private static let remarksMax = 1000
 
     var isFull: Bool { faults.count >= ComposeError.faultsMax }
@@ -97,6 +98,7 @@ struct Findings: Sendable {
         faults = Array((faults + other.faults).prefix(ComposeError.faultsMax))
         remarks += other.remarks.prefix(max(0, Self.remarksMax - remarks.count))
         for use in other.uses { uses.add(use) }
+        blanks += other.blanks
     }
 
     func throwFaults() throws(ComposeError) {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIClient
+internal import APIModel
 internal import ArgumentParser
 internal import CommandSupport
 internal import Console
@@ -17,11 +18,13 @@ struct SourceSet: AsyncParsableCommand {
 
             Settings stay until you change them, and an empty value removes one. With
             --git, --branch and --path default to those of the last successful deploy.
+            Variables are added to the project's .env, and stay until you remove them.
 
             Examples:
               hivemind app source set shop --git https://git.example.com/team/shop.git
               hivemind app source set shop --git git@git.example.com:team/shop.git \\
                 --branch production --path deploy --credentials deploy-key
+              hivemind app source set shop --env LEVEL=debug --env-rm TOKEN
               hivemind app source set shop --preview-domain preview.example.com
             """)
 
@@ -38,9 +41,16 @@ struct SourceSet: AsyncParsableCommand {
         help: ArgumentHelp("Route a domain to a service; repeatable.", valueName: "domain[=service[:port]]"))
     var domain: [String] = []
     @Option(
-        help: ArgumentHelp("Local file with variables to add to .env; stored encrypted.", valueName: "file"),
+        name: [.customShort("e"), .long],
+        help: ArgumentHelp(
+            "Set a variable (NAME alone uses your shell's value); repeatable.", valueName: "name[=value]"))
+    var env: [String] = []
+    @Option(
+        help: ArgumentHelp("Set the variables of a local .env file; '' removes all variables.", valueName: "file"),
         completion: .file())
     var envFile: String?
+    @Option(help: ArgumentHelp("Remove a variable, even if the app uses it; repeatable.", valueName: "name"))
+    var envRm: [String] = []
     @Option(help: ArgumentHelp("Time between two polls (default: 15s).", valueName: "duration"))
     var every: String?
     @Option(help: ArgumentHelp("Accept webhooks that are signed with the secret of this name.", valueName: "secret"))
@@ -66,8 +76,12 @@ struct SourceSet: AsyncParsableCommand {
     var previewTtl: String?
     @Option(help: ArgumentHelp("Give previews a copy of a secret; repeatable.", valueName: "name[=secret]"))
     var previewSecret: [String] = []
+    @Option(help: ArgumentHelp("Like --env, for previews.", valueName: "name[=value]"))
+    var previewEnv: [String] = []
     @Option(help: ArgumentHelp("Like --env-file, for previews.", valueName: "file"), completion: .file())
     var previewEnvFile: String?
+    @Option(help: ArgumentHelp("Like --env-rm, for previews.", valueName: "name"))
+    var previewEnvRm: [String] = []
     @OptionGroup(title: "Waiting") var wait: WaitOptions
     @OptionGroup(title: "Common") var global: GlobalOptions
     @OptionGroup(title: "Common") var dry: DryRunOption
@@ -89,8 +103,16 @@ struct SourceSet: AsyncParsableCommand {
         (body.previewDomain, body.previewTtl) = (previewDomain, previewTtl)
         (body.previewBranches, body.previewSecrets) = (list(previewBranch), list(previewSecret))
         body.domains = list(domain)
-        body.env = try text(envFile).map { Secret($0) }
-        body.previewEnv = try text(previewEnvFile).map { Secret($0) }
+        // In the API, an empty text removes all variables. An empty file must not do that.
+        func variableFile(_ file: String?) throws -> Secret? {
+            try text(file).map { Secret($0.isEmpty && file != "" ? "\n" : $0) }
+        }
+        body.env = try variableFile(envFile)
+        body.previewEnv = try variableFile(previewEnvFile)
+        body.variables = try Self.changes(env, removing: envRm, flag: "--env", watch.output.terminal)
+        body.previewVariables = try Self.changes(
+            previewEnv, removing: previewEnvRm, flag: "--preview-env", watch.output.terminal)
+        if body.variables != nil || body.previewVariables != nil { try await Self.requireVariables(watch.client) }
         if let buildMemory {
             // In the API, 0 removes the setting. A size of 0 must still be rejected as too small.
             body.buildMemoryBytes =
@@ -105,5 +127,27 @@ struct SourceSet: AsyncParsableCommand {
             watch.output.note("warning: the repository uses plain HTTP, so the credentials are sent unencrypted")
         }
         try await watch.finish(answer)
+    }
+
+    private static func changes(_ pairs: [String], removing names: [String], flag: String, _ terminal: Terminal) throws
+        -> [KeptProject.Variable]?
+    {
+        var changes: [KeptProject.Variable] = names.map { KeptProject.Variable(name: $0, value: nil) }
+        for pair in pairs {
+            let (name, value) = try EnvironmentParser.variable(pair, flag: flag, environment: terminal.environment)
+            guard !names.contains(name) else {
+                throw CLIError.usage("`\(name)` is given to both \(flag) and \(flag)-rm", hint: "use only one of them")
+            }
+            changes.append(KeptProject.Variable(name: name, value: Secret(value)))
+        }
+        return changes.isEmpty ? nil : changes
+    }
+
+    /// An older daemon would ignore these fields, and make the caller the owner of the source.
+    private static func requireVariables(_ client: Client) async throws {
+        guard let level = await client.featureLevel(), level < .level8 else { return }
+        throw CLIError(
+            .conflict, "setting or removing single variables needs version 0.5.0 on all nodes: nothing was changed",
+            hint: "upgrade the nodes, or give all variables with --env-file")
     }
 }

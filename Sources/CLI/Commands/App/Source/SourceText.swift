@@ -29,6 +29,7 @@ enum SourceText {
             ("deployed", source.deployedAt?.description),
             ("deploying", source.deployingCommit), ("interval", settings.interval), ("webhook", source.webhookPath),
             ("credentials", settings.credentials), ("preview domain", settings.previewDomain), ("set by", source.owner),
+            ("variables", list(source.variables)), ("preview variables", list(source.previewVariables)),
         ]
         for case (let label, let text?) in fields { block.add(label, text) }
         // The warnings start with what the deploy has removed.
@@ -57,6 +58,10 @@ enum SourceText {
         var lines: [String] = ["", "\(title): \(message(error))"] + (error.log ?? []).map { "  | \($0)" }
         if let hint = error.hint { lines.append("hint: \(hint)") }
         return lines.map { "\($0.printable)\n" }.joined()
+    }
+
+    private static func list(_ names: [String]?) -> String? {
+        names.flatMap { $0.isEmpty ? nil : $0.joined(separator: ", ") }
     }
 
     private static func short(_ commit: String?) -> String? { commit.map { String($0.prefix(12)) } }

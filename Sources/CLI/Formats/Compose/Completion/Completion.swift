@@ -72,6 +72,7 @@ struct Completion {
         try findings.throwFaults()
         project.remarks = findings.remarks.filter { $0.code != .droppedWords || project.runsCommand(of: $0) }
         project.origin.uses = findings.uses
+        project.origin.blanks = findings.blanks
         return project
     }
 }

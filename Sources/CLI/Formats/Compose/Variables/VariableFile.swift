@@ -159,7 +159,7 @@ struct VariableFile {
     private mutating func expand(_ written: String, as name: String, from line: Int) -> Bool {
         let place = Place(file: file, line: line)
         do throws(Interpolation.Failure) {
-            let (value, unset) = try expanded(written)
+            let (value, unset) = try expanded(written, as: name)
             set(name, value, line: line)
             for unset in unset {
                 findings.note(
@@ -176,7 +176,9 @@ struct VariableFile {
         return true
     }
 
-    private mutating func expanded(_ written: String) throws(Interpolation.Failure) -> (String, unset: [String]) {
+    private mutating func expanded(_ written: String, as name: String) throws(Interpolation.Failure) -> (
+        String, unset: [String]
+    ) {
         var interpolation = Interpolation(room: room) { [lookup, earlier, values] in
             lookup($0) ?? values[$0] ?? earlier($0)
         }
@@ -184,7 +186,9 @@ struct VariableFile {
             room = interpolation.room
             references += interpolation.uses.map(\.name)
         }
-        return (try interpolation.expand(written), interpolation.unset)
+        let value: String = try interpolation.expand(written)
+        findings.add(blanks: interpolation.blanks, in: value, at: Trail(name))
+        return (value, interpolation.unset)
     }
 
     /// `\$` becomes `$$`, which stands for a dollar sign.

@@ -33,6 +33,7 @@ extension Project {
         public var variableFiles: [String] = []
         public var profiles: [String] = []
         public var uses: [VariableUse] = []
+        public var blanks: [BlankUse] = []
         /// The values of the shell and of `variableFiles`.
         public var values: [String: String] = [:]
     }

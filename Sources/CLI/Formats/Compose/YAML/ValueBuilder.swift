@@ -126,6 +126,7 @@ struct ValueBuilder {
         do throws(Interpolation.Failure) {
             let expanded = try interpolation?.expand(written) ?? written
             noteUnset(at: place)
+            findings.add(blanks: interpolation?.blanks ?? [], in: expanded, at: trail, isAnchored: scalar.anchor != nil)
             return .text(expanded)
         } catch {
             let hint: String? =

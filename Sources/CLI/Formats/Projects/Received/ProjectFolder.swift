@@ -72,21 +72,6 @@ struct ProjectFolder: Sendable {
         return nil
     }
 
-    /// An app that was deployed with `up` often has passwords from a `.env` file that is not in git.
-    func checkVariables(of project: Project, running: [ServiceSpec]) throws(CLIError) {
-        let unset: Remark? = project.remarks.first { $0.code == .unsetVariable }
-        for service in project.services {
-            let old: [String: String] = running.first { $0.name == ObjectName.make(service.name) }?.environment ?? [:]
-            for variable in service.environment where unset != nil || variable.value == nil {
-                guard (variable.value ?? "").utf8.count < old[variable.name, default: ""].utf8.count else { continue }
-                throw .usage(
-                    "service `\(service.name)` would lose its value of `\(variable.name)`"
-                        + (unset.map { ": \($0.message)" } ?? ""),
-                    hint: "set all variables, also empty ones: hivemind app source set \(job.app.name) --env-file .env")
-            }
-        }
-    }
-
     func checkMounts(of project: Project, running: [ServiceSpec]) throws(CLIError) {
         for volume in project.volumes where ["none", "bind"].contains(volume.driverOptions["type"] ?? "none") {
             guard let device = volume.driverOptions["device"] else { continue }

@@ -110,7 +110,7 @@ package enum ReceivedProject {
         var project: Project = loaded.project
         try folder.checkMounts(of: project, running: job.cluster.services)
         if job.origin == .archive { try checkRelativeMounts(of: project, in: folder, job) }
-        if job.guardsVariables { try folder.checkVariables(of: project, running: job.cluster.services) }
+        if job.origin == .commit { try EmptiedValues(project: project, job: job).check() }
         if let domain: String = job.previewDomain { project.adaptForPreview(domain: domain) }
         let bare: ProjectPlan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: folder.files))
         // An imported volume would keep the old files, while the source calls the commit deployed.

@@ -70,7 +70,7 @@ struct CommitRun: Sendable {
         // Nothing is fetched for an owner whose grant has ended.
         let owner: Caller = try await store.owner(of: source)
         let branch: String = deployment.branch ?? ""
-        let env: Secret? = try await store.env(isPreview ? SourceStore.previewEnv : SourceStore.env, of: source.key)
+        let env: Secret? = try await VariableStore(backend: backend, key: source.key, ofPreviews: isPreview).read()
         let git: GitClient = try await GitClient(source, store, in: directory)
         let (commit, subject): (String, String) = try await git.fetch(branch)
         fetched = commit
@@ -205,7 +205,8 @@ extension ProjectJob {
     init(_ commit: String, of deployment: Deployment, _ settings: SourceSettings, env: Secret?, in directory: String) {
         self.init(app: deployment.app, origin: .commit, directory: directory)
         (paths, domains, previewDomain) = (settings.path.map { [$0] } ?? [], settings.domains ?? [], deployment.domain)
-        (self.env, guardsVariables, revision, label) = (env, deployment.success == nil, commit, "git")
+        (self.env, revision, label) = (env, commit, "git")
+        clearedVariables = SourceVariables(stored: env).cleared
         variables = ["HIVEMIND_GIT_COMMIT": commit, "HIVEMIND_GIT_BRANCH": deployment.branch ?? ""]
         variables["HIVEMIND_PREVIEW_DOMAIN"] = deployment.domain
     }

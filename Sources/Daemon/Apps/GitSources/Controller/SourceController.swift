@@ -58,9 +58,12 @@ package final class SourceController: Controller {
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
         backend.grants.register(SourceGrants(grants: backend.grants))
-        backend.calls.register(SourceCall.self) { [self] call, _ in
+        backend.calls.register(SourceCall.self) { [self] call, member in
             switch call {
             case .sourceClock: return SourceCall.Answer(now: Clock.now())
+            case .openSourceVariables(let key, let ofPreviews):
+                let variables = VariableStore(backend: store.backend, key: key, ofPreviews: ofPreviews)
+                return SourceCall.Answer(text: try await variables.open(for: member))
             case .sourceWebhook(let webhook):
                 try await Authority.duty("git sources").perform { try await webhook.verify(store) }
                 state.withLock { $0.schedule.requestCheck(of: webhook.app) }

@@ -18,17 +18,16 @@ struct SourceReview: Sendable {
     let source: Source
     let caller: Caller
 
-    /// - Parameter env: nil for the stored variables.
-    func perform(env: Secret?) async throws -> ProjectReview {
-        let isSealed: Bool = try await store.backend.state.read { [key = source.key] in
-            try env == nil && $0.get(SourceStore.env, key)?.sealed != nil
-        }
-        if isSealed || source.settings.credentials != nil, try await store.backend.calls.clusterKey() == nil {
+    /// - Parameter request: its changes apply to the stored variables.
+    func perform(_ request: SourceSettings) async throws -> ProjectReview {
+        if source.settings.credentials != nil, try await store.backend.calls.clusterKey() == nil {
             throw Problem(
-                .conflict, "this node cannot decrypt the credentials or variables of the source",
+                .conflict, "this node cannot decrypt the credentials of the source",
                 hint: "send the request to a voter; `hivemind node ls` lists them")
         }
-        let variables: Secret? = isSealed ? try await store.env(SourceStore.env, of: source.key) : env
+        let stored = VariableStore(backend: store.backend, key: source.key)
+        let change: VariableStore.Change? = try await stored.change(for: request)
+        let variables: Secret? = if let change { change.variables.stored } else { try await stored.read() }
         do {
             return try await ScratchDirectories.forRequests(in: builder.configuration.dataDirectory).withDirectory {
                 try await review(in: $0, env: variables)

@@ -13,7 +13,6 @@ internal import SourcePlan
 internal import Store
 
 package enum SourceRoutes {
-
     package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
         let store = SourceStore(backend: backend)
         return [
@@ -86,7 +85,7 @@ package enum SourceRoutes {
         try SourceGrants.permit(request.caller, toRun: source)
         guard let builder else { throw Problem(.runtimeUnavailable, "this node cannot deploy projects") }
         return try await SourceReview(store: store, builder: builder, source: source, caller: request.caller)
-            .perform(env: body.env)
+            .perform(body)
     }
 
     private static func permitSetting(_ caller: Caller) throws(Problem) {
@@ -105,14 +104,6 @@ package enum SourceRoutes {
         try await backend.core.require(body.domains?.isEmpty == false ? .level7 : .level6)
         try await backend.readBarrier(.linearizable)
         let grant: StoredGrant = try await backend.currentGrant() ?? plainGrant(of: caller)
-        var files: [ChangeRecords.Item] = []
-        for case (let type, let text?) in [
-            (SourceStore.env, body.env), (SourceStore.previewEnv, body.previewEnv),
-        ] {
-            // Sealing may create the cluster key, which a dry run must not do.
-            let sealed: String? = DryRun.current == nil && !text.text.isEmpty ? try await backend.seal.seal(text) : nil
-            files.append(try type.put(key, NoValue(), sealed: sealed))
-        }
         let (secrets, count, hasEnv, owner): ([String], Int, Bool, Caller?) = try await backend.state.read { view in
             (
                 try view.secrets(namespace: key.namespace).map(\.name),
@@ -124,7 +115,22 @@ package enum SourceRoutes {
             )
         }
         let present = owner.map { plainGrant(of: $0) }
-        let written: Source? = try await store.update(key, with: files) { (source: inout Source?) in
+        var keepsEnv: Bool = hasEnv
+        var warnings: [String] = []
+        // Every change of the variables also changes the source, so its compare-and-set covers them.
+        func variableRecords() async throws -> [ChangeRecords.Item] {
+            var items: [ChangeRecords.Item] = []
+            warnings = []
+            for ofPreviews in [false, true] {
+                let stored = VariableStore(backend: backend, key: key, ofPreviews: ofPreviews)
+                guard let change = try await stored.change(for: body) else { continue }
+                if !ofPreviews { keepsEnv = !change.kept.isEmpty }
+                warnings += change.warnings
+                items.append(try await stored.item(storing: change.variables))
+            }
+            return items
+        }
+        let written: Source? = try await store.update(key, with: variableRecords) { (source: inout Source?) in
             if let source { try SourceGrants.permit(grant, toChange: source) }
             let settings: SourceSettings = try source?.settings(after: body) ?? SourceSettings().applying(body)
             var next: Source = source ?? Source(key, id: newID(), settings: settings, grant: grant)
@@ -136,7 +142,7 @@ package enum SourceRoutes {
             // These are the settings after the request, so a new branch, path or preview is checked too.
             try SourceGrants.permit(caller, toRun: next)
             if let old = source, let owner, grant.exceeds(old.grant) || grant.exceeds(plainGrant(of: owner)) {
-                try checkEdit(from: old, to: next, of: owner, keepsEnv: hasEnv && body.env == nil)
+                try checkEdit(from: old, to: next, of: owner, keepsEnv: keepsEnv)
             }
             if let name: String = settings.secretNames.first(where: { !secrets.contains($0) }) {
                 throw Problem(
@@ -149,6 +155,7 @@ package enum SourceRoutes {
             }
             source = next
         }
+        for warning in warnings { RequestContext.current?.warn(warning) }
         if (try? body.url())?.scheme == .file, try await backend.state.read({ try $0.nodes().count }) > 1 {
             RequestContext.current?.warn(
                 "any node can become the leader and deploy the repository that it has at this path, even an outdated one"
@@ -187,7 +194,7 @@ package enum SourceRoutes {
         guard !keepsEnv || new.settings.git == old.settings.git else {
             throw Problem(
                 .conflict, "the new repository would be deployed with your permissions and the variables of \(name)",
-                hint: "replace them with --env-file, or \(hint)")
+                hint: "set each of them again, remove all with --env-file '', or \(hint)")
         }
         RequestContext.current?.warn(
             "you now own the source instead of \(name): everyone who can push to its repository has your permissions")

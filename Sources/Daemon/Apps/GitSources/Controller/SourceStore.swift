@@ -33,22 +33,30 @@ struct SourceStore: Sendable {
 
     func view(_ key: ObjectKey) async throws -> SourceView? {
         guard let source: Source = try await source(key) else { return nil }
-        return try await backend.state.read { try $0.view(of: source) }
+        var view: SourceView = try await backend.state.read { try $0.view(of: source) }
+        view.variables = try await VariableStore(backend: backend, key: key).names()
+        view.previewVariables = try await VariableStore(backend: backend, key: key, ofPreviews: true).names()
+        return view
     }
 
     /// Changes a source with compare-and-set, and writes nothing if it stays the same.
+    /// - Parameter others: more records for the same write. It runs in each attempt, after the source was read.
     /// - Returns: the source as it was written.
     @discardableResult
-    func update(_ key: ObjectKey, with others: [ChangeRecords.Item] = [], _ change: (inout Source?) throws -> Void)
+    func update(
+        _ key: ObjectKey, with others: () async throws -> [ChangeRecords.Item] = { [] },
+        _ change: (inout Source?) throws -> Void
+    )
         async throws -> Source?
     {
         try await backend.updateRecords(of: "the source of app `\(key)`") { () -> (ChangeRecords?, Source?) in
             let stored = try await backend.state.read { try $0.get(Self.records, key) }
+            let items: [ChangeRecords.Item] = try await others()
             var after: Source? = stored?.value
             try change(&after)
             if let source = after, source.isDeleting, !source.hasPreviews { after = nil }
             guard after != stored?.value else { return (nil, after) }
-            if let after { return (ChangeRecords(others + [try Self.records.put(key, after, over: stored)]), after) }
+            if let after { return (ChangeRecords(items + [try Self.records.put(key, after, over: stored)]), after) }
             let deletion = Self.records.delete(key, if: .unchanged(stored?.version))
             return (ChangeRecords([deletion, Self.env.delete(key), Self.previewEnv.delete(key)]), nil)
         }.result
@@ -80,17 +88,6 @@ struct SourceStore: Sendable {
         var text = String(decoding: try await secret(name, of: source).bytes, as: UTF8.self)
         while text.last?.isNewline == true { text.removeLast() }
         return Secret(text)
-    }
-
-    func env(_ type: RecordType<ObjectKey, NoValue>, of key: ObjectKey) async throws -> Secret? {
-        guard let sealed: String = try await backend.state.read({ try $0.get(type, key)?.sealed }) else {
-            return nil
-        }
-        guard let clusterKey: ClusterKey = try await backend.calls.clusterKey() else {
-            throw SourceFailure(
-                "the leader cannot decrypt the variables of the source", hint: "set them again with --env-file")
-        }
-        return Secret(try clusterKey.open(sealed))
     }
 
     /// The owner with the permissions that it has now.

@@ -16,8 +16,12 @@ internal import Store
 enum SourceCall: NodeCall {
     case sourceWebhook(Webhook)
     case sourceClock
+    case openSourceVariables(ObjectKey, ofPreviews: Bool)
 
-    struct Answer: Codable, Sendable { var now: Timestamp? }
+    struct Answer: Codable, Sendable {
+        var now: Timestamp?
+        var text: Secret?
+    }
 }
 
 /// A notification from a git server. It only causes a check of the repository, and its body is never parsed. A replayed

@@ -22,7 +22,7 @@ extension SourceSettings {
         return try Problem.at("git", GitURL(git))
     }
 
-    /// The valid settings after a request, without `env` and `previewEnv`.
+    /// The valid settings after a request, without its variables.
     package func applying(_ request: SourceSettings) throws(Problem) -> SourceSettings {
         var new: SourceSettings = self
         if request.git != nil {

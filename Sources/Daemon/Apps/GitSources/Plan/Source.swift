@@ -105,7 +105,7 @@ package struct Source: Hashable, Codable, Sendable {
     package func passes(to caller: StoredGrant, from present: StoredGrant? = nil, for request: SourceSettings) -> Bool {
         if request == SourceSettings() || request.git ?? settings.git != settings.git { return true }
         let choosesContent: Bool =
-            request.git != nil || request.branch != nil || request.path != nil || request.env != nil
+            request.git != nil || request.branch != nil || request.path != nil || request.changesVariables
         return choosesContent && !caller.exceeds(present ?? grant)
     }
 
@@ -115,7 +115,7 @@ package struct Source: Hashable, Codable, Sendable {
             request.git != nil || request.branch != nil || request.path != nil || new.domains != settings.domains
         for (index, old) in deployments.enumerated() {
             let namesValues: Bool =
-                index == 0 ? request.env != nil : request.previewEnv != nil || request.previewSecrets != nil
+                index == 0 ? request.changesVariables : request.changesPreviewVariables || request.previewSecrets != nil
             // Another setting, such as the interval, must not undo a rollback or start a stopped app.
             if !namesFiles, !namesValues, old.revision == revision, old.run == nil, old.failure == nil {
                 deployments[index].revision += 1

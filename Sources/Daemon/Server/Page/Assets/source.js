@@ -27,25 +27,46 @@ const sync = action({
 });
 
 const hasPreviews = values => values.preview_domain;
-const variables = label => ({ label, widget: 'area', rows: 3, upload: true, placeholder: 'unchanged', hint: 'The lines of a `.env` file. They replace all stored ones, which are never shown.' });
+const variables = label => ({ label, widget: 'map', add: 'Add variable', secret: true, item: { widget: 'text', mono: true, placeholder: 'unchanged' }, hint: 'Stored values are never shown. Type a value to replace one.' });
+const envFile = label => ({ label, widget: 'area', rows: 3, upload: true, advanced: true, hint: 'It sets the variables that it names. The others stay.' });
+/** The fields for variables, with their flags. */
+const variableFlags = { variables: 'env', preview_variables: 'preview-env' };
 const settings = ownHints({
   git: { label: 'Repository URL', required: true, mono: true }, branch: { label: 'Branch', short: true, placeholder: 'the default branch' }, path: { label: 'Compose file or its folder', short: true, placeholder: 'compose.yaml' },
   domains: { label: 'Domains', add: 'Add domain', item: { mono: true, placeholder: 'shop.example.com=web:8080' }, hint: 'In addition to the routes of the Compose file. The service and the port are optional.' },
-  env: variables('Variables'), credentials: { label: 'Secret with the token or SSH key', pick: 'secret' },
+  variables: variables('Variables'), env: envFile('Variables from a .env file'), credentials: { label: 'Secret with the token or SSH key', pick: 'secret' },
   preview_domain: { label: 'Domain for previews', mono: true, placeholder: 'preview.example.com', hint: 'Deploys other branches at `BRANCH.DOMAIN`.' },
   preview_branches: { label: 'Branches to preview', add: 'Add pattern', item: { mono: true, placeholder: 'feature/*' }, when: hasPreviews },
   preview_ttl: { label: 'Delete a preview after', placeholder: '7d', when: hasPreviews },
   preview_secrets: { label: 'Secrets to copy to previews', add: 'Add secret', item: { mono: true, placeholder: 'NAME=TEST_SECRET' }, when: hasPreviews },
-  preview_env: { ...variables('Variables of previews'), when: hasPreviews },
+  preview_variables: { ...variables('Variables of previews'), when: hasPreviews }, preview_env: { ...envFile('Variables of previews from a .env file'), when: hasPreviews },
   interval: { label: 'Check every', advanced: true, short: true }, deploy_timeout: { label: 'Time limit of a deploy', advanced: true, short: true, placeholder: '30m' },
   build_memory_bytes: { label: 'Memory of a build', advanced: true, placeholder: '2Gi' }, webhook_secret: { label: 'Secret of the webhook', pick: 'secret', advanced: true },
   ca: { label: 'CA certificate of the git server (PEM)', widget: 'area', rows: 3, upload: true, advanced: true }, known_hosts: { label: 'SSH host keys', widget: 'area', rows: 3, advanced: true },
 });
 
+/** A stored variable has an empty row, and stays unless the user types a value or removes the row. A hidden field has no rows. */
+function variableChanges(rows, stored = []) {
+  if (!rows) return [];
+  return [...stored.filter(name => !Object.hasOwn(rows, name)).map(name => ({ name })),
+    ...Object.entries(rows).filter(([name, value]) => value || !stored.includes(name)).map(([name, value]) => ({ name, value }))];
+}
+
+const emptyRows = names => Object.fromEntries((names ?? []).map(name => [name, '']));
+const removedNames = list => list.filter(({ value }) => value === undefined).map(({ name }) => name);
+
+function removalNote(values, current) {
+  const names = Object.keys(variableFlags).flatMap(key => removedNames(variableChanges(values[key], current[key])));
+  return names.length > 0 && note('warn', h('p', { 'data-test': 'removed-variables' }, prose(`Saving deletes \`${names.join('`, `')}\`, and deploys without the stored value.`)));
+}
+
 /** Only what differs, because naming the repository or the branch deploys again and can change the owner. An empty value removes a setting. */
-function changes(values, { settings: old = {} }) {
+function changes(values, current) {
+  const { settings: old = {} } = current;
   const removal = key => (Array.isArray(old[key]) ? [] : typeof old[key] === 'number' ? 0 : '');
-  const changed = Object.fromEntries(Object.keys(settings).filter(key => !isSame(values[key], old[key] ?? undefined)).map(key => [key, values[key] ?? removal(key)]));
+  const changed = Object.fromEntries([
+    ...Object.keys(settings).filter(key => !(key in variableFlags) && !isSame(values[key], old[key] ?? undefined)).map(key => [key, values[key] ?? removal(key)]),
+    ...Object.keys(variableFlags).map(key => [key, variableChanges(values[key], current[key])]).filter(([, list]) => list.length > 0)]);
   return changed.git ? { branch: values.branch ?? '', path: values.path ?? '', ...changed } : changed;
 }
 
@@ -53,13 +74,16 @@ const flagNames = { domains: 'domain', env: 'env-file', preview_env: 'preview-en
 const fileNames = { env: '.env', preview_env: 'preview.env', ca: 'ca.pem', known_hosts: 'known_hosts' };
 
 function flagOf([key, value]) {
+  const flag = variableFlags[key];
+  if (flag) return flags({ [flag]: value.filter(one => one.value !== undefined).map(one => `${one.name}=${one.value}`), [`${flag}-rm`]: removedNames(value) });
   const name = flagNames[key] ?? key.replaceAll('_', '-');
   return value && value.length !== 0 ? flags({ [name]: fileNames[key] ?? sizeText(value) ?? value }) : `--${name}=`;
 }
 
 const edit = action({
   label: 'Settings', title: 'Git source', icon: 'edit', test: 'edit-source', wide: true, endpoint: `PUT ${SOURCE}`, edits: true, renew, fields: settings, done: 'Saved.',
-  values: (_, current) => current.settings,
+  values: (_, current) => ({ ...current.settings, variables: emptyRows(current.variables), preview_variables: emptyRows(current.preview_variables) }),
+  view: (values, _, current) => removalNote(values, current),
   // A request without settings would make the caller the owner.
   run: (values, _, request, current) => Object.keys(changes(values, current)).length > 0 && request({ body: changes(values, current) }),
   command: (values, source, current) => Object.keys(changes(values, current)).length > 0 && setCommand(source, Object.entries(changes(values, current)).map(flagOf)),
