@@ -75,6 +75,11 @@ import Testing
         #expect(!isRefusedBeside("pgbackrest/pgbackrest"))
         #expect(!isRefusedBeside("busybox") { $0.command = ["chown", "-R", "999", Self.postgresData] })
         #expect(!isRefusedBeside("nginx") { ($0.mounts[0].target, $0.replicas) = ("/srv", 3) })
+        var container = StandaloneSpec(task: TaskID("t1"), node: NodeID("n1"), name: "other")
+        #expect(isRefusedBeside("custom") { $0.standalone = container })
+        container.removesAtExit = true
+        #expect(!isRefusedBeside("custom") { $0.standalone = container })
+        #expect(isRefusedBeside("postgres") { $0.standalone = container })
         let unknown = service("custom", at: "/srv", replicas: 1)
         #expect(isRefused(unknown, service("custom", at: "/srv", replicas: 1, name: "twin"), hasFiles: true))
         #expect(!isRefused(unknown, service("alpine", at: "/source", replicas: 1, name: "copy"), hasFiles: true))

@@ -17,9 +17,10 @@ enum ContainerPurpose: Sendable {
         "psql", "pg_restore", "mysql", "mariadb", "mongo", "mongos", "mongosh", "redis-cli", "redis-sentinel",
         "valkey-cli", "tar", "rsync", "rclone",
     ]
-    /// A command with only these prepares the files and ends.
+    /// A command with only these reads or prepares the files, and ends.
     private static let fileCommands: Set<String> = [
-        "cd", "chmod", "chown", "cp", "echo", "find", "ls", "mkdir", "mv", "rm", "set", "touch", "true",
+        "cat", "cd", "chmod", "chown", "cp", "du", "echo", "find", "grep", "ls", "mkdir", "mv", "rm", "set", "touch",
+        "true",
     ]
 
     /// - Parameters:

@@ -27,7 +27,8 @@ extension StateView {
         let isStopped: Bool = try stopTime(of: key) != nil || app(key)?.deleting == true
         let stopped: Set<String> = try stoppedServices(of: key)
         return try services.map { service in
-            guard isStopped || service.isOneOff || stopped.contains(service.spec.name) else { return service }
+            let canEnd: Bool = service.isOneOff || service.spec.standalone != nil
+            guard isStopped || canEnd || stopped.contains(service.spec.name) else { return service }
             var ending: WritingService = service
             ending.replicas = try tasks(app: key).count {
                 $0.service == service.spec.name && !$0.status.state.isTerminal

@@ -9,7 +9,7 @@ struct WritingService: Sendable {
     var replicas: Int
     /// The maximum of its autoscaling rule; 0 without one.
     var autoscaleMax: Int = 0
-    /// A job, a container of `run` or of Docker's API, or a service whose completion another one waits for.
+    /// A job, a container of `run` or `docker run --rm`, or a service whose completion another one waits for.
     var isOneOff: Bool = false
 
     /// - Parameter siblings: all services of its app.
@@ -21,7 +21,8 @@ struct WritingService: Sendable {
         let isAwaited: Bool = siblings.contains { other in
             other.dependsOn?.contains { $0.service == spec.name && $0.condition == .completed } ?? false
         }
-        isOneOff = isAwaited || spec.standalone != nil || spec.attach != nil || RunOf(spec) != nil
+        let isInteractive: Bool = spec.attach != nil || spec.standalone?.hasInput == true
+        isOneOff = isAwaited || isInteractive || spec.standalone?.removesAtExit == true || RunOf(spec) != nil
     }
 
     var writers: [FileWriter] { writers(replicas: replicas) }
