@@ -30,10 +30,11 @@ def install(folder: Path) -> dict[str, str]:
 
     Returns the environment variables that make SwiftPM use them.
     """
+    shutil.copytree(SCRIPTS, folder, dirs_exist_ok=True)
     # Clang rejects a precompiled header after an update of the system's headers, so no build reuses one.
-    shutil.rmtree(folder, ignore_errors=True)
-    shutil.copytree(SCRIPTS, folder)
-    (folder / "cpu.log").touch()
+    for header in folder.glob("*.pch"):
+        header.unlink()
+    (folder / "cpu.log").write_text("")
     programs = toolchain_folder() / "bin"
     return {
         "SWIFT_EXEC": str(folder / "swiftc"),
