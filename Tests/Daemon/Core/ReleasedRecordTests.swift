@@ -42,6 +42,9 @@ import VolumeData
         var owner: String?
     }
 
+    /// Their keys have no namespace. The writer names one with `counted(in:)`.
+    private static let countedKinds: Set<String> = ["container-exit", "event", "oidc_session", "oidc_used"]
+
     /// Reads a record through a type, and returns the item that writes it again. Nil for a record of another type.
     private typealias Rewriter = (RecordID, StateView) throws -> ChangeRecords.Item?
 
@@ -114,7 +117,8 @@ import VolumeData
             }
             try #require(items.count == 1, "\(id) needs exactly one type")
             #expect(items[0].id == id && items[0].value == sample.value && items[0].sealed == sample.sealed, "\(id)")
-            let declared: [QueryCell] = [items[0].label?.namespace, items[0].label?.owner].map {
+            let namespace = Self.countedKinds.contains(sample.kind) ? sample.namespace : items[0].label?.namespace
+            let declared: [QueryCell] = [namespace, items[0].label?.owner].map {
                 $0.map { .text($0) } ?? .null
             }
             let migrated = try await state.query("SELECT namespace, owner FROM feature_records").rows
