@@ -17,7 +17,7 @@ import Testing
             try FileManager.default.createDirectory(atPath: job.folder, withIntermediateDirectories: true)
             let files = [
                 "compose.yaml": "x-key: &key ${ANCHORED}\nx-other: ${OTHER}\nservices:\n  web: {image: web, \(keys)}",
-                ".env": "BLANK=\nURL=db://ana:${INNER}@db", "web.env": "KEY=${IN_FILE}",
+                ".env": "BLANK=\nURL=db://${INNER}@db", "web.env": "KEY=${IN_FILE}",
             ]
             for (path, text) in files { try Data(text.utf8).write(to: URL(filePath: "\(job.folder)/\(path)")) }
             var running = ServiceSpec(name: "web", image: "web")

@@ -7,8 +7,8 @@ public struct BlankUse: Sendable, Equatable {
     public var hasFallback: Bool
     /// The whole value after the substitution.
     public var text: String = ""
-    /// The innermost key above the value; nil if the value has an anchor, and so may appear under any key.
-    public var key: String?
+    /// The innermost key above the value.
+    public var key: String = ""
     public var service: String?
 }
 
@@ -16,11 +16,11 @@ extension Findings {
     private static let blanksMax: Int = 10_000
 
     /// - Parameter found: the blanks of one substitution, which resulted in `text`.
-    mutating func add(blanks found: [BlankUse], in text: String, at trail: Trail, isAnchored: Bool = false) {
+    mutating func add(blanks found: [BlankUse], in text: String, at trail: Trail) {
         for var blank in found where blanks.count < Self.blanksMax {
             blank.text = text
             blank.service = trail.service
-            for case .key(let key) in trail.steps where !isAnchored { blank.key = key }
+            for case .key(let key) in trail.steps { blank.key = key }
             blanks.append(blank)
         }
     }

@@ -14,6 +14,8 @@ struct ValueBuilder {
     private var trail = Trail()
     /// What has an anchor is built once: uses share it, so a file that multiplies itself costs no memory.
     private var anchored: [ObjectIdentifier: (value: Value, size: Int)] = [:]
+    /// Those of each anchored scalar, which count again under the key of every alias.
+    private var anchoredBlanks: [ObjectIdentifier: [BlankUse]] = [:]
     /// Unset variables that there is a remark of.
     private var noted = 0
 
@@ -26,7 +28,10 @@ struct ValueBuilder {
     /// - Returns: the value, and how many it consists of; nil after a fault that says that there are too many.
     @inline(never) mutating func build(_ node: Yams.Node) -> (value: Value, size: Int)? {
         let anchor = node.anchor.map { ObjectIdentifier($0) }
-        if let anchor, let known = anchored[anchor] { return known }
+        if let anchor, let known = anchored[anchor] {
+            findings.add(blanks: anchoredBlanks[anchor] ?? [], in: known.value.text ?? "", at: trail)
+            return known
+        }
         guard let built = content(of: node) else { return nil }
         if let anchor { anchored[anchor] = built }
         return built
@@ -126,7 +131,9 @@ struct ValueBuilder {
         do throws(Interpolation.Failure) {
             let expanded = try interpolation?.expand(written) ?? written
             noteUnset(at: place)
-            findings.add(blanks: interpolation?.blanks ?? [], in: expanded, at: trail, isAnchored: scalar.anchor != nil)
+            let blanks: [BlankUse] = interpolation?.blanks ?? []
+            findings.add(blanks: blanks, in: expanded, at: trail)
+            if let anchor = scalar.anchor { anchoredBlanks[ObjectIdentifier(anchor)] = blanks }
             return .text(expanded)
         } catch {
             let hint: String? =

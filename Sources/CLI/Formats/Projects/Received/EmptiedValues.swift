@@ -39,8 +39,8 @@ struct EmptiedValues {
         let isPassedOn: Bool = variable.value == nil || project.origin.values[name] == ""
         if isPassedOn, new.isEmpty, !old.isEmpty, !job.clearedVariables.contains(name) { return name }
         return missingVariable(from: old, to: new) { blank in
-            let isUnderKey: Bool = blank.key == nil || blank.key == name
-            return blank.text == "\(name)=\(new)" || blank.text == new && (isUnderKey || !new.isEmpty)
+            // Under another key, the same text is that of a variable in `.env` which this value repeats.
+            blank.text == "\(name)=\(new)" || blank.text == new && (blank.key == name || !new.isEmpty)
         }
     }
 
