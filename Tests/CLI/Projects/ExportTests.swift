@@ -84,10 +84,11 @@ import Testing
         try directory.write(yaml, to: "compose.yaml")
         let project = try ComposeRequest(environment: ["KEY": "stolen"], currentDirectory: directory.path)
             .load(LocalFiles.real.access)
-        let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: false, files: .real))
+        let plan = ProjectPlan(project, on: ProjectPlan.Ground(isThisMachine: true, files: .real))
         var after = try Validation.app(AppSpec(key: before.key, services: plan.services))
         after.services[0].aliases = nil
-        #expect(try SpecChange.between(before.services, after.services) == [], "\(yaml)")
+        let changes = try SpecChange.between(before.services, after.services)
+        #expect(changes == [])
 
         // The escape does not depend on the characters that validation allows in a field.
         (web.user, web.hostname, web.stopSignal, web.aliases) = (text, text, text, [text])

@@ -20,7 +20,7 @@ import Testing
             let other = try await server.client("other", .viewer, namespace: "one")
             let admin = try await server.client("admin", .admin)
             func put(logins: String) async throws {
-                try await owner.send("PUT", "/v1/secrets/logins", json: ["data": SecretBytes(Array(logins.utf8))])
+                try await owner.send("PUT", "/v1/secrets/logins", json: ["data": logins])
             }
             _ = try await server.node.deploy("web", namespace: "two")
             try await put(logins: Self.login)
@@ -31,7 +31,7 @@ import Testing
             try await eventually("the owner sees the fault") {
                 try await owner.send("GET", "/v1/status").text.contains("hidden.example")
             }
-            for path in ["/v1/status", "/system/info", "/v1/findings", "/api/health"] {
+            for path in ["/v1/status", "/system/info", "/v1/findings", "/api/health/detailed"] {
                 let answer = try await other.send("GET", path)
                 #expect(answer.status == 200, "\(path): \(answer.text)")
                 #expect(!answer.text.contains("hidden.example") && !answer.text.contains("logins"), "\(path)")

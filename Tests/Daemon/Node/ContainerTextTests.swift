@@ -10,7 +10,7 @@ import Testing
 /// The texts of containers that reach the API, on a simulated node.
 @Suite struct ContainerTextTests {
     private func put(secret: String, _ client: TokenClient) async throws {
-        let answer = try await client.send("PUT", "/v1/secrets/key", json: ["data": SecretBytes(Array(secret.utf8))])
+        let answer = try await client.send("PUT", "/v1/secrets/key", json: ["data": secret])
         try #require(answer.status < 300, "\(answer.text)")
     }
 
