@@ -5,9 +5,12 @@ import os
 import shutil
 import socket
 
+from databases import bucket_server
 from disasters import (
     FILES_IMAGE,
+    KEYS,
     delete_data,
+    endpoint,
     import_files_image,
     items,
     recovery_code,
@@ -15,7 +18,8 @@ from disasters import (
     stop_machines,
     successor,
 )
-from nodes import NodeTest, eventually
+from nodes import PROGRAMS, NodeTest, eventually, released
+from projects import RARELY
 
 
 def tree(root):
@@ -137,3 +141,26 @@ class ProjectDirectories(NodeTest):
         self.assertEqual(items(report)["volume", f"{project}/data"]["node"], other.name)
         self.assertIn(f"runs only on node `{other.name}`", " ".join(report["notes"]))
         self.assertEqual(leader.cli("exec", "web", "--", "cat", "/data/note").stdout, "the only copy")
+
+    def test_a_schedule_includes_the_directory_of_a_stopped_app_that_an_older_version_deployed(self):
+        network = self.network()
+        server = self.enterContext(bucket_server(network))
+        old = network.node("--min-healthy", "0s", name="old", programs=released("0.4.0")).start()
+        data = self.deploy(old, {"web": "volumes: [./data:/data]"}) / "data"
+        (data / "note").write_text("the only copy")
+        old.cli("stop", "shop")
+        old.programs = PROGRAMS
+        old.restart()
+        eventually(lambda: f"directory `{data}`" in old.cli("doctor", code=None).stdout, "feature level 8")
+        old.cli("secret", "set", "keys", stdin=KEYS)
+        flags = ["--credentials", "keys", "--endpoint", endpoint(server), "--schedule", RARELY]
+        code = old.json("cluster", "backup", "--to", "s3://backups/prod", *flags)["recovery_code"]
+        eventually(lambda: host_paths(old.json("cluster", "backup", "ls")) == {str(data): "done"}, "the first backup")
+        self.assertNotIn(str(data), old.cli("doctor", code=None).stdout)
+        stop_machines([old])
+        shutil.rmtree(data.parent)
+
+        new = network.node("--min-healthy", "0s", name="new").start()
+        new.cli(*restore_command(new, "s3://backups/prod", code, server), "--force")
+        new.cli("start", "shop")
+        self.assertEqual(new.cli("exec", "shop/web", "--", "cat", "/data/note").stdout, "the only copy")
