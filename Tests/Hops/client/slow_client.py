@@ -196,7 +196,7 @@ class Cases:
     def check_columns(self, view, inputs, targets):
         x_train, x_test, y_train, y_test = view.train_test_split(0.25)
         self.assertEqual([[*x_train], [*x_test], [*y_train], [*y_test]], [inputs, inputs, targets, targets])
-        spine = pd.DataFrame({"id": [1], "price": [5.0], "note": ["x"]})
+        spine = pd.DataFrame({"id": [1, 2], "price": [5.0, 6.0], "note": "x"})
         self.assertEqual([[*part] for part in view.training_data(spine=spine)], [inputs, targets])
         view.init_serving(1)
         self.assertEqual([*view.get_feature_vector({"id": 1}, return_type="dict")], inputs)
