@@ -130,7 +130,8 @@ class ProjectDirectories(NodeTest):
         # Docker Compose marks its containers with this label.
         flags = ["--label", f"com.docker.compose.project.working_dir={project}", "--volume", f"{project}/data:/data"]
         leader.cli("deploy", "web", "--image", FILES_IMAGE, *flags, "--constraint", "node.labels.disk==large")
-        self.assertEqual(host_paths(leader.json("cluster", "backup", "--to", target)["run"]), {f"{project}/data": "done"})
+        view = leader.json("cluster", "backup", "--to", target)
+        self.assertEqual(host_paths(view["run"]), {f"{project}/data": "done"})
         stop_machines(old.nodes)
         shutil.rmtree(project)
 
