@@ -145,7 +145,7 @@ class Sources(SourceTest):
         self.assertRegex("\n".join(self.view()["warnings"]), r"(?m)^compose.yaml:.*NEVER_SET")
 
     def test_variables_change_one_by_one_and_no_commit_empties_one(self):
-        odd = "it's \"$HOME\" \\ #\nline"
+        odd = 'it\'s "$HOME" \\ #\nline'
         self.repo.push(compose(environment={"KEY": "${KEY}", "WORD": "${WORD:-hello}"}))
         self.set("--env", f"KEY={odd}", interval="1h")
         self.assertIn("KEY", self.source("set", "--env-file", "-", stdin="WORD=hi\n").stderr)
