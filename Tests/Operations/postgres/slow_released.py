@@ -117,8 +117,9 @@ class Upgrade(UpgradeTest):
 
         new = cluster.new_node(programs=PROGRAMS).start()
         new.cli(*restore_command(new, "s3://backups/prod", recovery_code(cluster), server), "--force", timeout=600)
-        self.assertEqual(cluster.sql("TABLE steps"), "1\n2")
+        # The only replica restarts once more, for the tools of this version.
         eventually(lambda: has_new_tools(cluster), "the new tools", within=240)
+        self.assertEqual(cluster.sql("TABLE steps"), "1\n2")
 
     def test_a_database_whose_uploads_fail_under_0_4_0_is_backed_up_after_the_upgrade(self):
         cluster = self.keep(DatabaseCluster(1, programs=released("0.4.0")))
