@@ -71,6 +71,26 @@ class CachedBuildTests(unittest.TestCase):
         self.assertEqual(self.printed({}), "one 1\n")
         self.assertEqual((self.checkout / ".build/release/hivemind").stat().st_mtime_ns, linked)
 
+    def test_the_report_names_the_compiled_modules(self):
+        self.assertEqual(self.printed({"Sources/Word/Word.swift": 'public let word = "three"\n'}), "three 1\n")
+        rows = [line.split() for line in (self.checkout / ".build/release-cpu.txt").read_text().splitlines()]
+        self.assertLessEqual({"Word", "linking", "SwiftPM"}, {name for seconds, name in rows if float(seconds) > 0})
+
+    def test_boringssl_shares_its_headers_and_is_compiled_once(self):
+        source = 'extern "C" int one() { return std::string_view("a").size(); }\n'
+        manifest = MANIFEST.replace('"Word"])', '"Word", "CTinyBoringSSL"])').replace(
+            '.target(name: "Word")', '.target(name: "Word"), .target(name: "CTinyBoringSSL")'
+        )
+        files = {
+            "Package.swift": manifest.removesuffix(")\n") + ", cxxLanguageStandard: .cxx17)\n",
+            "Sources/CTinyBoringSSL/include/one.h": "int one(void);\n",
+            # It compiles only with the precompiled headers.
+            "Sources/CTinyBoringSSL/one.cc": source,
+        }
+        self.assertEqual(self.printed(files), "one 1\n")
+        self.assertEqual(self.printed({**files, "Sources/Word/Word.swift": 'public let word = "two"\n'}), "two 1\n")
+        self.assertNotIn("BoringSSL", (self.checkout / ".build/release-cpu.txt").read_text())
+
     def test_changed_sources_and_headers_are_compiled(self):
         self.assertEqual(self.printed({"Sources/Word/Word.swift": 'public let word = "two"\n'}), "two 1\n")
         self.assertEqual(self.printed({}), "one 1\n")
