@@ -1,6 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
-// SPDX-License-Identifier: Apache-2.0
 package import Control
 internal import DaemonSupport
 internal import Databases

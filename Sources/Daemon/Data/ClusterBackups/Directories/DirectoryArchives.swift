@@ -1,10 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
-// SPDX-License-Identifier: Apache-2.0
 internal import Programs
 internal import Store
 internal import Synchronization

@@ -1,5 +1,5 @@
-internal import Backend
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import FeatureAPI
 internal import Model
 internal import ProjectDeploys

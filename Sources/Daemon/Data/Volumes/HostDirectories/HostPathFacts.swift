@@ -1,6 +1,6 @@
+// SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 internal import Glibc
-// SPDX-License-Identifier: Apache-2.0
 internal import Programs
 internal import Synchronization
 
