@@ -149,7 +149,7 @@ extension BlackBox {
                 #expect(said.contains("another package manager: Could not get lock /update."), "\(said)")
                 #expect(said.contains("another package manager: Could not get lock /install."), "\(said)")
                 let words = Set(try directory.read("calls").split(whereSeparator: \.isWhitespace))
-                #expect(words.isSuperset(of: ["containerd", "docker-registry", "libcurl4t64"]), "\(words)")
+                #expect(words.isSuperset(of: ["containerd", "haproxy", "libcurl4t64"]), "\(words)")
                 #expect(words.isDisjoint(with: ["libcurl4", "chromium", "prometheus", "pebble", "restic", "ufw"]))
                 #expect(try directory.read("cache") == "called\n")
             }
