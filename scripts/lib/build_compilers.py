@@ -5,7 +5,7 @@ import json
 import re
 import shutil
 import subprocess
-from collections import Counter
+from collections import defaultdict
 from pathlib import Path
 
 SCRIPTS = Path(__file__).resolve().parent / "compilers"
@@ -50,7 +50,7 @@ def install(folder: Path) -> dict[str, str]:
 
 def cpu_by_module(log: str, total_seconds: float) -> list[tuple[str, float]]:
     """CPU seconds, the most first. SwiftPM's own time is the part of the total that no compiler recorded."""
-    seconds: dict[str, float] = Counter()
+    seconds: dict[str, float] = defaultdict(float)
     for module, *times in CPU_LINE.findall(log):
         seconds[module] += sum(float(time.replace(",", ".")) for time in times)
     seconds["SwiftPM"] = max(0, total_seconds - sum(seconds.values()))
