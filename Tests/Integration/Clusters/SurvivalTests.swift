@@ -108,7 +108,7 @@ extension BlackBox {
         }
 
         @Test func `a container over its memory limit is killed and the reason says so`() async throws {
-            try await withSharedNode("oom") { daemon, registry in
+            try await withNode("oom") { daemon, registry in
                 let image = try await registry.push(.oom)
                 let flags = ["--memory", "32m", "--restart", "no"]
                 let deploy = try await daemon.cli(["app", "deploy", "oom", "--image", image] + flags)

@@ -78,7 +78,7 @@ extension BlackBox {
         @Test func `a container goes on with its files, and what an image calls a volume outlives its app`()
             async throws
         {
-            try await withSharedNode("files") { daemon, registry in
+            try await withNode("files") { daemon, registry in
                 let image = try await registry.push(.owner)
                 let deployed = try await daemon.cli("app", "deploy", "db", "--image", image).checked()
                 #expect(deployed.stderr.contains("`/data` is stored in volume `db-data`"), "\(deployed)")

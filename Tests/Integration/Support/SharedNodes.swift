@@ -14,7 +14,8 @@ actor SharedNodes {
 
     func startedNode() async throws -> (daemon: TestDaemon, registry: TestRegistry) {
         if let node { return node }
-        let daemon = try await TestDaemon(name: "shared", arguments: ["--node-name", "shared"])
+        let daemon = try await TestDaemon(
+            name: "shared", arguments: ["--node-name", "shared", "--min-healthy", "100ms"])
         do {
             try await daemon.start()
             try await daemon.settled()
@@ -64,6 +65,7 @@ extension BlackBox {
     /// Runs `body` on the shared node, in the Hivemind namespace `name`, and empties that namespace afterwards.
     ///
     /// Use `withNode` for a test that restarts the daemon, changes a setting of the node or moves a tag in the registry.
+    /// Use it also if a rollout must notice a crash, because the shared node watches a release only for a moment.
     static func withSharedNode(_ name: String, _ body: (TestDaemon, TestRegistry) async throws -> Void) async throws {
         let (node, registry) = try await SharedNodes.current.startedNode()
         let daemon = node.scoped(to: name)

@@ -50,7 +50,9 @@ SWIFT_PARTS = [
     SwiftPart("clusters", Load.ALONE, r"IntegrationTests\.Clusters"),
     SwiftPart("documents/node", Load.WAITS, rf"{suites('Documents')}.every command of the document"),
     SwiftPart("documents/clusters", Load.WAITS, suites("Documents NodeDocuments Installation")),
-    SwiftPart("verbs", Load.WAITS, suites("Verbs Sessions WebRoutes Surface Page")),
+    SwiftPart("verbs", Load.WAITS, suites("Verbs")),
+    SwiftPart("nodes/web", Load.WAITS, suites("WebRoutes Surface")),
+    SwiftPart("nodes/sessions", Load.WAITS, suites("Sessions Page")),
     SwiftPart("upgrades", Load.WAITS, r"IntegrationTests\.BlackBox/\w*Upgrade\w*/"),
     SwiftPart(
         "nodes/membership",
@@ -58,7 +60,8 @@ SWIFT_PARTS = [
         suites("TokenCluster Observers CertificateLife EncryptedCluster OverlayPort ClusterNetwork RemoteAccess"),
     ),
     SwiftPart("nodes/recovery", Load.WAITS, suites("Disaster LostVolumes LostAddress Crash Databases FileCopies")),
-    SwiftPart("nodes/apps", Load.WAITS, r"IntegrationTests\."),
+    SwiftPart("nodes/apps/a-l", Load.WAITS, r"IntegrationTests\.BlackBox/[A-L]"),
+    SwiftPart("nodes/apps/m-z", Load.WAITS, r"IntegrationTests\."),
     # These modules use no clock.
     SwiftPart("logic", Load.COMPUTES, r"(Compose|Feature|Model|Orchestrator|Raft|Store)Tests\."),
     # Without a limit all tests start at once, and one that awaits a socket resumes last, after its request's deadline.
@@ -68,11 +71,14 @@ SWIFT_PARTS = [
     # A fault ends the process, and the watchdog measures the CPU time of the whole process.
     SwiftPart("fuzz", Load.COMPUTES, r"FuzzTests\.", is_parallel=False),
     # These need their own process: a pool thread that starts in a test's network namespace stays there.
-    SwiftPart("network", Load.COMPUTES, r"NetworkTests\.", is_parallel=False),
+    SwiftPart("network", Load.WAITS, r"NetworkTests\.", is_parallel=False),
     # These count descriptors, mounts and processes, or need programs that `scripts/setup test` installs.
-    SwiftPart("runtime", Load.COMPUTES, r"RuntimeTests\.|DiscoveryTests\.ClientAgreement", is_parallel=False),
-    # These have deadlines that they would miss if all ran concurrently.
-    SwiftPart("threads", Load.COMPUTES, r".", is_parallel=False),
+    SwiftPart("runtime", Load.WAITS, r"RuntimeTests\.|DiscoveryTests\.ClientAgreement", is_parallel=False),
+    # These have deadlines that they would miss if all ran concurrently. They mostly wait, so several processes share them.
+    SwiftPart("threads/a-c", Load.WAITS, r"DaemonTests\.[A-C]", is_parallel=False),
+    SwiftPart("threads/d-o", Load.WAITS, r"DaemonTests\.[D-O]", is_parallel=False),
+    SwiftPart("threads/p-z", Load.WAITS, r"DaemonTests\.", is_parallel=False),
+    SwiftPart("threads/other", Load.WAITS, r".", is_parallel=False),
 ]
 PYTHON_FOLDERS = {"Tests/Operations": Load.WAITS, "Tests/Fleet": Load.WAITS, "Tests/Hops": Load.COMPUTES}
 # These modules are parts of their own, because their folder would take more than an hour with them.
@@ -83,7 +89,11 @@ ALIASES = {
     "integration": ("nodes", "documents", "verbs", "upgrades"),
 }
 # These start first, so that no lane is still busy with a long part when the others have ended.
-LONGEST = ("documents/node", "nodes/apps", "documents/clusters", "verbs", "upgrades", "threads", "simulate", "runtime")
+LONGEST = (
+    *("logic", "simulate", "threads/p-z", "threads/a-c", "threads/d-o", "nodes/apps/m-z", "nodes/apps/a-l", "verbs"),
+    *("documents/node", "documents/clusters", "operations/apps", "operations/security", "nodes/membership", "network"),
+    *("runtime", "nodes/sessions", "nodes/web", "operations/volumes", "operations/clusters", "operations/models"),
+)
 
 
 def python_parts(root: Path, runs_slow: bool) -> list[PythonPart]:

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator
 from .results import Result
 
 PART_SECONDS_AIM = 3600
+# For all parts of `make test` together, on an EPYC. It is only reported, because other CPUs need up to twice as long.
+CPU_SECONDS_BUDGET = 900
 
 
 def counts(results: list[Result]) -> str:
@@ -16,6 +18,12 @@ def counts(results: list[Result]) -> str:
 def part_line(result: Result) -> str:
     note = "; over an hour, so divide it" if result.seconds > PART_SECONDS_AIM else ""
     return f"{result.name}: {result.seconds:.0f} s, {result.cpu_seconds:.0f} CPU s, {counts([result])}{note}"
+
+
+def budget(results: list[Result]) -> str:
+    used = sum(each.cpu_seconds for each in results)
+    advice = "; unless this machine is slow or busy, move end-to-end cases to Tests/slow.txt"
+    return f"budget: {used:.0f} of {CPU_SECONDS_BUDGET} CPU s{advice * (used > CPU_SECONDS_BUDGET)}"
 
 
 def times(results: list[Result]) -> list[str]:
