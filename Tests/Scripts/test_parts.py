@@ -62,7 +62,7 @@ class Coverage(unittest.TestCase):
                 self.assertTrue(f"class {match[2]}(" in text and f"def {match[3]}" in text, "no such test")
 
     def test_a_slow_prefix_leaves_out_only_its_tests(self):
-        (part,) = parts.named("nodes/apps", parts.SWIFT_PARTS)
+        (part,) = parts.named("nodes/apps/a-l", parts.SWIFT_PARTS)
         names = [f"IntegrationTests.BlackBox/Deploy/`{name}`()" for name in ("kill -9 (twice)", "other")]
         self.assertEqual(parts.selected_identifiers(part, [names[0][:-3]], names), names[1:])
 
