@@ -8,7 +8,7 @@ import Testing
 @testable import HTTPAPI
 @testable import WebRouting
 
-/// What a team or a limited token may see of others, and may do to the cluster's backups.
+/// Teams and limited tokens cannot see other namespaces or end the cluster's backups.
 @Suite struct TeamLimitTests {
     private static let login: String =
         "ann:$6$abcdefgh$SByAdlFKQWuVuMNFUL.ERj1CxsscDs.v6nR2h2"

@@ -6,7 +6,7 @@ public enum SharedWriteConsent {
     /// With the value `confirmation`, this header allows it for one request.
     public static let header: String = "Hivemind-Confirm"
     public static let confirmation: String = "shared-writes"
-    /// With the value `true`, this label allows it for one service, whoever changes it.
+    /// With the value `true`, this label allows it for every change of one service.
     public static let label: String = "hivemind.allow-shared-writes"
 }
 

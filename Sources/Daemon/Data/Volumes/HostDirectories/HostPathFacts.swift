@@ -4,7 +4,7 @@ internal import Glibc
 internal import Programs
 internal import Synchronization
 
-/// What a node has at a host path.
+/// The kind, real path and parent directories of a host path on one node.
 package struct HostPathFacts: Hashable, Codable, Sendable {
     package enum Kind: String, Hashable, Codable, Sendable {
         case directory, file, missing
