@@ -13,6 +13,8 @@ package struct APIRequest: Sendable {
     /// For a handler that calls other routes.
     package let api: LocalAPI
     package var metrics: APIMetrics { api.metrics }
+    /// The last entry that this node has applied.
+    package var appliedIndex: UInt64 { api.node.appliedIndex }
     package let caller: Caller
     /// From the path.
     package let names: [String: String]
@@ -120,9 +122,12 @@ extension APIRequest {
         return namespace
     }
 
+    /// `?namespace=`, or the default namespace.
+    package func namespace() throws(Problem) -> String { try namespaceFilter() ?? ObjectKey.defaultNamespace }
+
     /// The name of the path in `?namespace=` or the default one.
     package func key(_ kind: String) throws(Problem) -> ObjectKey {
-        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        let key = ObjectKey(namespace: try namespace(), name: name)
         try Problem.at("name", Validation.name(key.name, kind: kind))
         return key
     }
@@ -195,13 +200,18 @@ extension APIRequest {
 
     /// The secret that the path names.
     package func secretKey() throws(Problem) -> ObjectKey {
-        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        let key = ObjectKey(namespace: try namespace(), name: name)
         try Problem.at("name", Validation.secretName(key.name))
         return key
     }
 
     /// Decodes the body as the type that the endpoint declares.
     package func json<Body, Reply>(for endpoint: Endpoint<Body, Reply>) throws(Problem) -> Body { try json(Body.self) }
+
+    /// Nil for a request without a body.
+    package func optionalJSON<Body, Reply>(for endpoint: Endpoint<Body, Reply>) throws(Problem) -> Body? {
+        hasBody ? try json(Body.self) : nil
+    }
 
     /// - Throws: `badRequest` naming the field and what is wrong with it.
     package func json<Value: Decodable>(_ type: Value.Type) throws(Problem) -> Value {

@@ -49,7 +49,7 @@ package struct DryRun: Sendable {
         case handled
         case rejected(hint: String)
 
-        static let unsupported = rejected(
+        package static let unsupported = rejected(
             hint: "omit dry_run to apply the change; a request with several steps cannot be simulated")
     }
 

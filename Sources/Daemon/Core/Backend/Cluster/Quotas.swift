@@ -30,8 +30,4 @@ extension NodeBackend {
         let (index, effect) = try await write(.putQuota(PutQuota(namespace: namespace, limits: limits)))
         return Written(value: try await quota(of: namespace), created: effect == .created, index: index)
     }
-
-    package func removeQuota(of namespace: String) async throws -> UInt64 {
-        try await write(.removeQuota(QuotaChange(namespace: namespace))).index
-    }
 }

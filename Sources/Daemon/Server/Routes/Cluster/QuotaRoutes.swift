@@ -3,29 +3,22 @@ internal import APIModel
 package import Backend
 package import HTTPAPI
 internal import Model
+internal import Store
 
 /// How much namespaces may have. The name of the path is that of the namespace.
 package enum QuotaRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(QuotaAPI.list, reads: .local) { request in
-                let list = try await backend.quotas(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(QuotaAPI.get, reads: .linearizable) { request in
-                let namespace = try request.quotaNamespace()
-                let index = await backend.appliedIndex()
-                return try .json(try await backend.quota(of: namespace), index: index)
-            },
-            Route(QuotaAPI.put, dryRun: .supported) { request in
+            .list(QuotaAPI.list) { try await backend.quotas(namespace: $0.namespaceFilter()) },
+            .get(QuotaAPI.get) { try await backend.quota(of: $0.quotaNamespace()) },
+            .put(QuotaAPI.put) { request in
                 let namespace = try request.quotaNamespace()
                 let limits = try request.json(for: QuotaAPI.put)
                 try limits.validate()
-                let written = try await backend.putQuota(namespace, limits)
-                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+                return try await backend.putQuota(namespace, limits)
             },
-            Route(QuotaAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.removeQuota(of: try request.quotaNamespace()))
+            .delete(QuotaAPI.delete) {
+                try await backend.write(.removeQuota(QuotaChange(namespace: $0.quotaNamespace()))).index
             },
         ]
     }
