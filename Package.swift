@@ -104,6 +104,7 @@ let targets: [Target] = [
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.
+    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "Backend"),
     module("ResourcePlan", "Daemon/Apps/Resources/Plan", uses: "ResourceAPI Store"),
     module("SizingPlan", "Daemon/Apps/Scaling/Plan", uses: "FeatureAPI"),
     module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "FeatureAPI Store"),
