@@ -74,9 +74,10 @@ let targets: [Target] = [
         "Replication", "Daemon/Core/Replication", [.optimized, .loose],
         uses: "DaemonSupport Orchestrator UnixSignals X509"),
     module("Control", "Daemon/Core/Control", [.loose], uses: "HTTPClient Replication"),
-    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control NodeMetrics"),
+    module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control"),
     module("Secrets", "Daemon/Core/Secrets", [.loose], uses: "Replication"),
-    module("Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Alerts HTTPAPI Logs ModelWeights NodeAgent"),
+    module(
+        "Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Findings HTTPAPI Images Logs NodeAgent Sessions"),
 
     // The work of each node.
     module("SimulatedEffects", "Daemon/Node/Simulated", [.loose], uses: "Model NIOPosix"),
@@ -97,21 +98,21 @@ let targets: [Target] = [
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
     module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "Backend"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
-    module("Routes", "Daemon/Server/Routes", [.loose], uses: "Backend OfflineTools PageFiles"),
+    module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Telemetry"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
         uses: "Builds CSocketMount DockerReading Crypto GRPCCore GRPCNIOTransportHTTP2 NIOCore NIOPosix"),
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.
-    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "Backend"),
+    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ModelWeights"),
     module("ResourcePlan", "Daemon/Apps/Resources/Plan", uses: "ResourceAPI Store"),
     module("SizingPlan", "Daemon/Apps/Scaling/Plan", uses: "FeatureAPI"),
     module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "FeatureAPI Store"),
     module("AutomationPlan", "Daemon/Apps/Automation/Plan", uses: "StandbyPlan"),
-    module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "Backend SizingPlan"),
+    module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "AppManagement SizingPlan Telemetry"),
     module("CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "Backend FeatureAPI ResourcePlan"),
-    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "Backend FeatureAPI FleetProtocol"),
+    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "FeatureAPI FleetProtocol Telemetry"),
     module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend FeatureAPI"),
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
@@ -125,10 +126,12 @@ let targets: [Target] = [
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
     module(
         "VolumeData", "Daemon/Data/Volumes", [.loose],
-        uses: "Archive Control HTTPClient Secrets Sessions VolumeDelta Volumes"),
-    module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "ContainerRuntime VolumeData"),
-    module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "Backend StandbyPlan"),
-    module("Databases", "Daemon/Data/Databases/Operator", [.loose], uses: "CReplica CustomResources DatabasePlan"),
+        uses: "Backend VolumeDelta Volumes"),
+    module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "Logs VolumeData"),
+    module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "StandbyPlan VolumeData"),
+    module(
+        "Databases", "Daemon/Data/Databases/Operator", [.loose],
+        uses: "CReplica CustomResources DatabasePlan VolumeData"),
     module(
         "ClusterBackups", "Daemon/Data/ClusterBackups", [.loose],
         uses: "Databases OfflineTools ProjectDeploys StandbyPlan"),
@@ -136,9 +139,10 @@ let targets: [Target] = [
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),
     module("Findings", "Daemon/Monitoring/Findings", uses: "APIModel Orchestrator TaskInspection"),
-    module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "ClusterMembership Findings Images WebRouting"),
+    module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "Backend Findings"),
     module("Logs", "Daemon/Monitoring/Logs", [.optimized, .loose], uses: "WebRouting"),
-    module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "Backend FeatureAPI"),
+    module("Telemetry", "Daemon/Monitoring/Telemetry", [.loose], uses: "Logs VolumeData"),
+    module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "FeatureAPI Telemetry"),
     module("Profiler", "Daemon/Monitoring/Profiler", [.loose], uses: "Backend CProfiler FeatureAPI"),
 
     // Creates the parts of a node and runs them.

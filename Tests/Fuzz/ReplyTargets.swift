@@ -34,7 +34,7 @@ extension FuzzTarget {
         let model: HubModel = try HubAnswers.model([UInt8](input[0].utf8), of: question)
 
         let node: RuntimePlan.Node = RuntimePlan.Node(name: "node", memoryBytes: 8 << 30, devices: [])
-        // `NodeBackend.findModel` rejects larger files and models before it selects any.
+        // `ModelHubs.findModel` rejects larger files and models before it selects any.
         let bytesMax: Int64 = 1 << 46
         for listed in [model.files, tree] where listed.allSatisfy({ $0.sizeBytes <= bytesMax }) {
             var total: Int64 = 0

@@ -25,15 +25,17 @@ internal import Templates
 
 extension RouteTable {
     /// All routes of a node. Each feature has one line here.
-    static func all(_ backend: NodeBackend, version: VersionView, builder: Builder? = nil) -> RouteTable {
-        let features: [[Route]] = [
+    static func all(_ backend: NodeBackend, _ features: Features, version: VersionView, builder: Builder? = nil)
+        -> RouteTable
+    {
+        let groups: [[Route]] = [
             SourceReports.extending(AppRoutes.routes(backend), backend),
             SourceRoutes.routes(backend, builder: builder),
-            SizingRoutes.routes(backend),
+            SizingRoutes.routes(backend, history: features.history),
             TaskRoutes.routes(backend),
-            VolumeRoutes.routes(backend),
+            VolumeRoutes.routes(backend, volumes: features.volumes, transfers: features.transfers),
             StandbyRoutes.routes(backend),
-            RiskRoutes.routes(backend),
+            RiskRoutes.routes(backend, standbys: features.standbyReports),
             ImageRoutes.routes(backend),
             BuildRoutes.routes(builder),
             ScanRoutes.routes(backend),
@@ -42,22 +44,25 @@ extension RouteTable {
             SecretSourceRoutes.routes(backend),
             JobRoutes.routes(backend),
             TimelineRoutes.routes(backend),
-            AlertRoutes.routes(backend),
+            AlertRoutes.routes(backend, targets: features.notifyTargets),
             CheckupRoutes.routes(
                 backend,
-                checks: [("the fleet link", FleetRoutes.check(backend)), ("backups", RiskRoutes.check(backend))]),
+                checks: [
+                    ("the fleet link", FleetRoutes.check(backend)),
+                    ("backups", RiskRoutes.check(backend, standbys: features.standbyReports)),
+                ]),
             DomainRoutes.routes(backend),
             PolicyRoutes.routes(backend),
             QuotaRoutes.routes(backend),
             ResourceRoutes.routes(backend),
             DatabaseRoutes.routes(backend),
             AdmissionRoutes.routes(backend),
-            LogTargetRoutes.routes(backend),
-            WeightsRoutes.routes(backend),
+            LogTargetRoutes.routes(backend, targets: features.logTargets),
+            WeightsRoutes.routes(backend, refresher: features.hubRefresher),
             HubRoutes.routes(backend),
             ExternalServiceRoutes.routes(backend),
             PageRoutes.routes(backend),
-            MetricsRoutes.routes(backend),
+            MetricsRoutes.routes(backend, history: features.history),
             NodeRoutes.routes(backend),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
@@ -65,18 +70,20 @@ extension RouteTable {
             ClusterBackupService(backend).routes,
             MembershipRoutes.routes(backend),
             DiscoveryRoutes.routes(backend),
-            ComplianceRoutes.routes(backend),
+            ComplianceRoutes.routes(backend, logTargets: features.logTargets),
             UpgradeRoutes.routes(backend),
             FleetRoutes.routes(backend),
             SecurityRoutes.routes(backend),
             NetworkRoutes.routes(backend),
-            RealtimeRoutes.extending(EventRoutes.routes(backend), backend),
+            RealtimeRoutes.extending(
+                EventRoutes.routes(backend, volumes: features.volumes, history: features.history), backend,
+                history: features.history, gauges: features.gauges),
             TokenRoutes.routes(backend),
             GrantRoutes.routes(backend),
             OIDCRoutes.routes(backend),
             RegistryRoutes.routes(backend),
-            SessionRoutes.routes(backend),
-            MonitorRoutes.routes(backend),
+            SessionRoutes.routes(backend, transfers: features.transfers),
+            MonitorRoutes.routes(backend, gauges: features.gauges),
             KubernetesRoutes.routes(backend),
             ComposeRoutes.routes(backend),
             ProjectRoutes.routes(backend, builder: builder),
@@ -84,13 +91,13 @@ extension RouteTable {
             HelmRoutes.routes(backend),
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),
-            ManagerRoutes.routes(backend),
+            ManagerRoutes.routes(backend, refresher: features.hubRefresher),
             ManagerJobRoutes.routes(backend),
             GraphQLRoutes.routes(),
-            SystemRoutes.routes(backend, version: version),
+            SystemRoutes.routes(backend, gauges: features.gauges, version: version),
         ]
         return RouteTable(
-            routes: DeclarationRoutes.extending(features.flatMap { $0 }, backend)
+            routes: DeclarationRoutes.extending(groups.flatMap { $0 }, backend)
                 .addingConditions(to: EditableObject.all, state: backend.state),
             errorFormats: [OpenAIRoutes.errorFormat]
         )

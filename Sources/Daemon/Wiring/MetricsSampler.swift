@@ -195,7 +195,7 @@ struct MetricsSampler: Service {
 extension MetricStore {
     /// - Parameter dataDirectory: of the node.
     convenience init(dataDirectory: String, log: Logger) {
-        self.init(directory: "\(dataDirectory)/\(Self.directoryName)") { notice in
+        self.init(directory: "\(dataDirectory)/\(DaemonConfiguration.metricsDirectoryName)") { notice in
             switch notice {
             case .damaged(let file, let why):
                 log.warning(

@@ -39,6 +39,7 @@ internal import Sessions
 internal import SimulatedEffects
 internal import Standby
 internal import Store
+internal import Telemetry
 internal import VolumeData
 internal import WebRouting
 
@@ -91,6 +92,7 @@ struct Services {
     /// The parts of a node, connected to each other. Its services have not started yet.
     struct Assembly {
         let backend: NodeBackend
+        let features: Features
         let network: NodeNetwork
         /// In start order.
         let services: [any Service]
@@ -173,13 +175,22 @@ struct Services {
         let backend = NodeBackend(
             state: state, core: core, effects: effects, publisher: publisher, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
-            webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress, volumes: volumes,
-            seal: seal, acts: acts, notifier: notifier,
-            logTargetDesk: logTargetDesk, history: history,
+            webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress,
+            seal: seal, acts: acts,
             pageListener: pageListener, readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
             log: log)
+        let standbyReports = StandbyReports()
+        let features = Features(
+            volumes: ClusterVolumes(backend, local: volumes, standbys: standbyReports),
+            transfers: VolumeTransfers(backend, local: volumes),
+            standbyReports: standbyReports,
+            hubRefresher: HubRefresher(backend),
+            history: MetricHistory(calls: calls, store: history),
+            gauges: NodeGauges(backend, history: history, standbys: standbyReports),
+            logTargets: LogTargets(backend, desk: logTargetDesk),
+            notifyTargets: NotifyTargets(backend, notifier: notifier))
         let builder = Builder(backend: backend, configuration: configuration)
-        let routes = RouteTable.all(backend, version: Self.version, builder: builder)
+        let routes = RouteTable.all(backend, features, version: Self.version, builder: builder)
         pageListener.serve(routes, node: backend)
         let disk = NodeDisk(
             own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
@@ -204,6 +215,7 @@ struct Services {
         backend.registerObservationCall()
         backend.register([
             .databases, .restores, .failovers, .resources, SourceReports.findings, DeclarationRoutes.findings,
+            standbyReports.findings,
         ])
         MetricsCall.register(with: calls, store: history)
         ProfileRoutes.register(backend)
@@ -217,17 +229,18 @@ struct Services {
         let declarations = DeclarationController(backend: backend)
         DeclarationController.registerReleaseCheck(with: backend)
         let standbys: StandbyService = StandbyService(host: standbyHost, backend: backend)
-        standbys.register(sessions)
-        let fleet = LinkController(backend: backend, routes: routes, metrics: metrics)
+        standbys.register(sessions, reports: standbyReports)
+        let fleet = LinkController(backend: backend, history: features.history, routes: routes, metrics: metrics)
         fleet.register()
-        let databases = DatabaseOperator(backend: backend, dataDirectory: configuration.dataDirectory)
+        let databases = DatabaseOperator(
+            backend: backend, volumes: features.volumes, dataDirectory: configuration.dataDirectory)
 
         // Only the leader runs these.
         var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
             CanaryWatcher(backend: backend, log: log),
             SecretRefresher(backend: backend),
-            VerticalAutoscaler(backend: backend),
+            VerticalAutoscaler(backend: backend, history: features.history),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
             AlertWatcher(
                 node: identity.id, core: core, state: state, duties: peers?.duties, notifier: notifier,
@@ -246,16 +259,16 @@ struct Services {
             JobMessenger(core: core, state: state, notifier: notifier),
             ResourceCollector(backend: backend),
             DeployTracer(desk: logTargetDesk),
-            HubSync(backend: backend, metrics: metrics),
+            HubSync(backend: backend, refresher: features.hubRefresher, metrics: metrics),
             ModelWatcher(backend: backend),
             WeightsUseRecorder(backend: backend),
             SessionKeeper(backend: backend),
             GrantSweeper(backend: backend),
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
-            Autoscaler(backend: backend, log: log),
+            Autoscaler(backend: backend, history: features.history, log: log),
             RestoreController(backend: backend),
-            RestoreCopier(backend: backend),
+            RestoreCopier(backend: backend, transfers: features.transfers),
             VolumeMoveController(core: core, log: log),
             StandbyController(core: core),
             databases,
@@ -305,7 +318,7 @@ struct Services {
                     names: effects.names, api: metrics, store: history))
         }
         controllers.append(declarations)
-        controllers += ClusterBackupService(backend).controllers()
+        controllers += ClusterBackupService(backend).controllers(transfers: features.transfers)
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)
@@ -337,7 +350,9 @@ struct Services {
             services += tlsServers(routes, backend, metrics, certificates)
         }
         services += peerServices(peers, calls)
-        try await body(Assembly(backend: backend, network: network, services: services, controllers: controllers))
+        try await body(
+            Assembly(
+                backend: backend, features: features, network: network, services: services, controllers: controllers))
     }
 
     /// Another program may have the overlay's port. Only the cluster can choose another one, and this node hears of that only if

@@ -15,6 +15,7 @@ import Testing
 @testable import Replication
 @testable import Secrets
 @testable import Sessions
+@testable import Telemetry
 @testable import VolumeData
 @testable import WebRouting
 

@@ -5,6 +5,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import DaemonSupport
 @testable import NodeMetrics
 @testable import OfflineTools
 @testable import Replication
@@ -37,7 +38,7 @@ import Testing
         try await Released.withData(of: version) { directory in
             let state = try StateMachine(path: directory.file("alpha/state.sqlite"))
             let end = try await state.read { try $0.meta() }.logTime.milliseconds / 1_000
-            let store = MetricStore(directory: directory.file("alpha/\(MetricStore.directoryName)")) {
+            let store = MetricStore(directory: directory.file("alpha/\(DaemonConfiguration.metricsDirectoryName)")) {
                 Issue.record("\($0)")
             }
             store.open()

@@ -59,7 +59,7 @@ import VolumeData
             rewriter(DeclarationStatus.failures), rewriter(DiscoverySettings.record), rewriter(DiscoveryStatus.records),
             rewriter(DockerNetwork.records), rewriter(DockerVolume.records), rewriter(HelmRecords.keptObjects),
             rewriter(HelmRecords.releases), rewriter(HelmRecords.revisions), rewriter(HubSettings.record),
-            rewriter(HubTopModels.record), rewriter(ModelWatcher.statuses), rewriter(NodeBackend.modelTraits),
+            rewriter(HubTopModels.record), rewriter(ModelWatcher.statuses), rewriter(InstalledModels.modelTraits),
             rewriter(ResizeFailures.records), rewriter(ResourceRecords.apps), rewriter(ResourceRecords.changes),
             rewriter(ResourceRecords.definitions), rewriter(ResourceRecords.largeChanges),
             rewriter(ResourceRecords.ownership), rewriter(ResourceRecords.resources), rewriter(ResourceRecords.schemas),

@@ -110,7 +110,7 @@ import Testing
 
             #expect(try await importer.run().apps == report.apps)
             #expect(try await backend.state.read { try $0.namespacesHeldByImport() } == ["shop"])
-            for _ in 0..<2 { try await backend.releaseImport("r1") }
+            for _ in 0..<2 { try await ClusterRestores(backend).releaseImport("r1") }
             #expect(try await backend.state.read { try $0.namespacesHeldByImport() }.isEmpty)
         }
     }

@@ -49,7 +49,7 @@ import Testing
             #expect(try await up("shop-test", claims: false, server).status == 202, "sharing by name is allowed")
             #expect(try await up("shop-test", server).status == 200, "an app keeps what it mounts")
             #expect(try await up("shop", server).status == 202)
-            #expect(try await server.node.backend.volume(ObjectKey(name: Self.volume)).project == "shop")
+            #expect(try await server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project == "shop")
         }
     }
 
@@ -61,7 +61,7 @@ import Testing
                 ("DELETE", "/v1/volumes/\(Self.volume)", "", 204), ("PUT", "/v1/volumes/\(Self.volume)", "", 201),
             ])
             #expect(try await up("shop-test", server).status == 202)
-            #expect(try await server.node.backend.volume(ObjectKey(name: Self.volume)).project == "shop-test")
+            #expect(try await server.node.features.volumes.volume(ObjectKey(name: Self.volume)).project == "shop-test")
         }
     }
 
@@ -78,11 +78,11 @@ import Testing
                 let request = PutAppRequest(services: [service(nil, mounting: volume)])
                 _ = try await deployer.apply(request, for: ObjectKey(name: app))
             }
-            _ = try await backend.putVolume(ObjectKey(name: "earlier-a-data"))
+            _ = try await server.node.features.volumes.putVolume(ObjectKey(name: "earlier-a-data"))
             try await deploy("earlier")
             try await deploy("named", mounting: "named-a-data")
             try await deploy("image")
-            let volumes = try await backend.volumes(namespace: nil).items
+            let volumes = try await server.node.features.volumes.volumes(namespace: nil).items
             #expect(volumes.map(\.name) == ["earlier-a-data", "image-a-data", "named-a-data"])
             #expect(volumes.map(\.anonymous) == [nil, true, nil])
 

@@ -8,6 +8,7 @@ import Testing
 @testable import Backend
 @testable import DaemonSupport
 @testable import HTTPAPI
+@testable import VolumeData
 
 /// No node reaches a bucket in these tests.
 @Suite struct BackupGrantTests {
@@ -27,7 +28,7 @@ import Testing
     ) async throws -> BucketAccess? {
         let rule = isSchedule ? VolumeBackupRule(schedule: "@yearly", directory: place, bucket: given) : nil
         return try await request(by: caller) {
-            try await scene.backend.bucketUse(of: place, given, for: volume, schedule: rule).access
+            try await VolumeBackups(scene.backend).bucketUse(of: place, given, for: volume, schedule: rule).access
         }
     }
 

@@ -8,6 +8,7 @@ import Testing
 @testable import Backend
 @testable import DaemonSupport
 @testable import Orchestrator
+@testable import VolumeData
 
 /// One kind of stored work, as `StoredWorkTests` exercises it.
 struct StoredWorkCase: Sendable, CustomTestStringConvertible {
@@ -83,7 +84,7 @@ struct StoredWorkCase: Sendable, CustomTestStringConvertible {
         runs: { scene in
             let key = WorkScene.key("data")
             let before = try #require(try await scene.backend.state.read { try $0.volumeBackup(of: key) })
-            _ = try await scene.backend.putVolumeBackups(key, before.rule, isFirstNow: true)
+            _ = try await VolumeBackups(scene.backend).putVolumeBackups(key, before.rule, isFirstNow: true)
             let after = try await eventually("the backup was tried") { () -> VolumeBackupRow? in
                 let row = try await scene.backend.state.read { try $0.volumeBackup(of: key) }
                 return row?.nextAt.map { $0 > Clock.now() } == true ? row : nil

@@ -2,8 +2,8 @@
 import Model
 import Testing
 
-@testable import Backend
 @testable import Store
+@testable import Telemetry
 
 @Suite struct ScrapeTargetTests {
     private static func task(

@@ -121,7 +121,7 @@ import Testing
 
             let hub = await DirectCommand.run(
                 type: "deploy", payload: ["name": "db", "image": "other:1", "replace": .bool(true)],
-                backend: node.backend, api: api,
+                backend: node.backend, history: node.features.history, api: api,
                 as: Self.caller)
             #expect(!hub.success && hub.error?.contains("cannot change `db`") == true, "\(hub)")
 

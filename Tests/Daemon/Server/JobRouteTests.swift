@@ -4,11 +4,9 @@ import Model
 import TestSupport
 import Testing
 
-import struct Store.Act
-import struct Store.FireCron
-
 @testable import Backend
 @testable import Logs
+@testable import ModelWeights
 
 /// Jobs, schedules and the record of who did what, as the API takes them.
 @Suite struct JobRouteTests {

@@ -92,7 +92,9 @@ import Testing
     @Test func `what is made once for all is not told to who may see less`() async throws {
         try await withSimulatedNode { node in
             try await node.raiseAlerts([("ours", "shop"), ("theirs", "default"), ("machine", "")])
-            let start = EventPosition(index: try await node.putConfig("a") - 1), news = OverviewNews()
+            let start = EventPosition(index: try await node.putConfig("a") - 1)
+            let events = Events(node.backend, volumes: node.features.volumes)
+            let news = OverviewNews(events: events, history: node.features.history)
             func step(_ namespace: String?) async throws -> OverviewNews.Step {
                 let filter = EventFilter(kinds: nil, namespace: namespace)
                 let audience = OverviewNews.Audience(filter: filter, isBound: namespace != nil)

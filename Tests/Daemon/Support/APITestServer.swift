@@ -67,7 +67,7 @@ struct TestHandler: Sendable {
 
 extension SimulatedNode {
     func routes(replacing handler: TestHandler? = nil) throws -> RouteTable {
-        let table = RouteTable.all(backend, version: VersionView(version: "1.2.3", api: "v1"))
+        let table = RouteTable.all(backend, features, version: VersionView(version: "1.2.3", api: "v1"))
         guard let handler else { return table }
         let (real, _) = try table.find(handler.method, path: handler.path)
         var replaced = real

@@ -4,6 +4,8 @@ import Dispatch
 import Model
 import TestSupport
 
+@testable import ModelWeights
+
 /// Runs a hub on which every model has the one file `a`. The download of `a/m` never ends; all others complete.
 /// - Parameter body: gets the hub's URL.
 func withModelHub(_ body: (String) async throws -> Void) async throws {
@@ -25,13 +27,16 @@ func withModelHub(_ body: (String) async throws -> Void) async throws {
 extension SimulatedNode {
     /// Installs the model `there` and waits until it is complete.
     func installCompleteModel(from hub: String) async throws {
-        _ = try await backend.installWeights(
+        _ = try await InstalledModels(backend).installWeights(
             InstallWeightsRequest(model: "a/there", endpoint: hub), namespace: "default")
-        try await eventually("the model is installed") { try await backend.weights(ObjectKey(name: "there")).isReady }
+        try await eventually("the model is installed") {
+            try await InstalledModels(backend).weights(ObjectKey(name: "there")).isReady
+        }
     }
 
     /// Starts the installation of the model `m`, which never completes.
     func installEndlessModel(from hub: String) async throws {
-        _ = try await backend.installWeights(InstallWeightsRequest(model: "a/m", endpoint: hub), namespace: "default")
+        _ = try await InstalledModels(backend).installWeights(
+            InstallWeightsRequest(model: "a/m", endpoint: hub), namespace: "default")
     }
 }

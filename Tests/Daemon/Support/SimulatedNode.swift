@@ -18,6 +18,7 @@ import TestSupport
 /// A real node inside the test process: its log, state, core and backend, with the simulated runtime, network and volumes.
 struct SimulatedNode: Sendable {
     let backend: NodeBackend
+    let features: Features
     let runtime: SimulatedRuntime
     /// Removed when the node has stopped.
     let directory: TemporaryDirectory
@@ -91,7 +92,8 @@ private func runNode(_ options: SimulatedNode.Options, _ body: @Sendable (Simula
         configuration, peers, identity, state, core, effects, readers: SimulatedNode.readers, log: log)
     try await services.assemble { assembly in
         let started = assembly.runnable(without: SimulatedNode.neverStarted + options.omitted)
-        let node = SimulatedNode(backend: assembly.backend, runtime: runtime, directory: directory)
+        let node = SimulatedNode(
+            backend: assembly.backend, features: assembly.features, runtime: runtime, directory: directory)
         try await withServices(started.map { .init(service: $0) }) { _ in
             if peers == nil { try await node.waitUntilReady() }
             // Only the test's own calls of the backend get this authority: the services and servers set theirs.

@@ -7,6 +7,7 @@ import TestSupport
 @testable import HTTPAPI
 @testable import SimulatedEffects
 @testable import Store
+@testable import VolumeData
 
 /// Prepares the state of a node with real commands. They bypass the API, so they leave no audit record.
 extension SimulatedNode {
@@ -87,7 +88,7 @@ extension SimulatedNode {
         try await write(.putVolume(PutVolume(volume: key, node: backend.identity.id)))
         let place = try directory.subdirectory("backups")
         try place.write("", to: "\(key.namespace).\(key.name).20260301T120000000Z.tar")
-        _ = try await backend.putVolumeBackups(
+        _ = try await VolumeBackups(backend).putVolumeBackups(
             key, VolumeBackupRule(schedule: "@daily", directory: place.path), isFirstNow: false)
         return place
     }

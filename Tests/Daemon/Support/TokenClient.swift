@@ -7,6 +7,7 @@ import Testing
 @testable import Backend
 @testable import DaemonSupport
 @testable import HTTPAPI
+@testable import Routes
 
 /// Sends requests with one token.
 struct TokenClient: Sendable {
@@ -47,7 +48,9 @@ extension TestServer {
 extension SimulatedNode {
     /// Oldest first.
     func audit() async throws -> [TimelineView] {
-        try await backend.timeline(TimelineFilter(actsOnly: true, limit: 5_000)).items.sorted { $0.index < $1.index }
+        try await backend.state.read { try $0.timelineViews(TimelineFilter(actsOnly: true, limit: 5_000)) }.sorted {
+            $0.index < $1.index
+        }
     }
 }
 

@@ -15,6 +15,7 @@ EXCEPTIONS = {
     "Core/Membership/AddressKeeper.swift": "it runs on every node, and the leader also calls observers",
     "Core/Membership/LeaderDuties.swift": "the failure detector and the Raft membership keep their own timer",
     "Data/Databases/Operator/Keepers.swift": "heartbeats renew the lease of a database, and no queue may delay them",
+    "Monitoring/Telemetry/NodeGauges.swift": "it only reports the leadership as a metric",
     "Node/Upgrade/UpgradeAgent.swift": "a leader hands its leadership over before it restarts",
     "Wiring/CoreService.swift": "a leader that stops hands its leadership over",
 }

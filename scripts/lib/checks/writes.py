@@ -30,6 +30,15 @@ SAFE_DEFAULTS = (
     # A user's request with a new command also writes an audit record, which starts the backup.
     "static func matters(_ change: Change) -> Bool {",
 )
+REQUEST_CODE = (
+    "Sources/Daemon/Apps/Management/",
+    "Sources/Daemon/Core/Backend/",
+    "Sources/Daemon/Data/Models/Requests/",
+    "Sources/Daemon/Data/Volumes/Requests/",
+    "Sources/Daemon/Monitoring/Alerts/NotifyTargets.swift",
+    "Sources/Daemon/Monitoring/Telemetry/",
+    "Sources/Daemon/Server/",
+)
 # Code that serves requests may propose, or act as a duty, only here. `NodeBackend` runs the guards. The others write
 # data that no caller chooses, or clean up.
 DUTIES_IN_REQUESTS = (
@@ -54,7 +63,7 @@ def daemon_except(*exempt: str) -> Callable[[str], bool]:
 
 
 def serves_requests(path: str) -> bool:
-    is_handler = path.startswith(("Sources/Daemon/Server/", "Sources/Daemon/Core/Backend/")) or (
+    is_handler = path.startswith(REQUEST_CODE) or (
         path.startswith("Sources/Daemon/") and path.endswith("Routes.swift")
     )
     return is_handler and name_of(path) not in DUTIES_IN_REQUESTS

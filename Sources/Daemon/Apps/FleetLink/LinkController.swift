@@ -14,6 +14,7 @@ internal import Raft
 package import Replication
 package import Store
 internal import Synchronization
+package import Telemetry
 
 /// Runs the link to the fleet hub while this node leads. Nothing else in the cluster waits for the hub.
 package final class LinkController: Controller {
@@ -29,6 +30,7 @@ package final class LinkController: Controller {
     private static let alertMilliseconds: Int64 = 300_000
 
     private let backend: NodeBackend
+    private let history: MetricHistory
     private let api: LocalAPI
     private let metrics: APIMetrics
     private let running = Mutex<Running?>(nil)
@@ -40,8 +42,9 @@ package final class LinkController: Controller {
             ["success", "failure"].map { "call=\"\(call.rawValue)\",result=\"\($0)\"" }
         })
 
-    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics) {
+    package init(backend: NodeBackend, history: MetricHistory, routes: RouteTable, metrics: APIMetrics) {
         self.backend = backend
+        self.history = history
         self.metrics = metrics
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
     }
@@ -106,7 +109,8 @@ package final class LinkController: Controller {
         }
         let hub: HubConnection =
             try known ?? HubConnection(link, token: Secret(try clusterKey.open(sealed)), durations: durations)
-        let session = LinkSession(backend: backend, api: api, hub: hub, clusterKey: clusterKey, leader: leader)
+        let session = LinkSession(
+            backend: backend, history: history, api: api, hub: hub, clusterKey: clusterKey, leader: leader)
         try await session.run(isRegistered: known != nil) { plan in
             note(plan.failure?.problem, isHealthy: plan.isHealthy, hub: hub)
         }
@@ -147,7 +151,7 @@ package final class LinkController: Controller {
             return FleetCall.Answer(view: running.withLock { $0?.key == key ? $0?.view : nil })
         case .registerWithHub(let link, let token):
             let hub = HubConnection(link, token: token, durations: durations)
-            let status = StatusReader(backend: backend, namespace: link.namespace)
+            let status = StatusReader(backend: backend, history: history, namespace: link.namespace)
             do {
                 try await hub.register(metadata: try await status.metadata(nil), seconds: HubConnection.connectSeconds)
             } catch let failure as FleetPlan.Failure { throw failure.problem }

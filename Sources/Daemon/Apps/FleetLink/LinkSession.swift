@@ -8,6 +8,7 @@ internal import Model
 internal import Replication
 internal import Store
 internal import Synchronization
+internal import Telemetry
 
 /// Performs the actions of a `FleetPlan`, for one link during one term of this node's leadership.
 final class LinkSession: Sendable {
@@ -33,12 +34,16 @@ final class LinkSession: Sendable {
     private let runner: CommandRunner
     private let state = Mutex(State())
 
-    init(backend: NodeBackend, api: LocalAPI, hub: HubConnection, clusterKey: ClusterKey, leader: Authority) {
+    init(
+        backend: NodeBackend, history: MetricHistory, api: LocalAPI, hub: HubConnection, clusterKey: ClusterKey,
+        leader: Authority
+    ) {
         self.backend = backend
         self.hub = hub
         self.leader = leader
         let records = CommandRecords(backend: backend, clusterKey: clusterKey, leader: leader)
-        let status = StatusReader(backend: backend, namespace: hub.link.namespace, role: hub.link.role)
+        let status = StatusReader(
+            backend: backend, history: history, namespace: hub.link.namespace, role: hub.link.role)
         self.records = records
         self.status = status
         runner = CommandRunner(

@@ -7,6 +7,7 @@ internal import FleetProtocol
 internal import Logging
 internal import Model
 internal import NodeMetrics
+internal import Telemetry
 
 /// Describes the cluster to its hub, without environment variables, secrets or commands of apps.
 struct StatusReader: Sendable {
@@ -25,6 +26,7 @@ struct StatusReader: Sendable {
     #endif
 
     private let backend: NodeBackend
+    private let history: MetricHistory
     private let namespace: String?
     private let role: APIRole?
     private let usages: SharedAnswers<Int, Usage> = SharedAnswers(countMax: 1, kept: .seconds(10))
@@ -32,8 +34,8 @@ struct StatusReader: Sendable {
     /// - Parameters:
     ///   - namespace: the only one that the hub may see.
     ///   - role: that of the hub's commands.
-    init(backend: NodeBackend, namespace: String?, role: APIRole? = nil) {
-        (self.backend, self.namespace, self.role) = (backend, namespace, role)
+    init(backend: NodeBackend, history: MetricHistory, namespace: String?, role: APIRole? = nil) {
+        (self.backend, self.history, self.namespace, self.role) = (backend, history, namespace, role)
     }
 
     /// The `metadata` of a registration or a heartbeat.
@@ -97,7 +99,7 @@ struct StatusReader: Sendable {
         let query = MetricQuery(
             expression: try MetricExpression("\(Metric.nodeCPU.rawValue),\(Metric.nodeMemory.rawValue)"),
             span: try MetricSpan(from: now - 40, to: now + 1, step: 10, now: now), showsNodes: true)
-        let series: [MetricsRangeView.Series] = try await backend.metrics(query).series
+        let series: [MetricsRangeView.Series] = try await history.metrics(query).series
         let nodes: [NodeView] = try await backend.nodes().items
         func percent(_ metric: Metric, of capacity: (NodeView) -> Double) -> Double {
             var (used, total): (Double, Double) = (0, 0)

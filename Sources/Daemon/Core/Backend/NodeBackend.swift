@@ -1,24 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-package import Alerts
 package import ClusterMembership
 internal import ContainerRuntime
 package import Control
-internal import DaemonSupport
+package import DaemonSupport
 internal import FoundationEssentials
 package import HTTPAPI
 package import Logging
 package import Logs
 package import Model
 package import NodeAgent
-package import NodeMetrics
 internal import Orchestrator
 internal import Raft
 package import Replication
 package import Secrets
 package import Store
 internal import Synchronization
-package import VolumeData
 package import WebRouting
 
 /// What the API's routes do, one file for each noun: reads go to this node's state, writes through the log, images and logs to
@@ -38,27 +35,18 @@ package final class NodeBackend: Sendable {
     let webObstacles: WebObstacles
     package let calls: NodeCalls
     let localLogs: LocalLogs
-    let nodeVolumes: NodeVolumes
     package let seal: ClusterSeal
     let acts: ActRecorder
-    let history: MetricStore
-    let notifier: Notifier
-    let logTargetDesk: LogTargetDesk
     package let page = PageSessions()
     package let pageListener: PageListener
-    let callerInput: CallerInput
+    package let callerInput: CallerInput
     let jobProgress: JobProgressBoard
-    let installationBoard = ProgressBoard<[JobView]>(empty: [], interval: .milliseconds(500))
-    let hubRefreshes: DurationHistogram = DurationHistogram(
-        "hivemind_hub_refresh", of: "model hub refreshes on this node", bounds: [0.1, 0.5, 1, 2.5, 5, 10, 30, 60],
-        labels: ["result=\"completed\"", "result=\"failed\""])
     package let sessions = OpenSessions()
     let sharedReads = SharedReads()
     let releaseChecks = ReleaseChecks()
     let operators = Mutex<[any ServiceOperator]>([])
     let deployHooks = Mutex<[any DeployHook]>([])
     let findingFeatures = Mutex<[FindingFeature]>([])
-    package let standbys = StandbyReports()
     package let grants: Grants
     package let log: Logger
     /// For reads of a few rows.
@@ -68,7 +56,7 @@ package final class NodeBackend: Sendable {
     let startedAt = ContinuousClock.now
 
     /// A write that is not agreed by then is answered with "in doubt".
-    static let writeDeadline = Duration.seconds(15)
+    package static let writeDeadline = Duration.seconds(15)
     /// The idempotency key for a call inside the process. Set it only around a request that writes once.
     @TaskLocal package static var writeKey: String?
 
@@ -76,8 +64,7 @@ package final class NodeBackend: Sendable {
         state: StateMachine, core: CoreOwner, effects: Effects, publisher: Publisher, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
         webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
-        volumes: NodeVolumes,
-        seal: ClusterSeal, acts: ActRecorder, notifier: Notifier, logTargetDesk: LogTargetDesk, history: MetricStore,
+        seal: ClusterSeal, acts: ActRecorder,
         pageListener: PageListener, readers: FileReaders, grants: Grants, minHealthy: Duration, log: Logger
     ) {
         self.minHealthy = minHealthy
@@ -95,12 +82,8 @@ package final class NodeBackend: Sendable {
         self.webObstacles = webObstacles
         self.calls = calls
         localLogs = logs
-        nodeVolumes = volumes
         self.seal = seal
         self.acts = acts
-        self.history = history
-        self.notifier = notifier
-        self.logTargetDesk = logTargetDesk
         self.pageListener = pageListener
         callerInput = CallerInput(readers)
         self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
@@ -183,6 +166,21 @@ package final class NodeBackend: Sendable {
 
     package var appliedIndex: UInt64 { core.proposals.appliedIndex }
 
+    /// Waits until this node has applied more than `index`, at most as long as `limit`.
+    package func waitForIndex(beyond index: UInt64, limit: Duration) async throws {
+        let end = Clock.monotonic() + max(0, Int64(limit / .milliseconds(1)))
+        try await core.proposals.watch(for: index + 1, deadline: end)
+    }
+
+    package func isReady() async -> Bool {
+        guard core.status.isCaughtUp, core.status.isAdopted else { return false }
+        // Until a new node has registered itself, it rejects `cluster init` and whatever needs a feature level.
+        return (try? await state.read { try $0.nodes().isEmpty }) == false
+    }
+
+    /// For the `Hivemind-Index` header.
+    package func appliedIndex() async -> UInt64 { core.status.appliedIndex }
+
     /// Waits until what is read here afterwards is as current as asked. Nothing to wait for with `.local`.
     /// - Returns: the entry through which a state is as current as asked; 0 when any is.
     /// - Throws: `noLeader` when nobody confirmed it in bounded time; `busy`.
@@ -211,7 +209,7 @@ package final class NodeBackend: Sendable {
     }
 
     /// Called before a change that depends on what the state says: the state of this node may be behind.
-    func catchUp() async throws {
+    package func catchUp() async throws {
         // The read's own error advises to read an old state, which is of no use to a write.
         do { _ = try await readBarrier(.linearizable) } catch let problem as Problem where problem.code == .noLeader {
             throw membership.isRemoved() ? problem : CoreOwner.noLeader

@@ -2,11 +2,16 @@
 package import HTTPAPI
 package import Model
 internal import Secrets
+package import Store
 
 extension NodeBackend: APINode {
     package func hasNode(named name: String) async throws -> Bool {
         try await nodes().items.contains { $0.name == name }
     }
+
+    package func record(_ act: Act) { acts.record(act) }
+
+    package func recordDurably(_ act: Act) async { await acts.recordDurably(act) }
 }
 
 extension TaskIdentities: TaskAuthenticator {

@@ -13,11 +13,6 @@ struct SharedReads: Sendable {
         var question: Question
     }
 
-    struct Events: Hashable, Sendable {
-        var position: EventPosition
-        var limit: Int
-    }
-
     struct App: Hashable, Sendable {
         var key: ObjectKey
         /// What the leader has found: it is not in the state.
@@ -39,8 +34,6 @@ struct SharedReads: Sendable {
     /// Each lookup of an image asks containerd and every other node.
     let imageCopies = GatheredLookups<Image, ImageSupply.Copy>()
     let storedImages = GatheredLookups<Image, ResolvedImage?>()
-    let events = SharedAnswers<At<Events>, EventBatch>(countMax: 16)
-    let objects = SharedAnswers<At<EventView>, EventView.Object?>(countMax: 256)
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)
     /// By the applied index.
     let counts = SharedAnswers<UInt64, Counts>(countMax: 64, kept: .seconds(60))
@@ -48,5 +41,5 @@ struct SharedReads: Sendable {
 
 extension NodeBackend {
     /// Of the state itself, which others hear of a moment later: what is shared under it is as new as a read would be.
-    func stateIndex() async throws -> UInt64 { try await reader.read { try $0.meta().appliedIndex } }
+    package func stateIndex() async throws -> UInt64 { try await reader.read { try $0.meta().appliedIndex } }
 }

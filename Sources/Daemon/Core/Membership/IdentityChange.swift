@@ -3,7 +3,6 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
-internal import NodeMetrics
 package import Replication
 
 /// Another identity for this node, because it founds, joins or leaves a cluster: written while the node runs, carried out when
@@ -68,7 +67,7 @@ package struct IdentityChange: Codable, Hashable {
         } else if change.kind != .found {
             // The history names apps of the cluster that was.
             let kept = [
-                NodeDirectory.scheduledName, NodeDirectory.manualName, MetricStore.directoryName,
+                NodeDirectory.scheduledName, NodeDirectory.manualName, DaemonConfiguration.metricsDirectoryName,
                 NodeDirectory.logCopiesName,
             ]
             for name in NodeDirectory.stateNames + kept where name != NodeFile.fileName {

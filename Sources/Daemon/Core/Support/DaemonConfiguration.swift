@@ -8,6 +8,9 @@ public struct DaemonConfiguration: Hashable, Sendable {
     public enum RuntimeKind: String, Sendable, CaseIterable { case containerd, simulated }
     public enum LogFormat: String, Sendable, CaseIterable { case text, json }
 
+    /// The metrics history, in the data directory.
+    package static let metricsDirectoryName: String = "metrics"
+
     /// State, logs, volumes and the private containerd live below it.
     public var dataDirectory: String
     public var socketPath: String

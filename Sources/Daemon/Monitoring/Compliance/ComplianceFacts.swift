@@ -8,6 +8,7 @@ internal import HTTPAPI
 internal import Model
 internal import Replication
 internal import Store
+internal import Telemetry
 
 /// Everything that the checks judge. A fact that comes from outside the state may be a failure.
 struct ComplianceFacts: Sendable {
@@ -42,11 +43,13 @@ struct ComplianceFacts: Sendable {
 }
 
 extension ComplianceFacts {
-    static func gather(_ backend: NodeBackend, _ request: APIRequest) async throws -> ComplianceFacts {
+    static func gather(_ backend: NodeBackend, _ logTargets: LogTargets, _ request: APIRequest) async throws
+        -> ComplianceFacts
+    {
         var facts: ComplianceFacts = try await backend.state.read { try read($0, now: Clock.now()) }
         facts.network = try await backend.networkMatrix(namespace: nil).items
         facts.tokens = try await backend.apiTokens().items
-        facts.logTargets = try await backend.logTargets().items
+        facts.logTargets = try await logTargets.logTargets().items
         let reply: LocalReply = await request.api.call(
             LocalCall("GET", ScanAPI.list.description.path), as: request.caller)
         do { facts.scans = .success(try reply.json(ItemList<ImageScan>.self).items) } catch {

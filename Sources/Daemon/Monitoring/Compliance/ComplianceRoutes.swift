@@ -7,17 +7,18 @@ internal import HTTPTypes
 internal import Model
 internal import NIOCore
 internal import Store
+package import Telemetry
 
 /// The routes for the compliance report and the export of the audit log.
 package enum ComplianceRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, logTargets: LogTargets) -> [Route] {
         [
             Route(ComplianceAPI.report, reads: .linearizable) { request in
-                let report: ComplianceReport = try await ComplianceFacts.gather(backend, request).report()
+                let report: ComplianceReport = try await ComplianceFacts.gather(backend, logTargets, request).report()
                 return try .json(report, index: report.index)
             },
             Route(ComplianceAPI.html, reads: .linearizable) { request in
-                let report: ComplianceReport = try await ComplianceFacts.gather(backend, request).report()
+                let report: ComplianceReport = try await ComplianceFacts.gather(backend, logTargets, request).report()
                 var reply: APIReply = APIReply.text(report.html, type: "text/html; charset=utf-8")
                 reply.headers[.contentDisposition] = "attachment; filename=compliance.html"
                 return reply

@@ -66,9 +66,6 @@ package final class MetricStore: Sendable {
     private static let damagedPrefix = "damaged-"
     private static let damagedMax = 3
 
-    /// In the node's data directory.
-    package static let directoryName = "metrics"
-
     package let directory: String
     private let limits: Limits
     private let notice: @Sendable (Notice) -> Void

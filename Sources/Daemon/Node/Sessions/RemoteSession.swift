@@ -41,6 +41,19 @@ package final class RemoteSession: ContainerSession {
         }
     }
 
+    /// Like `init`, but reports an unreachable node as a `Problem`.
+    /// - Parameter subject: the task or volume that the node has.
+    package static func open<Call: NodeCall>(_ opening: Call, on node: NodeRow, of subject: String, _ calls: NodeCalls)
+        async throws -> RemoteSession where Call.Answer: SessionAnswer
+    {
+        do { return try await RemoteSession(opening, on: node, calls) } catch let error as PeerError {
+            throw Problem(
+                .runtimeUnavailable, "node `\(node.name)`, which has \(subject), is not responding: \(error.message)",
+                hint: "run `hivemind node ls` to check the nodes"
+            ).because(error)
+        }
+    }
+
     package func read() async throws -> SessionOutput? {
         while true {
             try Task.checkCancellation()

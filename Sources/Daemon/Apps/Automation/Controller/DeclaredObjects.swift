@@ -7,6 +7,7 @@ internal import FeatureAPI
 internal import Model
 internal import Standby
 internal import Store
+internal import VolumeData
 
 /// Writes the four kinds of objects that a service can declare.
 enum DeclaredObjects {
@@ -14,13 +15,15 @@ enum DeclaredObjects {
         switch (step, id.kind) {
         case (.pause(let isPaused), _): _ = try await backend.pauseCron(id.key, isPaused)
         case (.put(.schedule(let cron)), _): try await backend.write(try change(cron, named: id.key))
-        case (.put(.backup(let rule)), _): _ = try await backend.putVolumeBackups(id.key, rule, isFirstNow: false)
-        case (.put(.standby(let rule)), _): try await StandbyRules.put(id.key, rule, backend)
+        case (.put(.backup(let rule)), _):
+            _ = try await VolumeBackups(backend).putVolumeBackups(id.key, rule, isFirstNow: false)
+        case (.put(.standby(let rule)), _): try await Standbys(backend).put(id.key, rule)
         case (.put(.autoscale(let rule)), _):
             try await backend.write(.putAutoscaler(PutAutoscaler(app: id.key, service: id.part ?? "", rule: rule)))
         case (.remove, .schedule): _ = try await backend.deleteCron(id.key)
-        case (.remove, .backup): _ = try await backend.endVolumeBackups(id.key, to: id.part, forgets: false)
-        case (.remove, .standby): try await StandbyRules.delete(id.key, backend)
+        case (.remove, .backup):
+            _ = try await VolumeBackups(backend).endVolumeBackups(id.key, to: id.part, forgets: false)
+        case (.remove, .standby): try await Standbys(backend).delete(id.key)
         case (.remove, .autoscale):
             try await backend.write(.putAutoscaler(PutAutoscaler(app: id.key, service: id.part ?? "", rule: nil)))
         }

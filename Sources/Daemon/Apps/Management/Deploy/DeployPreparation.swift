@@ -91,7 +91,8 @@ extension Deployer {
         let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
         let routes: PreparedRoutes = try await backend.prepareRoutes(of: chosen.spec, request, unbuilt: Set(unbuilt))
         command.spec = routes.spec
-        let newVolumes: Set<String> = try await backend.checkVolumeOwners(chosen, request.volumes)
+        let newVolumes: Set<String> = try await VolumeOwners(backend).checkVolumeOwners(
+            chosen.spec, imageVolumes: chosen.imageVolumes, request.volumes)
         if !isPlan || request.strict == true {
             let earlier: [String: String] =
                 isPlan ? try await backend.news(among: request.given ?? [:], in: key.namespace) : [:]

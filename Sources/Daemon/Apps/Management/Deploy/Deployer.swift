@@ -90,7 +90,9 @@ package struct Deployer: Sendable {
         -> Written<AppView>
     {
         let key: ObjectKey = deploy.command.spec.key
-        try await backend.recordVolumeOwners(deploy.chosen, deploy.request.volumes, created: deploy.newVolumes)
+        try await VolumeOwners(backend).recordVolumeOwners(
+            deploy.chosen.spec, imageVolumes: deploy.chosen.imageVolumes, deploy.request.volumes,
+            created: deploy.newVolumes)
         for (name, data) in deploy.laterSecrets {
             _ = try await backend.putSecret(ObjectKey(namespace: key.namespace, name: name), data)
         }

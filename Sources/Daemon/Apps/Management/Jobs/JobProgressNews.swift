@@ -2,23 +2,26 @@
 package import APIModel
 package import Logs
 package import Model
+package import ModelWeights
 package import Store
 
 /// How far jobs are, for lists and events.
 extension NodeBackend {
     /// Running jobs that say something else of how far they are than what is known, with that. It is looked at every second, and
     /// only while somebody asks.
-    package func progressedJobs(since known: [ObjectKey: JobProgress], namespace: String?) async throws -> [JobView] {
+    package func progressedJobs(
+        since known: [ObjectKey: JobProgress], namespace: String?, _ installations: RunningInstallations
+    ) async throws -> [JobView] {
         let news = await jobProgress.current().filter { key, progress in
             (namespace == nil || key.namespace == namespace) && known[key] != progress
         }
-        let installations = try await runningInstallations().filter { job in
+        let installing = try await installations.runningInstallations().filter { job in
             (namespace == nil || job.namespace == namespace)
                 && known[ObjectKey(namespace: job.namespace, name: job.id)] != JobProgress(job)
         }
-        guard !news.isEmpty else { return installations }
+        guard !news.isEmpty else { return installing }
         return try await state.read { view in
-            var jobs = installations
+            var jobs = installing
             for (key, progress) in news.sorted(by: { $0.key < $1.key }) {
                 // It may have ended since.
                 guard let row = try view.job(key), row.state == .running else { continue }

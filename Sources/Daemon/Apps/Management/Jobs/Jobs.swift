@@ -2,6 +2,7 @@
 package import APIModel
 internal import Logs
 package import Model
+internal import ModelWeights
 internal import Orchestrator
 package import Store
 
@@ -205,7 +206,8 @@ extension NodeBackend {
     /// Without installations of models, which have to be complete; nil where no job is left.
     private func followed(_ ids: [String], in namespace: String) async throws -> [String]? {
         for name in ids.compactMap({ InstallationJob.model(of: $0) }) {
-            let model: WeightsView = try await weights(ObjectKey(namespace: namespace, name: name))
+            let model: WeightsView = try await InstalledModels(self).weights(
+                ObjectKey(namespace: namespace, name: name))
             try Installations.checkFollowable(model)
         }
         let others = ids.filter { InstallationJob.model(of: $0) == nil }

@@ -118,7 +118,7 @@ extension NodeBackend {
 
     private func featureReports(_ scope: FindingScope) async -> FindingFeature.Report {
         let features: [FindingFeature] =
-            findingFeatures.withLock { $0 } + [Self.standbyFeature, Self.sharedWritesFeature]
+            findingFeatures.withLock { $0 } + [Self.sharedWritesFeature]
         let reports: [Int: FindingFeature.Report] = await withTaskGroup(of: (Int, FindingFeature.Report).self) {
             group in
             for (place, feature) in features.enumerated() {

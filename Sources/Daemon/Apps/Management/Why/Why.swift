@@ -4,6 +4,7 @@ internal import DaemonSupport
 internal import Findings
 package import HTTPAPI
 package import Model
+internal import ModelWeights
 internal import Orchestrator
 internal import Store
 internal import Synchronization
@@ -104,7 +105,7 @@ extension NodeBackend {
         let scope = FindingScope(apps: subject.apps, namespace: object.namespace, visibleNamespace: caller.namespace)
         var (report, states) = try await examine(scope)
         var own: [Finding] = subject.findings
-        if object.kind == "model" { own += Installations.findings(try await weights(key)) }
+        if object.kind == "model" { own += Installations.findings(try await InstalledModels(self).weights(key)) }
         report.findings = FindingMerge.selected(report.findings, where: subject.isExplained) + own
         if object.kind == "schedule" { report.findings = FindingMerge.ofSchedule(report.findings) }
         report.checked.insert("its state", at: 0)

@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Findings
 internal import Model
+internal import ModelWeights
 internal import Orchestrator
 internal import Store
 
@@ -12,7 +13,8 @@ extension NodeBackend {
     /// Why a job has yet to start, does not get on or ended as it did.
     func whyJob(_ key: ObjectKey, visible: String?) async throws -> WhyView {
         if let name = InstallationJob.model(of: key.name) {
-            return Installations.why(try await weights(ObjectKey(namespace: key.namespace, name: name)))
+            return Installations.why(
+                try await InstalledModels(self).weights(ObjectKey(namespace: key.namespace, name: name)))
         }
         let job: JobView = try await job(key)
         let id = ObjectKey(namespace: job.namespace, name: job.id)

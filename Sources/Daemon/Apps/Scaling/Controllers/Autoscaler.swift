@@ -9,6 +9,7 @@ internal import NodeMetrics
 internal import Orchestrator
 package import Replication
 package import Store
+package import Telemetry
 internal import WebRouting
 
 /// Scales services by their usage. The key is a namespace, because its services share the queries to all nodes.
@@ -52,10 +53,12 @@ package struct Autoscaler: Controller {
     }
 
     let backend: NodeBackend
+    let history: MetricHistory
     package let log: Logger
 
-    package init(backend: NodeBackend, log: Logger) {
+    package init(backend: NodeBackend, history: MetricHistory, log: Logger) {
         self.backend = backend
+        self.history = history
         self.log = log
     }
 
@@ -95,7 +98,8 @@ package struct Autoscaler: Controller {
         let queues = await queues(subjects)
         let working = subjects.flatMap(\.working)
         let stats =
-            working.isEmpty ? [] : try await backend.stats(namespace: nil, app: nil, tasks: working.map(\.raw)).items
+            working.isEmpty
+            ? [] : try await TaskStats(backend).stats(namespace: nil, app: nil, tasks: working.map(\.raw)).items
         let requests =
             subjects.contains { $0.row.rule.requestsPerSecond != nil || $0.row.rule.min == 0 }
             ? await requests(in: namespace, now: Clock.now()) : nil
@@ -268,7 +272,7 @@ package struct Autoscaler: Controller {
                     "sum by (namespace, app, service) (\(Metric.routeForwarded.rawValue))"),
                 span: try MetricSpan(from: end - 30, to: end, step: 10, now: end), target: nil, namespace: namespace,
                 showsNodes: false)
-            let view = try await backend.metrics(query)
+            let view = try await history.metrics(query)
             let down = Set(
                 try await backend.state.read { try $0.nodes() }.filter { $0.liveness == .down }.map(\.name))
             guard (view.silent ?? []).allSatisfy({ down.contains($0.node) }) else { return nil }

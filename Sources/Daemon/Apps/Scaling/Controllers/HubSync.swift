@@ -5,7 +5,7 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import Logging
 package import Model
-internal import ModelWeights
+package import ModelWeights
 package import Replication
 package import Store
 
@@ -19,10 +19,12 @@ package struct HubSync: Controller {
     package typealias Attempt = (version: UInt64, at: Timestamp)
 
     private let backend: NodeBackend
+    private let refresher: HubRefresher
 
-    package init(backend: NodeBackend, metrics: APIMetrics) {
+    package init(backend: NodeBackend, refresher: HubRefresher, metrics: APIMetrics) {
         self.backend = backend
-        metrics.include { [weak backend] in backend?.hubRefreshMetrics ?? "" }
+        self.refresher = refresher
+        refresher.export(to: metrics)
     }
 
     package var limits: WorkLimits { WorkLimits(deadline: .seconds(600)) }
@@ -38,7 +40,7 @@ package struct HubSync: Controller {
     package func makeMemory() -> Attempt? { nil }
 
     package func reconcile(_: WholeCluster, _ attempt: inout Attempt?, as leader: Authority) async throws -> NextRun {
-        guard let stored = try await backend.storedHub(), let period = stored.value.syncMilliseconds else {
+        guard let stored = try await ModelHubs(backend).storedHub(), let period = stored.value.syncMilliseconds else {
             return .done
         }
         try await syncIfDue(stored, every: period, &attempt)
@@ -55,7 +57,7 @@ package struct HubSync: Controller {
         }
         if let syncedAt, now - syncedAt < period { return }
         attempt = (stored.version, now)
-        guard let reason = try await backend.syncHub(stored.value.endpoint).failure else { return }
+        guard let reason = try await refresher.syncHub(stored.value.endpoint).failure else { return }
         backend.log.warning("cannot sync the model hub", metadata: ["error": "\(reason.message)"])
     }
 }

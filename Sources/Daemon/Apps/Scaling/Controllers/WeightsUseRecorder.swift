@@ -2,6 +2,7 @@
 package import Backend
 package import Control
 internal import Model
+internal import ModelWeights
 package import Replication
 package import Store
 

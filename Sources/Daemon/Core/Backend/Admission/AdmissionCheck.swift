@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Admission
 internal import HTTPAPI
-internal import Model
+package import Model
 internal import Replication
-internal import Store
+package import Store
 
 extension NodeBackend {
     /// Rejects a change that installs or starts something against a policy. Every write passes here.
     /// - Parameter judgesScans: false before the digests of the images are known.
-    func enforcePolicies(on change: Change, judgesScans: Bool = true) async throws {
+    package func enforcePolicies(on change: Change, judgesScans: Bool = true) async throws {
         let context: RequestContext? = try RequestContext.required()
         let impact = change.impact
         guard let start = impact.start, let namespace = impact.namespace, !Self.isStartingOwnJob else { return }
@@ -32,7 +32,7 @@ extension NodeBackend {
     }
 
     /// Checks an installation, and stores the model's license for later deploys: only the hub knows it.
-    func admitInstallation(of source: WeightsSource, license: String?, sizeBytes: Int64, in namespace: String)
+    package func admitInstallation(of source: WeightsSource, license: String?, sizeBytes: Int64, in namespace: String)
         async throws
     {
         let weights: AdmissionRequest.Weights = AdmissionRequest.Weights(
@@ -55,7 +55,7 @@ extension NodeBackend {
 }
 
 /// Collects the facts that admission policies judge from the state.
-struct AdmissionCheck {
+package struct AdmissionCheck {
     struct License: Codable { var license: String? }
 
     private let view: StateView
@@ -67,7 +67,9 @@ struct AdmissionCheck {
         try view.list(AdmissionPolicy.records).complete().map(\.value)
     }
 
-    static func name(of source: WeightsSource) -> String { "\(source.endpoint)/\(source.model)@\(source.commit)" }
+    package static func name(of source: WeightsSource) -> String {
+        "\(source.endpoint)/\(source.model)@\(source.commit)"
+    }
 
     /// - Parameter context: receives the warnings. The state is read on a thread that has no task-local values.
     /// - Returns: the policies of the namespace.

@@ -94,6 +94,14 @@ extension NodeBackend {
         }
     }
 
+    package func permit(toCancelMoveOf key: ObjectKey) async throws {
+        guard let caller = try RequestContext.required()?.caller, caller.isRestricted else { return }
+        try await state.read { view in
+            try Workloads(view, namespace: key.namespace, caller: caller)
+                .judge(.moveVolumes(try view.volumeMove(of: key)?.volumes ?? []), deployed: [])
+        }
+    }
+
     /// Checks a session in a task.
     package func permit(_ caller: Caller, toEnter id: TaskID, for purpose: SessionPurpose) async throws {
         guard caller.isRestricted else { return }

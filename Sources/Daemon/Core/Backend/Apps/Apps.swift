@@ -219,7 +219,7 @@ extension NodeBackend {
     package func deleteApp(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
         let origins = try await state.read { try $0.unrecordedOrigins(of: key) }
         let index = try await write(.deleteApp(AppChange(app: key, condition: condition))).index
-        await record(origins)
+        await VolumeOwners(self).record(origins)
         return index
     }
 

@@ -3,6 +3,7 @@ package import APIModel
 internal import DaemonSupport
 package import HTTPAPI
 internal import Model
+internal import Store
 
 extension NodeBackend {
     /// What a Compose file would become; changes nothing.
@@ -10,7 +11,7 @@ extension NodeBackend {
     package func checkCompose(_ request: ComposeCheckRequest, namespace: String, for caller: Caller) async throws
         -> [UInt8]
     {
-        let volumes = Set(try await volumes(namespace: namespace).items.map(\.name))
+        let volumes = Set(try await state.read { try $0.volumes(namespace: namespace) }.map(\.key.name))
         return try await callerInput.check(request, volumes: volumes, for: caller.share)
     }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 package import BaseText
 internal import DaemonSupport
 internal import Model
@@ -37,7 +37,7 @@ package struct Announcement: Hashable, Codable, Sendable {
     }
 
     /// In no particular order.
-    static func events(after position: EventPosition, in view: StateView) throws -> [EventView] {
+    package static func events(after position: EventPosition, in view: StateView) throws -> [EventView] {
         var events: [EventView] = []
         let version: UInt64 = position.sub == nil ? position.index : max(position.index, 1) - 1
         for record in try view.list(records, after: version) {

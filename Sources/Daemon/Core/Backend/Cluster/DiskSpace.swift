@@ -2,6 +2,7 @@
 package import APIModel
 internal import Images
 internal import Model
+internal import Replication
 internal import Store
 
 /// What lies on the disks of nodes, and what may go.
@@ -42,7 +43,7 @@ extension NodeBackend {
                         models: $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
                 }
                 guard !needs.contains(volume: key) else { continue }
-                removed.index = try await deleteVolume(key)
+                removed.index = try await VolumeDeletion(self).deleteVolume(key)
             } catch let problem as Problem {
                 if problem.code == .notFound { continue }
                 volume.refusal = problem.detail
@@ -61,7 +62,7 @@ extension NodeBackend {
             own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
         async let own = here(disk)
         let answers = try await calls.askOthers(call, deadline: Self.measuringDeadline)
-        let (others, silent) = Self.gathered(answers, from: nodes.filter { $0.id != identity.id }, part)
+        let (others, silent) = NodeCalls.gathered(answers, from: nodes.filter { $0.id != identity.id }, part)
         do { return NodesList(items: [try await own] + others, index: index, silent: silent) } catch {
             throw problem(for: error)
         }

@@ -5,7 +5,7 @@ package import Model
 internal import NodeAgent
 internal import Orchestrator
 internal import Raft
-internal import Store
+package import Store
 
 /// Nodes, and what is said about them.
 extension NodeBackend {
@@ -108,7 +108,7 @@ extension NodeBackend {
         return try await self.node(node.id.raw)
     }
 
-    func nodeRow(_ nameOrID: String) async throws -> NodeRow {
+    package func nodeRow(_ nameOrID: String) async throws -> NodeRow {
         guard
             let node = try await state.read({ try $0.nodes() }).first(where: {
                 $0.name == nameOrID || $0.id.raw == nameOrID

@@ -112,7 +112,7 @@ package struct CoreWork: Sendable {
     }
 
     /// One declaration, and so one grant, covers the backups of the volumes of all replicas.
-    func grantKey(in view: StateView) throws -> ObjectPart {
+    package func grantKey(in view: StateView) throws -> ObjectPart {
         let own = ownKey
         guard case .backup(var rule) = content, rule.declared == true else { return own }
         // The cluster may have filled in an endpoint that the declaration leaves out.

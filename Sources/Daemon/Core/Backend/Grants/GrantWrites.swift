@@ -33,7 +33,7 @@ extension NodeBackend {
 
     /// - Parameter place: nil for all targets.
     /// - Throws: `forbidden` if a user with more permissions than the running request has set such a schedule.
-    func permit(changingBackupsOf volume: ObjectKey, to place: String?) async throws {
+    package func permit(changingBackupsOf volume: ObjectKey, to place: String?) async throws {
         guard try RequestContext.required()?.caller.isRestricted == true, let own = try await currentGrant() else {
             return
         }

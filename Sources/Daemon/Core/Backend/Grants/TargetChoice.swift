@@ -9,11 +9,11 @@ package import Store
 ///
 /// A saved endpoint decides who receives a volume's data later. So one that a limited caller chose has that caller's grant,
 /// and serves a caller with more permissions only where its author could have sent the data there too.
-struct TargetChoice: Sendable {
+package struct TargetChoice: Sendable {
     /// Nil if the request names no credentials and none are saved.
-    var access: BucketAccess?
+    package var access: BucketAccess?
     /// Must be written before the target is saved.
-    var record: ChangeRecords.Item?
+    package var record: ChangeRecords.Item?
 
     /// The prefix makes a rename of the volume copy these records.
     private static let partPrefix: String = "\(WorkKind.backup.rawValue)/target-"
@@ -30,7 +30,7 @@ struct TargetChoice: Sendable {
     ///   - user: the grant of the caller that uses the target; nil for all permissions.
     ///   - isSchedule: the use outlasts the request, so the volume may gain privileges meanwhile.
     /// - Throws: `conflict` if only an endpoint would fit that the user must confirm.
-    init(
+    package init(
         _ place: String, given: BucketAccess?, for volume: ObjectKey, by user: StoredGrant?, isSchedule: Bool,
         _ grants: Grants, in view: StateView
     ) throws {

@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 internal import DaemonSupport
 internal import Logging
-internal import Model
-internal import Store
+package import Model
+package import Store
 
 /// Why a volume exists. Its name cannot tell: a user, an image and two Compose projects can all arrive at `shop-db-data`.
-struct VolumeOrigin: Codable, Hashable, Sendable {
+package struct VolumeOrigin: Codable, Hashable, Sendable {
     static let records: RecordType<ObjectKey, VolumeOrigin> = RecordType(
         "volume_origin", coding: .snakeCase, level: .level7, owner: { .volume($0) })
 
     /// The volume's creation time, so that the record does not apply to a later volume of the same name.
     var createdAt: Timestamp
     /// The app of the Compose project that owns it.
-    var project: String?
+    package var project: String?
     /// It was created for an image's `VOLUME` or a mount without a source.
-    var anonymous: Bool?
+    package var anonymous: Bool?
 }
 
 extension AppSpec {
@@ -32,7 +32,7 @@ extension ServiceSpec {
 
 extension StateView {
     /// A volume without a record, such as one of version 0.3.0, belongs to a project that mounts it and is named like it.
-    func origin(of volume: VolumeRow) throws -> VolumeOrigin {
+    package func origin(of volume: VolumeRow) throws -> VolumeOrigin {
         if let recorded = try recordedOrigin(of: volume) { return recorded }
         let projects = try volume.users.filter { volume.key.name.hasPrefix("\($0)-") }.compactMap { name -> AppRow? in
             let key = ObjectKey(namespace: volume.key.namespace, name: name)
@@ -104,7 +104,7 @@ extension StateView {
     }
 
     /// The volumes that a project owns only by mounting them. That evidence ends with its app.
-    func unrecordedOrigins(of app: ObjectKey) throws -> [ObjectKey: VolumeOrigin] {
+    package func unrecordedOrigins(of app: ObjectKey) throws -> [ObjectKey: VolumeOrigin] {
         let specs = try services(of: app).map(\.spec).filter(\.isOfComposeFile)
         var origins: [ObjectKey: VolumeOrigin] = [:]
         for row in try volumes(named: Set(specs.flatMap(\.volumeNames)), in: app.namespace)
@@ -116,37 +116,48 @@ extension StateView {
     }
 }
 
-extension NodeBackend {
+/// Checks and records which project owns the volumes of a deploy.
+package struct VolumeOwners: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// - Returns: the names of the app's volumes that the deploy will create.
     /// - Throws: `conflict` if a derived name is that of another project's volume.
     @discardableResult
-    func checkVolumeOwners(_ chosen: ChosenApp, _ claims: VolumeClaims?) async throws -> Set<String> {
-        guard chosen.spec.services.contains(where: { !$0.volumeNames.isEmpty }) else { return [] }
-        let derived = Set((claims?.project ?? []) + chosen.imageVolumes)
-        return try await state.read { try $0.checkVolumes(of: chosen.spec, derived: derived) }
+    package func checkVolumeOwners(_ spec: AppSpec, imageVolumes: [String], _ claims: VolumeClaims?) async throws
+        -> Set<String>
+    {
+        guard spec.services.contains(where: { !$0.volumeNames.isEmpty }) else { return [] }
+        let derived = Set((claims?.project ?? []) + imageVolumes)
+        return try await backend.state.read { try $0.checkVolumes(of: spec, derived: derived) }
     }
 
     /// Call it after the deploy.
     /// - Parameter created: the result of `checkVolumeOwners`.
-    func recordVolumeOwners(_ chosen: ChosenApp, _ claims: VolumeClaims?, created: Set<String>) async throws {
+    package func recordVolumeOwners(
+        _ spec: AppSpec, imageVolumes: [String], _ claims: VolumeClaims?, created: Set<String>
+    ) async throws {
         guard !created.isEmpty || claims != nil else { return }
-        let anonymous = Set((claims?.anonymous ?? []) + chosen.imageVolumes)
-        let origins = try await state.read {
+        let anonymous = Set((claims?.anonymous ?? []) + imageVolumes)
+        let origins = try await backend.state.read {
             try $0.newOrigins(
-                of: chosen.spec, created: created, claimed: Set(claims?.project ?? []), anonymous: anonymous)
+                of: spec, created: created, claimed: Set(claims?.project ?? []), anonymous: anonymous)
         }
         await record(origins)
     }
 
     /// A failure, as below feature level 7, is only logged: the app has changed, and `rm --volumes` keeps a volume without a record.
-    func record(_ origins: [ObjectKey: VolumeOrigin]) async {
+    package func record(_ origins: [ObjectKey: VolumeOrigin]) async {
         guard let namespace = origins.keys.first?.namespace else { return }
         do {
             let items = try origins.sorted { $0.key < $1.key }.map { try VolumeOrigin.records.put($0.key, $0.value) }
             // The request's idempotency key belongs to the change of the app.
-            _ = try await Self.$writeKey.withValue(nil) { try await write(.changeRecords(ChangeRecords(items))) }
+            _ = try await NodeBackend.$writeKey.withValue(nil) {
+                try await backend.write(.changeRecords(ChangeRecords(items)))
+            }
         } catch {
-            log.warning(
+            backend.log.warning(
                 "cannot record the owners of volumes", metadata: ["namespace": "\(namespace)", "reason": "\(error)"])
         }
     }

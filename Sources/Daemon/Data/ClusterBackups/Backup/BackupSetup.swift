@@ -53,7 +53,7 @@ struct OpenTarget: Sendable {
     let connection: TargetConnection
 
     init(_ setup: BackupSetup, _ backend: NodeBackend) async throws {
-        key = try await backend.backupKey()
+        key = try await BackupSecrets(backend).backupKey()
         keys = try TargetKeys(sealed: setup.stored.sealed, key: key)
         connection = TargetConnection(
             setup.rule.target, credentials: keys.credentials, secret: setup.stored.value.secret)
@@ -65,24 +65,24 @@ struct OpenTarget: Sendable {
     }
 }
 
-extension NodeBackend {
-    /// Changes nothing if the rule has got another target since `setup` was read.
-    func updateStatus(of setup: BackupSetup, _ change: (inout ClusterBackupStatus) -> Void) async throws {
-        try await updateRecords(of: "the status of the cluster's backups") { () -> (ChangeRecords?, Void) in
-            let (rule, old) = try await state.read {
+extension BackupSetup {
+    /// Changes nothing if the rule has got another target since this setup was read.
+    func updateStatus(_ backend: NodeBackend, _ change: (inout ClusterBackupStatus) -> Void) async throws {
+        try await backend.updateRecords(of: "the status of the cluster's backups") { () -> (ChangeRecords?, Void) in
+            let (rule, old) = try await backend.state.read {
                 (try $0.get(ClusterBackupRule.records)?.value, try $0.get(ClusterBackupStatus.records))
             }
             var status: ClusterBackupStatus = old?.value ?? ClusterBackupStatus()
             change(&status)
-            guard rule?.target.url == setup.rule.target.url, status != old?.value else { return (nil, ()) }
+            guard rule?.target.url == self.rule.target.url, status != old?.value else { return (nil, ()) }
             return (ChangeRecords([try ClusterBackupStatus.records.put(NoKey(), status, over: old)]), ())
         }
     }
 
     /// Stores why a task has failed for a repository, or that it has succeeded.
-    func record(_ failure: Reason?, of task: ClusterBackupStatus.Work, _ setup: BackupSetup) async throws {
-        guard failure != setup.status.failure(of: task) else { return }
-        try await updateStatus(of: setup) { status in
+    func record(_ failure: Reason?, of task: ClusterBackupStatus.Work, _ backend: NodeBackend) async throws {
+        guard failure != status.failure(of: task) else { return }
+        try await updateStatus(backend) { status in
             status.taskFailures.removeAll { $0.task == task }
             if let failure { status.taskFailures.append(ClusterBackupStatus.TaskFailure(task: task, reason: failure)) }
         }

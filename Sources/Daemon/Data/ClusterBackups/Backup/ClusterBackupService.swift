@@ -11,7 +11,7 @@ internal import Model
 internal import Replication
 internal import Secrets
 package import Store
-internal import VolumeData
+package import VolumeData
 
 /// The routes, controllers and alerts of `cluster backup`.
 package struct ClusterBackupService: Sendable {
@@ -20,10 +20,11 @@ package struct ClusterBackupService: Sendable {
     package init(_ backend: NodeBackend) { self.backend = backend }
 
     /// Also makes the node answer the calls of other nodes.
-    package func controllers() -> [any Controller] {
+    package func controllers(transfers: VolumeTransfers) -> [any Controller] {
         ClusterBackupCall.register(backend)
         return [
-            ClusterRuleKeeper(backend: backend), StateBackupMaker(backend: backend), RequestedRuns(backend: backend),
+            ClusterRuleKeeper(backend: backend), StateBackupMaker(backend: backend, transfers: transfers),
+            RequestedRuns(backend: backend, transfers: transfers),
             VolumeExpiry(backend: backend), TargetWatcher(backend: backend),
         ]
     }
@@ -78,7 +79,8 @@ package struct ClusterBackupService: Sendable {
                         .badRequest, "\(Validation.shown(data.raw)) is not a data ID",
                         hint: "use the part before `.tar` in the name of a backup")
                 }
-                let files: [VolumeBackupFile] = try await backend.deleteBackups(of: data, named: request.key("volume"))
+                let files: [VolumeBackupFile] = try await VolumeBackups(backend).deleteBackups(
+                    of: data, named: request.key("volume"))
                 return try .json(ItemList(items: files, index: await backend.appliedIndex()))
             },
         ]
@@ -113,7 +115,7 @@ package struct ClusterBackupService: Sendable {
             return fault.map { piece.failed(Reason(.volumeFailed, $0)) } ?? piece
         }
         view.pieces = status.pieces + databasePieces + volumes.compactMap { setup.piece(of: $0, since: nil) }
-        view.pieces += try await backend.hostPaths().pieces(status.directories ?? [])
+        view.pieces += try await HostPathSurvey(backend).hostPaths().pieces(status.directories ?? [])
         return view
     }
 
@@ -186,7 +188,7 @@ package struct ClusterBackupService: Sendable {
         try await backend.core.require(.level8)
         try await backend.readBarrier(.linearizable)
         let (records, id) = (ClusterBackupRule.excludedPaths, HostPath.id(of: path))
-        let found: HostPath? = try await backend.hostPaths().first { $0.path == path }
+        let found: HostPath? = try await HostPathSurvey(backend).hostPaths().first { $0.path == path }
         let isListed: Bool = try await backend.state.read { try $0.version(records, id) != nil }
         guard found != nil || isListed else {
             throw Problem(

@@ -68,7 +68,7 @@ struct ClusterRuleKeeper: Controller {
         var namespaces: Set<String> = Set(failures.keys)
         for case .rules(let namespace) in setup.status.taskFailures.map(\.task) { namespaces.insert(namespace) }
         for namespace in namespaces {
-            try await backend.record(failures[namespace], of: .rules(namespace: namespace), setup)
+            try await setup.record(failures[namespace], of: .rules(namespace: namespace), backend)
         }
         return failures.isEmpty ? .done : .after(.seconds(30))
     }

@@ -27,6 +27,7 @@ struct RequestedRuns: Controller {
     private static let patienceMilliseconds: Int64 = 120_000
 
     let backend: NodeBackend
+    let transfers: VolumeTransfers
 
     var limits: WorkLimits { WorkLimits(deadline: .milliseconds(Self.limitMilliseconds)) }
 
@@ -66,7 +67,7 @@ struct RequestedRuns: Controller {
         for index in pieces.indices where pieces[index].status == .pending {
             pieces[index] = pieces[index].failed(Reason(.deadlineExceeded, "it did not finish within a day"))
         }
-        try await backend.updateStatus(of: setup) { status in
+        try await setup.updateStatus(backend) { status in
             guard status.run == run else { return }
             status.run?.pieces = pieces
             status.dataDoneFor = run.startedAt
@@ -83,7 +84,7 @@ struct RequestedRuns: Controller {
         let start: Timestamp = Clock.now()
         do {
             let request: VolumeRestoreRequest = VolumeRestoreRequest(from: file.path, bucket: nil, test: true)
-            let (session, _) = try await backend.restoreVolume(volume.key, request)
+            let (session, _) = try await transfers.restoreVolume(volume.key, request)
             let outcome: Result<VolumeStream.Outcome, any Error>
             do { outcome = .success(try await VolumeStream.outcome(of: session)) } catch { outcome = .failure(error) }
             await session.close()

@@ -25,6 +25,7 @@ struct StateBackup: Sendable {
     }
 
     let backend: NodeBackend
+    let transfers: VolumeTransfers
     let setup: BackupSetup
 
     /// An image or directory that cannot be stored does not fail the backup of the state.
@@ -36,9 +37,11 @@ struct StateBackup: Sendable {
         let repairs: Bool = setup.status.test?.failure != nil
         if repairs { try await repository.restic.rebuildIndex() }
         let (images, missing) = try await storeImages(in: repository, again: repairs)
-        let hostPaths: [HostPath] = try await backend.hostPaths()
-        let directories: [DirectoryBackup] = try await DirectoryArchives(backend: backend, repository: repository)
-            .store(hostPaths, kind, earlier: setup.status.directories ?? [])
+        let hostPaths: [HostPath] = try await HostPathSurvey(backend).hostPaths()
+        let directories: [DirectoryBackup] = try await DirectoryArchives(
+            backend: backend, transfers: transfers, repository: repository
+        )
+        .store(hostPaths, kind, earlier: setup.status.directories ?? [])
 
         try await target.connection.requireOwner(setup.clusterID)
         let (entry, tags) = repository.contents.next(

@@ -22,10 +22,14 @@ final class StateBackupMaker: Controller {
     static let name: String = "cluster_backup_state"
 
     private let backend: NodeBackend
+    private let transfers: VolumeTransfers
     /// The first change that no backup has.
     private let changedAt: Mutex<Timestamp?> = Mutex(nil)
 
-    init(backend: NodeBackend) { self.backend = backend }
+    init(backend: NodeBackend, transfers: VolumeTransfers) {
+        self.backend = backend
+        self.transfers = transfers
+    }
 
     /// Images may take hours. Restic is stopped when it makes no progress.
     var limits: WorkLimits { WorkLimits(deadline: nil) }
@@ -53,7 +57,7 @@ final class StateBackupMaker: Controller {
         if let run = status.run, run.finishedAt == nil, status.dataDoneFor == run.startedAt {
             let pieces: [ClusterBackupPiece] =
                 try await run.isTest ? test(setup) : backUp(.manual, setup, &memory)
-            try await backend.updateStatus(of: setup) { status in
+            try await setup.updateStatus(backend) { status in
                 guard status.run == run else { return }
                 status.run?.pieces = pieces + run.pieces
                 status.run?.finishedAt = Clock.now()
@@ -62,7 +66,7 @@ final class StateBackupMaker: Controller {
         }
         guard setup.rule.schedule != nil, status.takeover == nil else { return .done }
         if status.nextAt == nil, let next = try setup.next(after: now) {
-            try await backend.updateStatus(of: setup) { $0.nextAt = next }
+            try await setup.updateStatus(backend) { $0.nextAt = next }
             return .after(.zero)
         }
         // The first backup of a requested run follows its volumes, unless these take long.
@@ -87,32 +91,32 @@ final class StateBackupMaker: Controller {
         defer { memory.failedAt = memory.failedAt.map { _ in Clock.now() } }
         memory.failedAt = Clock.now()
         let outcome: StateBackup.Outcome
-        do { outcome = try await StateBackup(backend: backend, setup: setup).make(kind) } catch {
+        do { outcome = try await StateBackup(backend: backend, transfers: transfers, setup: setup).make(kind) } catch {
             try Task.checkCancellation()
             let failure: Reason = VolumeCopy.fault(error)
             backend.log.warning("cannot back up the cluster's state", metadata: ["reason": "\(failure.message)"])
-            try await backend.updateStatus(of: setup) { $0.failure = failure }
+            try await setup.updateStatus(backend) { $0.failure = failure }
             return [ClusterBackupPiece(.state, "cluster", .failed, at: setup.status.backups.first?.at, reason: failure)]
         }
         let next: Timestamp? = try setup.next(after: Clock.now())
         var stored: ClusterBackupStatus = setup.status
-        try await backend.updateStatus(of: setup) { status in
+        try await setup.updateStatus(backend) { status in
             (status.backups, status.stateBytes, status.failure) = (outcome.backups, outcome.bytes, nil)
             (status.images, status.missingImages) = (outcome.images, outcome.missingImages)
             status.directories = outcome.directories.isEmpty ? nil : outcome.directories
             if kind == .scheduled, status.nextAt == setup.status.nextAt { status.nextAt = next }
             stored = status
         }
-        try await backend.record(outcome.expiryFailure, of: .stateExpiry, setup)
+        try await setup.record(outcome.expiryFailure, of: .stateExpiry, backend)
         if !outcome.missingImages.contains(where: { $0.status == .failed }) { memory.failedAt = nil }
         backend.log.info("cluster state backed up", metadata: ["backup": "\(outcome.entry.id)", "kind": "\(kind)"])
         return stored.pieces + outcome.hostPaths.pieces(outcome.directories)
     }
 
     private func test(_ setup: BackupSetup) async throws -> [ClusterBackupPiece] {
-        let (backup, pieces) = try await StateBackup(backend: backend, setup: setup).test()
+        let (backup, pieces) = try await StateBackup(backend: backend, transfers: transfers, setup: setup).test()
         let failure: Reason? = pieces.lazy.compactMap(\.reason).first
-        try await backend.updateStatus(of: setup) {
+        try await setup.updateStatus(backend) {
             $0.test = ClusterBackupStatus.Test(at: Clock.now(), backup: backup, failure: failure)
         }
         return pieces

@@ -42,7 +42,7 @@ struct TargetWatcher: Controller {
             let takeover: Reason? =
                 owner.cluster == setup.clusterID ? nil : VolumeCopy.fault(connection.takenOver(by: owner))
             if takeover != setup.status.takeover {
-                try await backend.updateStatus(of: setup) { $0.takeover = takeover }
+                try await setup.updateStatus(backend) { $0.takeover = takeover }
             }
             if takeover == nil {
                 try await connection.write(.alive, TargetNote(cluster: setup.clusterID, at: Clock.now()))
@@ -67,7 +67,7 @@ struct TargetWatcher: Controller {
             try await target.connection.read(.owner) == owner
         else { return false }
         try await target.connection.write(.owner, TargetNote(cluster: setup.clusterID, at: Clock.now()))
-        try await backend.updateStatus(of: setup) { $0.ownedSince = Clock.now() }
+        try await setup.updateStatus(backend) { $0.ownedSince = Clock.now() }
         backend.log.notice("the recovered cluster continues its backups", metadata: ["target": "\(setup.rule.target)"])
         return true
     }
@@ -78,7 +78,8 @@ struct TargetWatcher: Controller {
         guard let secret = setup.stored.value.secret, setup.status.takeover == nil,
             try await backend.state.read({ try $0.newestSecret(secret)?.version })
                 != setup.stored.value.outdatedVersion,
-            let credentials = try? await backend.credentials(in: secret), credentials != target.keys.credentials
+            let credentials = try? await BackupSecrets(backend).credentials(in: secret),
+            credentials != target.keys.credentials
         else { return false }
         if let (last, at) = memory.rejected, last == credentials, .now - at < .seconds(300) { return false }
         let connection: TargetConnection = TargetConnection(setup.rule.target, credentials: credentials, secret: secret)

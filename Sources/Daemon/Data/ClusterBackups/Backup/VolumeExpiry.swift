@@ -62,7 +62,7 @@ struct VolumeExpiry: Controller {
             return (expired, isBusy)
         }
         guard !expired.isEmpty, setup.rule.schedule != nil, setup.status.takeover == nil else {
-            try await backend.record(nil, of: .expiry(namespace: namespace), setup)
+            try await setup.record(nil, of: .expiry(namespace: namespace), backend)
             return memory.prunedAt.map { .now - $0 < Self.pruneInterval } == true ? .after(Self.pruneInterval) : .done
         }
         if isBusy, expired.values.allSatisfy({ $0.count < Self.backlogMax }) { return .after(.seconds(5)) }
@@ -79,7 +79,7 @@ struct VolumeExpiry: Controller {
             return .after(.seconds(20))
         } catch {
             try Task.checkCancellation()
-            try await backend.record(VolumeCopy.fault(error), of: .expiry(namespace: namespace), setup)
+            try await setup.record(VolumeCopy.fault(error), of: .expiry(namespace: namespace), backend)
             return .after(.seconds(300))
         }
         if prunes { memory.prunedAt = .now }

@@ -22,6 +22,7 @@ struct DirectoryArchives: Sendable {
     private static let silenceMax: Duration = .seconds(3_600)
 
     let backend: NodeBackend
+    let transfers: VolumeTransfers
     let repository: ClusterRepository
 
     /// A directory that cannot be read keeps its earlier backup, and does not fail the others.
@@ -77,7 +78,7 @@ struct DirectoryArchives: Sendable {
 
     private func store(_ path: HostPath, from node: NodeRow) async throws -> DirectoryBackup {
         let start = Clock.now()
-        let session = try await backend.openHostDirectory(.read(path.key), on: node)
+        let session = try await transfers.openHostDirectory(.read(path.key), on: node)
         var copy: HostDirectoryCopy?
         let bytes: Int64
         do {

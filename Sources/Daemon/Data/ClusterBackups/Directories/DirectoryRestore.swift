@@ -26,12 +26,14 @@ struct DirectoryRestore: Sendable {
             + "run \(commands.joined(separator: " and "))"
     }
 
-    func run(from repository: ClusterRepository, until limit: Timestamp?) async throws -> RestorePart {
+    func run(from repository: ClusterRepository, until limit: Timestamp?, _ transfers: VolumeTransfers) async throws
+        -> RestorePart
+    {
         guard let (snapshot, time) = repository.newestBackup(ofDirectory: path, until: limit) else {
             throw Problem(.notFound, "`\(repository.connection.target)` has no backup of it")
         }
         let node = try await node()
-        let sink = try await backend.openHostDirectory(.restore(part.key, parents: directory.parents), on: node)
+        let sink = try await transfers.openHostDirectory(.restore(part.key, parents: directory.parents), on: node)
         try await repository.restic.restore(snapshot, of: part.key, into: sink)
         var done = part.with(.done, nil, at: Clock.now())
         (done.item.dataAt, done.item.bytes) = (time, snapshot.bytes == 0 ? nil : snapshot.bytes)

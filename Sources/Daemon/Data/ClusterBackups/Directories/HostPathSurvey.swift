@@ -7,15 +7,22 @@ internal import Replication
 internal import Store
 internal import VolumeData
 
-extension NodeBackend {
+/// Finds the host directories that the cluster's backups should include.
+struct HostPathSurvey: Sendable {
+    let backend: NodeBackend
+
+    init(_ backend: NodeBackend) { self.backend = backend }
+
     /// The host paths that apps and schedules write to. It works while nodes are down, but then knows less.
     /// - Parameter namespace: nil for all.
     func hostPaths(namespace: String? = nil) async throws -> [HostPath] {
-        var (plan, nodes) = try await state.read { (try HostPathPlan($0, namespace: namespace), try $0.nodes()) }
+        var (plan, nodes) = try await backend.state.read {
+            (try HostPathPlan($0, namespace: namespace), try $0.nodes())
+        }
         guard !plan.uses.isEmpty else { return [] }
         for app in Set(plan.uses.filter { $0.project == nil }.map(\.app)) {
             let project: String?
-            do { project = try await projectDirectory(of: app) } catch {
+            do { project = try await backend.projectDirectory(of: app) } catch {
                 try Task.checkCancellation()
                 // Its paths are then named as left out, unless they have backups already. `busy` means that no voter responds.
                 if (error as? Problem)?.code == .busy { break } else { continue }
@@ -28,7 +35,7 @@ extension NodeBackend {
         let asksAll = uses.contains { $0.nodes.isEmpty }
         nodes.removeAll { $0.liveness == .down || !asksAll && !named.contains($0.name) }
         let call = ClusterBackupCall.inspectHostPaths(uses.map(\.path))
-        for (node, result) in await calls.answers(to: call, of: nodes, deadline: .seconds(3)) {
+        for (node, result) in await backend.calls.answers(to: call, of: nodes, deadline: .seconds(3)) {
             guard case .success(let answer) = result else { continue }
             plan.facts[node.name] = answer.hostPaths.map { Dictionary($0.map { ($0.path, $0) }) { $1 } }
             plan.dataDirectories[node.name] = answer.dataDirectory

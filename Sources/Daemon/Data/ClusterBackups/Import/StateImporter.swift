@@ -107,15 +107,3 @@ struct StateImporter: Sendable {
         }
     }
 }
-
-extension NodeBackend {
-    /// Lets the schedules, git sources and declarations of imported namespaces run.
-    /// - Parameter namespaces: nil for all.
-    func releaseImport(_ id: String, namespaces: [String]? = nil) async throws {
-        try await readBarrier(.linearizable)
-        let change: ImportState? = try await state.read {
-            try $0.release(ofImport: id, namespaces: namespaces, now: Clock.now())
-        }
-        if let change { try await writePrerequisite(.importState(change)) }
-    }
-}

@@ -40,14 +40,14 @@ package enum ClusterRestoreRoutes {
                 return try .json(view, view.state == .running ? .accepted : .ok)
             },
             Route(ClusterRestoreAPI.get, reads: .linearizable) { request in
-                try .json(try await backend.restoreView(request.name))
+                try .json(try await ClusterRestores(backend).restoreView(request.name))
             },
         ]
     }
 
     /// Makes this node start restores while it leads.
     package static func register(_ backend: NodeBackend) {
-        try? FileManager.default.removeItem(atPath: backend.restoreScratch)
+        try? FileManager.default.removeItem(atPath: ClusterRestores(backend).restoreScratch)
         let queue: StartQueue = StartQueue()
         backend.calls.register(RestoreCall.self) { call, _ in
             switch call {

@@ -37,7 +37,7 @@ package struct RestoreController: Controller {
         if let end = stored.record.value.finishedAt {
             let left: Int64 = Self.keptMilliseconds - (Clock.now() - end)
             if left > 0 { return .after(.milliseconds(left)) }
-            try await backend.forget(stored)
+            try await ClusterRestores(backend).forget(stored)
             return .done
         }
         var plan: RestorePlan = stored.plan(now: Clock.now())
@@ -60,7 +60,7 @@ package struct RestoreController: Controller {
             case .startDatabase(let part): parts[part.id] = try await attempt(part) { try await startDatabase(part) }
             case .start(let part): parts[part.id] = try await attempt(part) { try await start(part) }
             case .release(let namespaces):
-                try await backend.releaseImport(record.id, namespaces: namespaces)
+                try await ClusterRestores(backend).releaseImport(record.id, namespaces: namespaces)
                 (record.isReleased, record.releasedNamespaces) = (
                     namespaces == nil, record.releasedNamespaces + (namespaces ?? [])
                 )
@@ -142,7 +142,7 @@ package struct RestoreController: Controller {
         do {
             let repository: ClusterRepository = try await RestoreSource(stored.record, backend).open()
             let manifest: ClusterManifest = try await repository.manifest(for: record)
-            let items: [ChangeRecords.Item] = try await backend.adopt(repository, manifest)
+            let items: [ChangeRecords.Item] = try await TargetAdoption(backend).adopt(repository, manifest)
             if manifest.rule.schedule == nil {
                 record.notes.append("the backups have no schedule; add one with `hivemind cluster backup --schedule`")
             }

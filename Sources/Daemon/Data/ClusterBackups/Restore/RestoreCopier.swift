@@ -10,7 +10,7 @@ internal import Orchestrator
 package import Replication
 package import Store
 internal import Synchronization
-internal import VolumeData
+package import VolumeData
 
 /// Copies the images, volumes and directories that `RestoreController` has set running. The key is the record of a part.
 package struct RestoreCopier: Controller {
@@ -26,11 +26,15 @@ package struct RestoreCopier: Controller {
     private static let patience: Duration = .seconds(60)
 
     let backend: NodeBackend
+    let transfers: VolumeTransfers
     /// The copies share one listing of a repository, because each run of restic takes half a second of CPU time.
     private let repositories: SharedAnswers<String, ClusterRepository> = .init(countMax: 16, kept: .seconds(300))
     private let listings: SharedAnswers<String, NewestBackups> = .init(countMax: 256, kept: .seconds(300))
 
-    package init(backend: NodeBackend) { self.backend = backend }
+    package init(backend: NodeBackend, transfers: VolumeTransfers) {
+        self.backend = backend
+        self.transfers = transfers
+    }
 
     /// The plan limits the copies, and restic's silence ends one that hangs.
     package var limits: WorkLimits { WorkLimits(workers: 32, workersPerNamespace: 32, deadline: nil) }
@@ -65,7 +69,8 @@ package struct RestoreCopier: Controller {
             if let volume = part.volume {
                 next = try await copy(volume, of: part, key: key, restore.value)
             } else if let directory = DirectoryRestore(part, backend) {
-                next = try await directory.run(from: try await repository(of: restore), until: restore.value.toTime)
+                next = try await directory.run(
+                    from: try await repository(of: restore), until: restore.value.toTime, transfers)
             } else {
                 next = try await copyImage(part, restore)
             }
@@ -133,7 +138,7 @@ package struct RestoreCopier: Controller {
             return done
         }
         let repository: ClusterRepository = try await repository(of: restore)
-        let images: [ImageSummary] = try await backend.withRestoreScratch { directory in
+        let images: [ImageSummary] = try await ClusterRestores(backend).withRestoreScratch { directory in
             let archive: String = try await repository.downloadImage(digest, into: directory)
             return try await backend.importImages(archive: archive, name: name) { _ in name }.items
         }
@@ -159,7 +164,7 @@ package struct RestoreCopier: Controller {
             let all: NewestBackups = try await listings.answer(
                 to: "\(restore.id) \(source) \(restore.toTime?.milliseconds ?? 0)"
             ) {
-                try await backend.newestBackups(of: restore, namespace: namespace, source: source)
+                try await ClusterRestores(backend).newestBackups(of: restore, namespace: namespace, source: source)
             }
             return volume.data.compactMap { all[$0] }.max { $0.file.at < $1.file.at }
         }
@@ -228,7 +233,7 @@ package struct RestoreCopier: Controller {
                     try? await update(key) { $0.item.bytes = counter.bytes.load(ordering: .relaxed) }
                 }
             }
-            return try await backend.completeRestore(volume, request, chosen: chosen) {
+            return try await transfers.completeRestore(volume, request, chosen: chosen) {
                 counter.bytes.store($0, ordering: .relaxed)
             }
         }

@@ -24,13 +24,14 @@ struct RestoreSource: Codable, Sendable {
     }
 
     func sealed(_ backend: NodeBackend) async throws -> String {
-        try await backend.backupKey().seal(String(decoding: try JSON.encode(self), as: UTF8.self))
+        try await BackupSecrets(backend).backupKey().seal(String(decoding: try JSON.encode(self), as: UTF8.self))
     }
 }
 
 extension RestoreSource {
     init(_ record: StoredRecord<String, RestoreRecord>, _ backend: NodeBackend) async throws {
-        self = try JSON.decode(Self.self, from: Data(try await backend.backupKey().open(record.sealed ?? "").utf8))
+        self = try JSON.decode(
+            Self.self, from: Data(try await BackupSecrets(backend).backupKey().open(record.sealed ?? "").utf8))
     }
 
     /// Without credentials, a request for this cluster's own target uses the stored ones.
@@ -48,8 +49,10 @@ extension RestoreSource {
         if let name = request.credentials {
             (connection.secret, connection.credentials) = try await Self.secret(name, in: namespace, backend)
         } else if request.keys == nil, let known, known.value.target == connection.target {
-            connection.credentials = try TargetKeys(sealed: known.sealed, key: try await backend.backupKey())
-                .credentials
+            connection.credentials = try TargetKeys(
+                sealed: known.sealed, key: try await BackupSecrets(backend).backupKey()
+            )
+            .credentials
         }
         if target.isBucket, connection.credentials == nil {
             throw Problem(
@@ -72,36 +75,6 @@ extension RestoreSource {
         throw Problem(
             .notFound, "this cluster has no secret `\(name)`",
             hint: "pass the keys with --credentials-file FILE, or create it: hivemind secret set \(name)")
-    }
-}
-
-extension NodeBackend {
-    /// Lists the backups of a namespace's volumes in the source of a restore.
-    /// - Parameter namespace: of this cluster; `source` is its name in the backup.
-    /// - Returns: the newest backup of each body of data.
-    func newestBackups(of restore: RestoreRecord, namespace: String, source: String) async throws -> NewestBackups {
-        let access: TargetAccess = try await seal.openTarget(
-            restore.target.volumesPlace(source), for: namespace, toWrite: false)
-        return try await access.connection.newestBackups(in: source, password: access.password, until: restore.toTime)
-    }
-
-    /// Downloads go below the data directory, because /tmp may be small or in memory.
-    var restoreScratch: String { "\(membership.dataDirectory)/restore-downloads" }
-
-    /// Runs `body` with an empty directory that only root can read, and deletes it afterwards.
-    func withRestoreScratch<Value>(_ body: (String) async throws -> Value) async throws -> Value {
-        let directory: String = "\(restoreScratch)/\(newID())"
-        do {
-            try FileManager.default.createDirectory(
-                atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-        } catch {
-            throw Problem(
-                .noSpace, "cannot create `\(directory)` on node `\(identity.name)`", hint: "free some space on its disk"
-            )
-        }
-        // The next start of the daemon deletes what is left.
-        defer { try? FileManager.default.removeItem(atPath: directory) }
-        return try await body(directory)
     }
 }
 

@@ -32,7 +32,7 @@ struct RestoreStart: Sendable {
             return (stored, try stored?.hasObjects(in: view) ?? false)
         }
         if let earlier, hasObjects { return try await resume(earlier, source, repository) }
-        return try await backend.withRestoreScratch { directory in
+        return try await ClusterRestores(backend).withRestoreScratch { directory in
             try await begin(name, scope, source, repository, replacing: earlier, in: directory)
         }
     }
@@ -111,9 +111,9 @@ struct RestoreStart: Sendable {
         if request.dryRun == true {
             return try await plan(name, record, planned, inventory, repository, manifest)
         }
-        if let earlier { try await backend.forget(earlier) }
+        if let earlier { try await ClusterRestores(backend).forget(earlier) }
         let sealed: String = try await source.sealed(backend)
-        let target: ChangeRecords.Item = try await backend.sourceRecord(
+        let target: ChangeRecords.Item = try await TargetAdoption(backend).sourceRecord(
             record.sourceKey, source.connection, manifest, readers: readers)
         _ = try await importer.run { report in
             var record: RestoreRecord = record
@@ -123,7 +123,7 @@ struct RestoreStart: Sendable {
                     try RestorePart.records.put(StoredRestore.key(of: $0, in: name), $0)
                 }
         }
-        return try await backend.restoreView(name)
+        return try await ClusterRestores(backend).restoreView(name)
     }
 
     private func download(_ backup: ClusterBackupEntry, _ repository: ClusterRepository, into directory: String)
@@ -207,14 +207,14 @@ struct RestoreStart: Sendable {
                     "use \(app == nil ? "an empty cluster" : "another namespace"), or delete the restored apps and volumes"
             )
         }
-        if isFinished { return try await backend.restoreView(earlier.name) }
+        if isFinished { return try await ClusterRestores(backend).restoreView(earlier.name) }
         if request.dryRun == true {
-            var view: ClusterRestoreView = try await backend.restoreView(earlier.name)
+            var view: ClusterRestoreView = try await ClusterRestores(backend).restoreView(earlier.name)
             (view.state, view.items) = (.planned, view.items.filter { $0.state != .done && $0.state != .skipped })
             return view
         }
         let sealed: String = try await source.sealed(backend)
-        let target: ChangeRecords.Item = try await backend.sourceRecord(
+        let target: ChangeRecords.Item = try await TargetAdoption(backend).sourceRecord(
             before.sourceKey, source.connection, try await repository.manifest(for: before), readers: readers)
         _ = try await backend.updateRecords(of: "the restore") { () -> (ChangeRecords?, Void) in
             guard let stored = try await backend.state.read({ try StoredRestore(earlier.name, $0) }),
@@ -230,7 +230,7 @@ struct RestoreStart: Sendable {
                 stored.name, record, sealed: sealed, over: stored.record)
             return (ChangeRecords([head, target] + retried), ())
         }
-        return try await backend.restoreView(earlier.name)
+        return try await ClusterRestores(backend).restoreView(earlier.name)
     }
 }
 
@@ -273,20 +273,5 @@ extension ClusterRepository {
             throw Problem(.notFound, "`\(connection.target)` no longer contains a backup", hint: "repair the target")
         }
         return try await manifest(of: backup)
-    }
-}
-
-extension NodeBackend {
-    func restoreView(_ name: String) async throws -> ClusterRestoreView {
-        guard let stored = try await state.read({ try StoredRestore(name, $0) }) else {
-            throw Problem(
-                .notFound, "no restore \(Validation.shown(name))", hint: "start one with `hivemind cluster restore`")
-        }
-        return stored.plan(now: Clock.now()).view(named: name)
-    }
-
-    func forget(_ restore: StoredRestore) async throws {
-        try await releaseImport(restore.record.value.id)
-        try await writePrerequisite(.changeRecords(ChangeRecords(restore.deletion)))
     }
 }

@@ -8,16 +8,18 @@ package import HTTPAPI
 internal import Model
 internal import Replication
 internal import Store
+package import VolumeData
 
 /// Gathers the copies of all data for `cluster risks`.
 package enum RiskRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, standbys: StandbyReports) -> [Route] {
         // Local, because people ask most when nodes are down.
         [
             Route(RiskAPI.list, reads: .local) { request in
                 let namespace: String? = try request.namespaceFilter()
                 let report: RiskReport = try await report(
-                    backend, try await backend.hostPaths(namespace: namespace), namespace: namespace,
+                    backend, standbys, try await HostPathSurvey(backend).hostPaths(namespace: namespace),
+                    namespace: namespace,
                     node: request.query["node"],
                     isAdmin: request.caller.role == .admin && request.caller.namespace == nil)
                 return try .json(report, index: report.index)
@@ -27,12 +29,14 @@ package enum RiskRoutes {
 
     /// One finding for all data without a backup, because one command protects it all, and one for each host path that
     /// the backups leave out.
-    package static func check(_ backend: NodeBackend) -> @Sendable (APIRequest) async throws -> [Finding] {
+    package static func check(_ backend: NodeBackend, standbys: StandbyReports)
+        -> @Sendable (APIRequest) async throws -> [Finding]
+    {
         { request in
             let namespace: String? = try request.namespaceFilter()
-            let paths: [HostPath] = try await backend.hostPaths(namespace: namespace)
+            let paths: [HostPath] = try await HostPathSurvey(backend).hostPaths(namespace: namespace)
             let risks: [DataRisk] = try await report(
-                backend, paths, namespace: namespace, node: nil,
+                backend, standbys, paths, namespace: namespace, node: nil,
                 isAdmin: request.caller.role == .admin && request.caller.namespace == nil
             ).items.filter(\.unprotected)
             guard let first: DataRisk = risks.first else { return findings(leftOutOf: paths) }
@@ -60,11 +64,12 @@ package enum RiskRoutes {
     }
 
     private static func report(
-        _ backend: NodeBackend, _ paths: [HostPath], namespace: String?, node: String?, isAdmin: Bool
+        _ backend: NodeBackend, _ reports: StandbyReports, _ paths: [HostPath], namespace: String?, node: String?,
+        isAdmin: Bool
     ) async throws -> RiskReport {
         async let images: LocalImages = LocalImages(backend, deadline: .seconds(3))
         let databases: [DatabaseView] = try await DatabaseControl(backend).views(namespace: namespace)
-        let standbys: [ObjectKey: StandbyStatus] = try await backend.standbys.all()
+        let standbys: [ObjectKey: StandbyStatus] = try await reports.all()
         let local: [LocalImages.Image] = try await images.images
         return try await backend.state.read { view in
             let rows: [NodeRow] = try view.nodes()

@@ -9,7 +9,11 @@ internal import Store
 internal import VolumeData
 
 /// What a restore does with the target that it reads. Only a voter can call these.
-extension NodeBackend {
+struct TargetAdoption: Sendable {
+    let backend: NodeBackend
+
+    init(_ backend: NodeBackend) { self.backend = backend }
+
     /// A record that lets `BucketAccess.ofCluster` open the target for reading, on every node.
     /// - Parameter readers: see `StoredTarget.readers`.
     func sourceRecord(
@@ -20,15 +24,17 @@ extension NodeBackend {
         let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: manifest.dataKey)
         return try StoredTarget.records.put(
             key, StoredTarget(target: connection.target, secret: connection.secret, readers: readers),
-            sealed: try keys.sealed(with: try await backupKey()))
+            sealed: try keys.sealed(with: try await BackupSecrets(backend).backupKey()))
     }
 
     /// Makes this cluster the owner of the target, and lets its recovery code open the backups too. Safe to repeat.
     /// - Returns: the records that continue the backups with the old cluster's schedule.
     func adopt(_ repository: ClusterRepository, _ manifest: ClusterManifest) async throws -> [ChangeRecords.Item] {
-        let (connection, key): (TargetConnection, ClusterKey) = (repository.connection, try await backupKey())
+        let (connection, key): (TargetConnection, ClusterKey) = (
+            repository.connection, try await BackupSecrets(backend).backupKey()
+        )
         let keys: TargetKeys = TargetKeys(credentials: connection.credentials, dataKey: manifest.dataKey)
-        let (cluster, namespaces): (String, Set<String>) = try await state.read { view in
+        let (cluster, namespaces): (String, Set<String>) = try await backend.state.read { view in
             (try view.meta().clusterID, Set(try view.volumeHomes().keys.map(\.namespace)))
         }
         try await connection.write(.owner, TargetNote(cluster: cluster, at: Clock.now()))
@@ -55,21 +61,11 @@ extension NodeBackend {
         status.directories = manifest.directories
         var stored: StoredTarget = StoredTarget(target: rule.target, secret: connection.secret ?? manifest.credentials)
         if connection.secret == nil, connection.credentials != nil, let secret = manifest.credentials {
-            stored.outdatedVersion = try await state.read { try $0.newestSecret(secret)?.version }
+            stored.outdatedVersion = try await backend.state.read { try $0.newestSecret(secret)?.version }
         }
         return [
             try StoredTarget.records.put(StoredTarget.key(of: rule.target), stored, sealed: try keys.sealed(with: key)),
             try ClusterBackupRule.records.put(NoKey(), rule), try ClusterBackupStatus.records.put(NoKey(), status),
         ]
-    }
-
-    /// A standalone node creates its key with its first secret or backup.
-    func backupKey() async throws -> ClusterKey {
-        if let key = try await calls.clusterKey() { return key }
-        _ = try await seal.seal(Secret(""))
-        guard let key = seal.files.clusterKey() else {
-            throw Problem(.busy, "this node does not have the cluster key yet", hint: "try again in a moment")
-        }
-        return key
     }
 }

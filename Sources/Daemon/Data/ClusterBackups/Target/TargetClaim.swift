@@ -39,7 +39,7 @@ struct TargetClaim: Codable, Sendable {
 
     private func prepare(_ backend: NodeBackend) async throws -> Result {
         try await backend.readBarrier(.linearizable)
-        let key: ClusterKey = try await backend.backupKey()
+        let key: ClusterKey = try await BackupSecrets(backend).backupKey()
         let (cluster, stored) = try await backend.state.read { [target] view in
             (try view.meta().clusterID, try view.get(StoredTarget.records, StoredTarget.key(of: target)))
         }
@@ -47,7 +47,7 @@ struct TargetClaim: Codable, Sendable {
         let known: TargetKeys? = try? TargetKeys(sealed: stored?.sealed, key: key)
         var connection: TargetConnection = TargetConnection(
             target, credentials: known?.credentials, secret: secret ?? stored?.value.secret)
-        if let secret { connection.credentials = try await backend.credentials(in: secret) }
+        if let secret { connection.credentials = try await BackupSecrets(backend).credentials(in: secret) }
         if target.isDirectory, stored == nil || createsParents { try await createDirectory() }
 
         let owner: TargetNote? = try await connection.read(.owner)
@@ -108,23 +108,5 @@ struct TargetClaim: Codable, Sendable {
                 "node `\(node.name)` does not have the same directory `\(target)` as node `\(backend.identity.name)`",
                 hint: "mount one network share there on every node, or use a bucket or a `restic:` server")
         }
-    }
-}
-
-extension NodeBackend {
-    /// The newest value of a secret. Only a voter can read it.
-    func credentials(in secret: ObjectKey) async throws -> SecretBytes {
-        let row: SecretVersionRow? = try await state.read { view in
-            try view.secrets(namespace: secret.namespace, name: secret.name).first.flatMap {
-                try view.secret(secret, version: $0.version)
-            }
-        }
-        guard let row else {
-            throw Problem(
-                .notFound, "no secret `\(secret)`",
-                hint: "create it with the target's keys: hivemind secret set \(secret.name) <~/.aws/credentials"
-            ).about(Problem.Subject(kind: "secret", secret))
-        }
-        return try SecretResponder(state: state, files: seal.files).open(row)
     }
 }

@@ -11,6 +11,7 @@ package import Replication
 internal import ResourceAPI
 internal import ResourcePlan
 package import Store
+package import VolumeData
 
 /// Manages the secrets, the resource, the placement and the deletion of each database.
 ///
@@ -51,6 +52,7 @@ package struct DatabaseOperator: Controller {
     private static let interval: Duration = .seconds(1)
 
     private let backend: NodeBackend
+    private let volumes: ClusterVolumes
     private let keepers: Keepers
     private let tools: ToolsImage
 
@@ -58,8 +60,9 @@ package struct DatabaseOperator: Controller {
     package var toolsUpdate: any Controller { ToolsUpdate(backend: backend, tools: tools) }
 
     /// Also registers the operator's calls and checks with the node.
-    package init(backend: NodeBackend, dataDirectory: String) {
+    package init(backend: NodeBackend, volumes: ClusterVolumes, dataDirectory: String) {
         self.backend = backend
+        self.volumes = volumes
         keepers = Keepers(backend)
         backend.grants.register(DatabaseGrants())
         tools = ToolsImage(dataDirectory: dataDirectory)
@@ -212,7 +215,7 @@ package struct DatabaseOperator: Controller {
             if moves[move] == nil {
                 var delay = Delay(until: Clock.monotonic() + 600_000)
                 do {
-                    _ = try await backend.moveVolume(database.volume(of: replica), VolumeMoveRequest(to: spare.name))
+                    _ = try await volumes.moveVolume(database.volume(of: replica), VolumeMoveRequest(to: spare.name))
                 } catch { delay.error = error }
                 moves[move] = delay
             }

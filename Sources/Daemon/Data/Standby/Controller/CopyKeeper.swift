@@ -146,7 +146,7 @@ actor CopyKeeper {
             pause(failures == 0 ? 1000 : max(5000, backoff), failures: failures + 1)
             if Task.isCancelled || isBrief && failures == 0 { throw error }
             let failure: Reason = explain(error, source: source)
-            try await backend.updateStandbys(group) { record, old in
+            try await Standbys(backend).updateStandbys(group) { record, old in
                 (record.failure, record.served) = (failure, old.requested)
             }
             throw error
@@ -154,7 +154,7 @@ actor CopyKeeper {
         // A short interval must not keep the app frozen for more than a tenth of the time.
         let rest: Int64 = 9 * copy.cost.frozenMilliseconds
         pause(max(rest, 10_000), failures: 1)
-        try await backend.updateStandbys(group) { record, old in
+        try await Standbys(backend).updateStandbys(group) { record, old in
             (record.copy, record.isFromSource, record.failure, record.served) = (copy, true, nil, old.requested)
         }
         pause(rest, failures: 0)
@@ -219,7 +219,9 @@ actor CopyKeeper {
             let failure: Reason = Reason(
                 .startFailed, "the failover to node `\(backend.identity.name)` failed: \(failureText(error))",
                 hint: (error as? Problem)?.hint ?? "check the disk of that node, or restore a backup")
-            try await backend.updateStandbys(group) { record, _ in (record.claim, record.failure) = (nil, failure) }
+            try await Standbys(backend).updateStandbys(group) { record, _ in
+                (record.claim, record.failure) = (nil, failure)
+            }
             throw error
         }
     }
@@ -257,6 +259,8 @@ actor CopyKeeper {
         }
         // Until then, each file has one link too many.
         for member in group { try await blocking { try store.delete(.copies, member.record.id) } }
-        try await backend.updateStandbys(group) { record, _ in (record.isArriving, record.failure) = (false, nil) }
+        try await Standbys(backend).updateStandbys(group) { record, _ in
+            (record.isArriving, record.failure) = (false, nil)
+        }
     }
 }

@@ -12,9 +12,10 @@ internal import Store
 
 package enum StandbyRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
+        let standbys = Standbys(backend)
         let clocks: NodeClocks = NodeClocks()
         @Sendable func view(of key: ObjectKey) async throws -> StandbyView {
-            let all: [StandbyView] = try await backend.standbyViews(clocks)
+            let all: [StandbyView] = try await standbys.standbyViews(clocks)
             guard let found = all.first(where: { $0.key == key }) else {
                 throw try await backend.state.read { try missing(key, $0) }
             }
@@ -31,35 +32,32 @@ package enum StandbyRoutes {
             Route(StandbyAPI.list, reads: .local) { request in
                 let namespace: String? = try request.namespaceFilter()
                 let index: UInt64 = await backend.appliedIndex()
-                let all: [StandbyView] = try await backend.standbyViews(clocks)
+                let all: [StandbyView] = try await standbys.standbyViews(clocks)
                 let items: [StandbyView] = all.filter { namespace == nil || $0.namespace == namespace }
                 return try .json(ItemList(items: items, index: index), index: index)
             },
-            Route(StandbyAPI.get, reads: .linearizable) { request in
-                let index: UInt64 = await backend.appliedIndex()
-                return try .json(try await view(of: try request.key("volume")), index: index)
-            },
-            Route(StandbyAPI.put, dryRun: .supported) { request in
+            .get(StandbyAPI.get) { try await view(of: $0.key("volume")) },
+            .perform(StandbyAPI.put, dryRun: .supported) { request in
                 let key: ObjectKey = try await permitted(request)
-                try await StandbyRules.put(key, try request.json(for: StandbyAPI.put), backend)
-                return try .json(try await view(of: key), index: await backend.appliedIndex())
+                try await standbys.put(key, request.json(for: StandbyAPI.put))
+                return try await view(of: key)
             },
-            Route(StandbyAPI.delete, dryRun: .supported) { request in
-                try await StandbyRules.delete(try await permitted(request), backend)
-                return APIReply(.noContent, index: await backend.appliedIndex())
+            .delete(StandbyAPI.delete) { request in
+                try await standbys.delete(permitted(request))
+                return request.appliedIndex
             },
-            Route(StandbyAPI.sync, dryRun: .supported) { request in
+            .perform(StandbyAPI.sync, status: .accepted, dryRun: .supported) { request in
                 let key: ObjectKey = try await permitted(request)
-                try await backend.changeStandbyGroup(of: key) { group, _ in group.edit { $0.requested += 1 } }
-                return try .json(try await view(of: key), .accepted, index: await backend.appliedIndex())
+                try await standbys.changeStandbyGroup(of: key) { group, _ in group.edit { $0.requested += 1 } }
+                return try await view(of: key)
             },
-            Route(StandbyAPI.failover, dryRun: .supported) { request in
+            .perform(StandbyAPI.failover, status: .accepted, dryRun: .supported) { request in
                 let key: ObjectKey = try await permitted(request)
-                try await backend.changeStandbyGroup(of: key) { group, state in
+                try await standbys.changeStandbyGroup(of: key) { group, state in
                     guard try StoredStandby(key, state) != nil else { throw try missing(key, state) }
                     try group.claim(state)
                 }
-                return try .json(try await view(of: key), .accepted, index: await backend.appliedIndex())
+                return try await view(of: key)
             },
         ]
     }
@@ -70,17 +68,6 @@ package enum StandbyRoutes {
         }
         return Problem(
             .notFound, "volume `\(key)` has no standby", hint: VolumeRecovery.command("standby", key, "--every 1m"))
-    }
-}
-
-extension NodeBackend {
-    func standbyViews(_ clocks: NodeClocks) async throws -> [StandbyView] {
-        let all: [StoredStandby] = try await state.read { try StoredStandby.all($0) }
-        guard !all.isEmpty else { return [] }
-        let readings: [NodeID: ClockReading] = try await clocks.readings(for: all.compactMap(\.record.copy), calls)
-        return try await state.read { view in
-            try StandbyGroup.all(view).flatMap { try $0.views(view, clocks: readings, now: Clock.now()) }
-        }.sorted { $0.key < $1.key }
     }
 }
 

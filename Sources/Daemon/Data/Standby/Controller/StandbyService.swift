@@ -12,6 +12,7 @@ package import Sessions
 internal import StandbyPlan
 package import Store
 internal import Synchronization
+package import VolumeData
 internal import VolumeDelta
 
 /// Runs this node's part in volume standbys: as a source and as a standby. `StandbyController` has the leader's part.
@@ -26,8 +27,8 @@ package final class StandbyService: Service {
         self.backend = backend
     }
 
-    package func register(_ sessions: ServedSessions) {
-        backend.standbys.connect { [weak self] in try await self?.statuses() ?? [:] }
+    package func register(_ sessions: ServedSessions, reports: StandbyReports) {
+        reports.connect { [weak self] in try await self?.statuses() ?? [:] }
         backend.calls.register(StandbyCall.self) { [self] call, member in
             switch call {
             case .standbyClock: return .init(clock: NodeClocks.own)
@@ -43,11 +44,13 @@ package final class StandbyService: Service {
         }
     }
 
-    package func alerts() async throws -> [Alert] { try await backend.standbyViews(clocks).compactMap(\.alert) }
+    package func alerts() async throws -> [Alert] {
+        try await Standbys(backend).standbyViews(clocks).compactMap(\.alert)
+    }
 
     private func statuses() async throws -> [ObjectKey: StandbyStatus] {
         var all: [ObjectKey: StandbyStatus] = [:]
-        for view in try await backend.standbyViews(clocks) { all[view.key] = view.status }
+        for view in try await Standbys(backend).standbyViews(clocks) { all[view.key] = view.status }
         guard !all.isEmpty else { return all }
         for standby in try await leased() where await host.fence.hasExpired(standby.record) {
             all[standby.volume]?.reason = NodeFence.expired

@@ -6,11 +6,13 @@ internal import FoundationEssentials
 internal import HTTPAPI
 internal import Model
 internal import NIOCore
+internal import Telemetry
 
 /// An event stream with a `metrics` event at its start and at every interval. Those events have no id.
 struct MetricsEvents: BodySource {
     let events: any BodySource
     let backend: NodeBackend
+    let gauges: NodeGauges
     let requests: APIMetrics
     let samples: SharedAnswers<Int64, ByteBuffer>
 
@@ -34,7 +36,7 @@ struct MetricsEvents: BodySource {
     }
 
     private func sample() async throws -> ByteBuffer {
-        let text: String = await backend.metrics() + requests.text
+        let text: String = await gauges.metrics() + requests.text
         let view: MonitorRuntimeView = MonitorRuntimeView(
             try await backend.status(visibleIn: nil), metrics: text, at: Clock.now())
         var frame: ByteBuffer = ByteBuffer(string: "event: metrics\ndata: ")

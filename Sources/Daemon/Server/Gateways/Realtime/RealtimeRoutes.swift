@@ -5,22 +5,26 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import Model
 internal import NIOCore
+package import Telemetry
 
 /// Adds metrics to the stream `/api/realtime/events`, and client messages to `/ws`.
 package enum RealtimeRoutes {
-    package static func extending(_ routes: [Route], _ backend: NodeBackend) -> [Route] {
+    package static func extending(_ routes: [Route], _ backend: NodeBackend, history: MetricHistory, gauges: NodeGauges)
+        -> [Route]
+    {
         // All streams share it, so that each sample is read and encoded once.
         let samples: SharedAnswers<Int64, ByteBuffer> = SharedAnswers(countMax: 4)
         return routes.map { route in
             if route.endpoint.path == MonitorAPI.webSocket.description.path {
                 return route.mappingStream { events, request in
-                    SocketCommands(events: events, backend: backend, api: request.api)
+                    SocketCommands(events: events, backend: backend, history: history, api: request.api)
                 }
             }
             guard route.endpoint.path == MonitorAPI.events.description.path else { return route }
             return route.mappingStream { events, request in
                 guard try wantsMetrics(request) else { return events }
-                return MetricsEvents(events: events, backend: backend, requests: request.metrics, samples: samples)
+                return MetricsEvents(
+                    events: events, backend: backend, gauges: gauges, requests: request.metrics, samples: samples)
             }
         }
     }

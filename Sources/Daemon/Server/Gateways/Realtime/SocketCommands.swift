@@ -7,6 +7,7 @@ internal import HTTPAPI
 internal import HTTPTypes
 internal import Model
 internal import NIOCore
+internal import Telemetry
 
 /// The events of `/ws`, and the replies to its client's messages. Each message is a call of the API by the socket's caller,
 /// so it is authorized and audited like a request.
@@ -15,6 +16,7 @@ struct SocketCommands: MessageAnswerer {
 
     let events: any BodySource
     let backend: NodeBackend
+    let history: MetricHistory
     let api: LocalAPI
 
     var contentType: String { events.contentType }
@@ -46,7 +48,7 @@ struct SocketCommands: MessageAnswerer {
             reply = try await run(LocalCall(method, target, body: Array(body.utf8)), as: caller)
         case .fleetCommand(let type, let payload):
             let result: CommandResult = await DirectCommand.run(
-                type: type, payload: payload, backend: backend, api: api, as: caller)
+                type: type, payload: payload, backend: backend, history: history, api: api, as: caller)
             reply = ["payload": Self.tree(result)]
         }
         reply["type"] = .text(message.kind.rawValue)

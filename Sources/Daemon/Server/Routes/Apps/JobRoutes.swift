@@ -4,6 +4,7 @@ package import Backend
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import ModelWeights
 
 /// Jobs, and the schedules that make them.
 package enum JobRoutes {

@@ -7,13 +7,14 @@ internal import HTTPTypes
 internal import Model
 internal import Sessions
 internal import Store
+package import VolumeData
 
 /// Programs, files and ports in running containers. A session is opened, then its output is read while its input is sent.
 package enum SessionRoutes {
     /// For input nobody reads; what is not taken by then is sent again.
     private static let inputLimit = Duration.seconds(20)
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, transfers: VolumeTransfers) -> [Route] {
         [
             Route(SessionAPI.create) { request in
                 let wanted = try request.json(for: SessionAPI.create)
@@ -63,10 +64,10 @@ package enum SessionRoutes {
                 if purpose == .write { try await backend.permit(toOverwrite: key) }
                 let freeze: Bool? = request.query["freeze"] == nil ? nil : try request.flag("freeze")
                 CPUShare.countProcessStart()
-                let open = { try await backend.openVolume(key, purpose, freeze: freeze) }
+                let open = { try await transfers.openVolume(key, purpose, freeze: freeze) }
                 let (session, node) =
                     try await purpose == .write && request.flag("stop")
-                    ? backend.pausingUsers(of: key, for: request.caller, open) : open()
+                    ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },

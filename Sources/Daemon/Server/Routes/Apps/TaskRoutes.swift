@@ -5,6 +5,7 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Telemetry
 
 /// Tasks, what they write, and the services they are replicas of.
 package enum TaskRoutes {
@@ -51,12 +52,12 @@ package enum TaskRoutes {
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
-                let list = try await CPUShare.scan { try await backend.processes(of: task.id) }
+                let list = try await CPUShare.scan { try await TaskStats(backend).processes(of: task.id) }
                 return try .json(list, index: list.index)
             },
             Route(TaskAPI.stats, reads: .local) { request in
                 let ids = request.query["task"]?.split(separator: ",").map(String.init)
-                let list = try await backend.stats(
+                let list = try await TaskStats(backend).stats(
                     namespace: try request.namespaceFilter(), app: try request.app(), tasks: ids)
                 return try .json(list, index: list.index)
             },

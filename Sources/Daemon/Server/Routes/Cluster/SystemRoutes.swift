@@ -5,15 +5,18 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+package import Telemetry
 
 /// SQL, disks, version and what supervisors and scrapers ask for.
 package enum SystemRoutes {
-    package static func routes(_ backend: NodeBackend, version: VersionView) -> [Route] {
+    package static func routes(_ backend: NodeBackend, gauges: NodeGauges, version: VersionView) -> [Route] {
         let hubStates: SharedAnswers<Int, HubState> = SharedAnswers(countMax: 1)
         return [
             Route(SystemAPI.query, reads: .local) { request in
                 let index = await backend.appliedIndex()
-                let answer = try await backend.query(try request.json(for: SystemAPI.query).sql, for: request.caller)
+                let sql = try request.json(for: SystemAPI.query).sql
+                let answer = try await backend.callerInput.query(
+                    sql, withSecrets: request.caller.role == .admin, of: backend.state, for: request.caller.share)
                 return .encoded(answer, index: index)
             },
             Route(SystemAPI.diskUsage, isImageWork: true) { _ in
@@ -46,7 +49,7 @@ package enum SystemRoutes {
                 return try .json(reply, index: await backend.appliedIndex())
             },
             Route(MetricsAPI.prometheus) { request in
-                .text(await backend.metrics() + request.metrics.text, type: "text/plain; version=0.0.4")
+                .text(await gauges.metrics() + request.metrics.text, type: "text/plain; version=0.0.4")
             },
         ]
     }

@@ -3,6 +3,7 @@ internal import APIModel
 internal import Backend
 internal import HTTPAPI
 internal import Model
+internal import ModelWeights
 
 /// A request to a job route that may name the installation of a model. See `Installations`.
 struct InstallationRequest {
@@ -23,14 +24,14 @@ struct InstallationRequest {
 
     /// - Parameter name: of the model; nil for all.
     func models(name: String?) async throws -> [WeightsView] {
-        let all = try await backend.weights(namespace: try request.namespaceFilter())
+        let all = try await InstalledModels(backend).weights(namespace: try request.namespaceFilter())
         return all.items.filter { name == nil || $0.name == name }
     }
 
     /// - Throws: `notFound` in words about the job, which is what was asked for.
     func model(_ key: ObjectKey) async throws -> WeightsView {
         do {
-            return try await backend.weights(key)
+            return try await InstalledModels(backend).weights(key)
         } catch let problem as Problem where problem.code == .notFound {
             throw Problem(
                 .notFound,
@@ -44,7 +45,7 @@ struct InstallationRequest {
     /// - Returns: the model as it was.
     func cancel(_ key: ObjectKey) async throws -> (job: JobView, model: WeightsView, index: UInt64) {
         let model: WeightsView = try await self.model(key)
-        let index = try await backend.removeWeights(key, unfinished: true)
+        let index = try await InstalledModels(backend).removeWeights(key, unfinished: true)
         var job = JobView(installing: model, index: index)
         (job.state, job.progress, job.progressText) = (.cancelled, nil, nil)
         job.reason = Reason(.stopped, "the installation was cancelled")
@@ -62,6 +63,6 @@ struct InstallationRequest {
         }
         let again = ManagerInstallRequest.again(try await self.model(key))
         try await WeightsRoutes.judge(request.caller, hub: again.endpoint, backend)
-        return try await backend.installWeights(again, namespace: key.namespace)
+        return try await InstalledModels(backend).installWeights(again, namespace: key.namespace)
     }
 }

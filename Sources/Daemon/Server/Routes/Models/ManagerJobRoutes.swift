@@ -5,6 +5,7 @@ internal import BaseText
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import ModelWeights
 
 /// Jobs as clients of model managers know them: installations of models are among them.
 package enum ManagerJobRoutes {
@@ -14,7 +15,7 @@ package enum ManagerJobRoutes {
                 let wanted = try ManagerInstallRequest.read(request)
                 request.audit(name: wanted.name ?? wanted.model)
                 try await WeightsRoutes.judge(request.caller, hub: wanted.endpoint, backend)
-                let written = try await backend.installWeights(
+                let written = try await InstalledModels(backend).installWeights(
                     wanted, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
                 let model = written.value, job = Found(model, index: written.index)
                 let begun = ManagerInstallation(job.theirs, isUnderWay: model.isUnderWay, target: model.name)
@@ -32,7 +33,7 @@ package enum ManagerJobRoutes {
                 let index = await backend.appliedIndex()
                 let found: Found
                 if let model = try InstallationRequest(request, backend).named() {
-                    found = Found(try await backend.weights(model), index: index)
+                    found = Found(try await InstalledModels(backend).weights(model), index: index)
                 } else {
                     found = Found(try await backend.job(try request.key("job")))
                 }

@@ -6,12 +6,13 @@ internal import DaemonSupport
 package import HTTPAPI
 package import HTTPTypes
 internal import Model
+package import ModelWeights
 internal import NIOCore
 
 /// Paths that clients know from managers of models. Each does what one of ours does, for whom that does it, and says it in the
 /// names of those clients, too.
 package enum ManagerRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, refresher: HubRefresher) -> [Route] {
         [
             Route(ManagerAPI.models, reads: .local) { request in
                 let models = try await ModelRoutes.served(request, backend)
@@ -36,7 +37,9 @@ package enum ManagerRoutes {
                 var known: [WeightsView] = try await installed(request, backend)
                 // Lists leave out the files.
                 if let own = model.own(among: known) {
-                    known = [try await backend.weights(ObjectKey(namespace: own.namespace, name: own.name))]
+                    known = [
+                        try await InstalledModels(backend).weights(ObjectKey(namespace: own.namespace, name: own.name))
+                    ]
                 }
                 let file = ServedModelCheckRequest(text: try model.definition(installed: known))
                 let report = try await backend.checkModel(file, for: request.caller)
@@ -56,7 +59,7 @@ package enum ManagerRoutes {
                     query: query, limit: try limit(request), endpoint: endpoint)
                 search.compatibleOnly = try request.flag("compatibleOnly")
                 search.preferCache = true
-                let found: HubSearchView = try await backend.searchModels(search)
+                let found: HubSearchView = try await ModelHubs(backend).searchModels(search)
                 return answer(try joined(found, ManagerSearch(found.items)))
             },
             Route(ManagerAPI.refreshHub, isAudited: false) { request in
@@ -65,7 +68,7 @@ package enum ManagerRoutes {
                 wanted.endpoint = wanted.endpoint ?? request.query["endpoint"]
                 wanted.top = wanted.top ?? (wanted.models == nil)
                 try await WeightsRoutes.judge(request.caller, hub: wanted.endpoint, backend)
-                let result: HubRefresh = try await backend.refreshHub(
+                let result: HubRefresh = try await refresher.refreshHub(
                     wanted, withCached: request.caller.namespace == nil)
                 if let reason = result.failure, result.items.allSatisfy({ $0.reason != nil }) {
                     throw Problem(.registryUnreachable, reason.message, hint: reason.hint)
@@ -80,7 +83,7 @@ package enum ManagerRoutes {
     }
 
     private static func installed(_ request: APIRequest, _ backend: NodeBackend) async throws -> [WeightsView] {
-        try await backend.weights(namespace: try request.namespaceFilter()).items
+        try await InstalledModels(backend).weights(namespace: try request.namespaceFilter()).items
     }
 
     static func limit(_ request: APIRequest) throws(Problem) -> Int? {

@@ -5,6 +5,7 @@ internal import BaseText
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import ModelWeights
 
 /// Served models as those who look after them see them; `OpenAIRoutes` are for those who ask them.
 package enum ModelRoutes {
@@ -64,7 +65,7 @@ package enum ModelRoutes {
         if let service = report.service {
             let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
             let isStrict: Bool = try request.flag("strict")
-            for var item in try await backend.checkWeights(of: service, namespace: namespace) {
+            for var item in try await InstalledModels(backend).checkWeights(of: service, namespace: namespace) {
                 // A valid file passes before its weights are installed.
                 if !isStrict, item.verdict == .fail { item.verdict = .warn }
                 report.items.append(item)

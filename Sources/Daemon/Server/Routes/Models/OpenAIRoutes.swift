@@ -19,7 +19,8 @@ package enum OpenAIRoutes {
         let calls = OpenAICalls()
         return [
             Route(OpenAIAPI.listModels, reads: .local) { request in
-                let models = try await backend.servedModels(namespace: try request.namespaceFilter(), name: nil)
+                let models = try await ServedModels(backend: backend).servedModels(
+                    namespace: try request.namespaceFilter(), name: nil)
                 return try .json(OpenAIModelList(models.filter(\.isReady)))
             },
             // The name of one in another namespace has a slash.
@@ -64,12 +65,13 @@ package enum OpenAIRoutes {
     {
         let key = ServedModel.key(named: name, in: try request.namespaceFilter())
         guard request.isVisible(key.namespace) else { return nil }
-        return try await backend.servedModels(namespace: key.namespace, name: key.name).first
+        return try await ServedModels(backend: backend).servedModels(namespace: key.namespace, name: key.name).first
     }
 
     private static func unknown(_ name: String, _ request: APIRequest, _ backend: NodeBackend) async throws -> APIReply
     {
-        let models = try await backend.servedModels(namespace: try request.namespaceFilter(), name: nil)
+        let models = try await ServedModels(backend: backend).servedModels(
+            namespace: try request.namespaceFilter(), name: nil)
         let names = models.filter(\.isReady).map(\.key.description)
         let more = names.count > namesMax ? " and \(names.count - namesMax) more" : ""
         return .openAI(

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import Alerts
 package import Backend
+internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 
 /// Alerts, and who is told of them.
 package enum AlertRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, targets: NotifyTargets) -> [Route] {
         [
-            Route(AlertAPI.list, reads: .local) { request in
-                var list = try await backend.alerts(all: try request.flag("all"))
+            .list(AlertAPI.list) { request in
+                let all = try request.flag("all")
                 let namespace = try request.namespaceFilter()
                 let isBound = request.caller.namespace != nil
-                list.items.removeAll { !$0.isShown(in: namespace, isBound: isBound) }
-                return try .json(list, index: list.index)
+                return try await backend.list { try $0.alertViews(all: all, in: namespace, isBound: isBound) }
             },
             Route(AlertAPI.answer, dryRun: .supported) { request in
                 let answer = try request.json(for: AlertAPI.answer)
@@ -23,18 +25,27 @@ package enum AlertRoutes {
                     throw Problem(.badRequest, "silence_milliseconds: \(time) is not between 1 second and 30 days")
                 }
                 if let own = request.caller.namespace {
-                    let known = try await backend.alerts(all: true).items
+                    let known = try await backend.state.read { try $0.alerts() }.map { AlertView($0) }
                     guard known.contains(where: { $0.id == answer.id && $0.namespace == own }) else {
                         throw Problem(
                             .notFound, "no alert \(Validation.shown(answer.id)) in namespace `\(own)`",
                             hint: "run `hivemind alert ls` to list the alerts")
                     }
                 }
-                return try .json(try await backend.answerAlert(answer, by: request.caller.label))
+                let until = answer.silenceMilliseconds.map { Clock.now() + $0 }
+                try await backend.write(
+                    .answerAlert(AnswerAlert(id: answer.id, actor: request.caller.label, silencedUntil: until)))
+                let rows = try await backend.state.read { try $0.alerts() }
+                guard let row = rows.first(where: { $0.alert.id == answer.id }) else {
+                    throw Problem(.notFound, "no alert \(Validation.shown(answer.id))")
+                }
+                return try .json(AlertView(row))
             },
-            Route(AlertAPI.listRules, reads: .local) { _ in
-                let list = try await backend.alertRules()
-                return try .json(list, index: list.index)
+            .list(AlertAPI.listRules) { _ in
+                try await backend.list { state in
+                    let off = try state.alertRulesOff()
+                    return AlertRule.allCases.map { AlertRuleView($0, enabled: !off.contains($0.rawValue)) }
+                }
             },
             Route(AlertAPI.putRule, dryRun: .supported) { request in
                 guard let rule = AlertRule(rawValue: request.name) else {
@@ -43,33 +54,31 @@ package enum AlertRoutes {
                         hint: "run `hivemind alert rule ls` to list the rules")
                 }
                 let isOn = try request.json(for: AlertAPI.putRule).enabled
-                let index = try await backend.switchAlertRule(rule, isOn: isOn)
+                let index = try await backend.write(.switchAlertRule(SwitchAlertRule(rule: rule.rawValue, isOn: isOn)))
+                    .index
                 return try .json(AlertRuleView(rule, enabled: isOn), index: index)
             },
-            Route(NotifyAPI.list, reads: .local) { _ in
-                let list = try await backend.notifyTargets()
-                return try .json(list, index: list.index)
+            .list(NotifyAPI.list) { _ in try await backend.list { try $0.notifyTargets().map { NotifyTargetView($0) } }
             },
-            Route(NotifyAPI.put) { request in
+            .put(NotifyAPI.put, dryRun: .unsupported) { request in
                 try Problem.at("name", Validation.name(request.name, kind: "target"))
-                let written = try await backend.putNotifyTarget(
-                    request.name, try request.json(for: NotifyAPI.put))
-                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+                return try await targets.putNotifyTarget(request.name, request.json(for: NotifyAPI.put))
             },
-            Route(NotifyAPI.test) { request in
-                try .json(try await backend.testNotifyTarget(request.name))
-            },
-            Route(NotifyAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.removeNotifyTarget(request.name))
+            Route(NotifyAPI.test) { try .json(try await targets.testNotifyTarget($0.name)) },
+            .delete(NotifyAPI.delete) {
+                try await backend.write(.removeNotifyTarget(NotifyTargetChange(name: $0.name))).index
             },
         ]
     }
 }
 
-extension AlertView {
-    /// Those of nodes and the cluster are in no namespace. Whoever is bound to one sees that one alone.
-    /// - Parameter wanted: nil for all.
-    func isShown(in wanted: String?, isBound: Bool) -> Bool {
-        wanted == nil || namespace == wanted || (namespace == nil && !isBound)
+extension StateView {
+    /// Alerts of nodes and of the cluster are in no namespace, so a caller who is bound to one does not see them.
+    /// - Parameters:
+    ///   - all: includes the alerts that have ended.
+    ///   - namespace: nil for all.
+    func alertViews(all: Bool, in namespace: String?, isBound: Bool) throws -> [AlertView] {
+        let views = try alerts().filter { all || $0.endedAt == nil }.map { AlertView($0) }
+        return views.filter { namespace == nil || $0.namespace == namespace || ($0.namespace == nil && !isBound) }
     }
 }

@@ -4,12 +4,14 @@ package import Backend
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+package import Telemetry
+package import VolumeData
 
 /// What changes, from any index that is still kept.
 package enum EventRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, volumes: ClusterVolumes, history: MetricHistory) -> [Route] {
         // All streams share it, so that each update is read and encoded once.
-        let news = OverviewNews()
+        let news = OverviewNews(events: Events(backend, volumes: volumes), history: history)
         return [
             Route(EventAPI.stream, reads: .local) { request in try await follow(request, backend, news) },
             Route(ManagerAPI.events, reads: .local) { request in
@@ -34,7 +36,7 @@ package enum EventRoutes {
         let now = await backend.appliedIndex()
         // Without a position to resume from, the stream begins now.
         let start = try request.resumePosition() ?? EventPosition(index: now)
-        let first = try await backend.events(after: start, limit: EventStream.pageEventsMax)
+        let first = try await news.events.events(after: start, limit: EventStream.pageEventsMax)
         var reply = APIReply(.ok, index: now)
         reply.headers[.cacheControl] = "no-store"
         if try request.flag("overview") {
@@ -46,7 +48,8 @@ package enum EventRoutes {
         } else {
             reply.body = .stream(
                 EventStream(
-                    backend: backend, caller: request.caller, filter: filter, start: start, first: first,
+                    backend: backend, events: news.events, caller: request.caller, filter: filter, start: start,
+                    first: first,
                     isForManagers: isForManagers))
         }
         return reply

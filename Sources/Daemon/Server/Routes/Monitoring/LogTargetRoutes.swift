@@ -2,29 +2,25 @@
 internal import APIModel
 package import Backend
 package import HTTPAPI
-internal import HTTPTypes
 internal import Model
+internal import Store
+package import Telemetry
 
 /// Where lines of containers are sent.
 package enum LogTargetRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, targets: LogTargets) -> [Route] {
         [
-            Route(LogTargetAPI.list, reads: .local) { _ in
-                let list = try await backend.logTargets()
-                return try .json(list, index: list.index)
-            },
-            Route(LogTargetAPI.put) { request in
+            .list(LogTargetAPI.list) { _ in try await targets.logTargets() },
+            .put(LogTargetAPI.put, dryRun: .unsupported) { request in
                 try Problem.at("name", Validation.name(request.name, kind: "log target"))
-                let written = try await backend.putLogTarget(
-                    request.name, try request.json(for: LogTargetAPI.put))
-                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+                return try await targets.putLogTarget(request.name, request.json(for: LogTargetAPI.put))
             },
             Route(LogTargetAPI.test) { request in
-                let list = try await backend.testLogTarget(request.name)
+                let list = try await targets.testLogTarget(request.name)
                 return try .json(list, index: list.index)
             },
-            Route(LogTargetAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.removeLogTarget(request.name))
+            .delete(LogTargetAPI.delete) {
+                try await backend.write(.removeLogTarget(LogTargetChange(name: $0.name))).index
             },
         ]
     }

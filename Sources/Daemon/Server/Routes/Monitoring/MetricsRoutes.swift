@@ -7,24 +7,25 @@ internal import HTTPTypes
 internal import Model
 internal import NIOCore
 internal import NodeMetrics
+internal import Store
+package import Telemetry
 
 /// What was used, and where Prometheus finds more.
 package enum MetricsRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, history: MetricHistory) -> [Route] {
         let reads = CallerPool(of: "metrics queries", capacity: 16)
         return [
             Route(MetricsAPI.range, reads: .local) { request in
                 let slot = try await reads.take(for: request.caller, within: .seconds(10))
                 defer { slot.release() }
                 let index = await backend.appliedIndex()
-                let view = try await backend.metrics(try query(request, now: Clock.now()))
+                let view = try await history.metrics(try query(request, now: Clock.now()))
                 return .encoded(view.json, index: index)
             },
             // As Prometheus wants it: a list and nothing around it.
-            Route(MetricsAPI.targets, reads: .local) { request in
-                let index = await backend.appliedIndex()
-                return try .json(
-                    try await backend.scrapeTargets(namespace: try request.namespaceFilter()), index: index)
+            .get(MetricsAPI.targets, reads: .local) { request in
+                let namespace = try request.namespaceFilter()
+                return try await backend.state.read { try ScrapeTarget.all($0.tasks(namespace: namespace), $0.nodes()) }
             },
         ]
     }

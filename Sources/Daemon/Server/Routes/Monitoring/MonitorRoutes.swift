@@ -7,13 +7,14 @@ internal import HTTPTypes
 internal import Logs
 internal import Model
 internal import Replication
+package import Telemetry
 
 /// Paths that monitors know from node agents of PipeOps. Each says what other routes say, to whom they say it.
 package enum MonitorRoutes {
     /// Lines of each task that a stream of logs begins with, unless it is told otherwise.
     private static let tailLines = 10
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, gauges: NodeGauges) -> [Route] {
         let connectivity: ConnectivityChecks = ConnectivityChecks(backend: backend)
         return [
             Route(MonitorAPI.health, reads: .local) { request in
@@ -47,7 +48,7 @@ package enum MonitorRoutes {
             },
             Route(MonitorAPI.runtime, reads: .local) { request in
                 let status = try await backend.status(visibleIn: request.caller.namespace)
-                let text = await backend.metrics() + request.metrics.text
+                let text = await gauges.metrics() + request.metrics.text
                 return try .json(
                     MonitorRuntimeView(status, metrics: text, at: Clock.now()), index: status.appliedIndex)
             },

@@ -2,7 +2,6 @@
 internal import APIModel
 package import Backend
 package import HTTPAPI
-internal import HTTPTypes
 internal import Model
 internal import Store
 
@@ -11,15 +10,12 @@ package enum TimelineRoutes {
     private static let limitMax = 5_000
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(EventAPI.timeline, reads: .local) { request in
-                let list = try await backend.timeline(try filter(request, actsOnly: false))
-                return try .json(list, index: list.index)
-            },
-            Route(EventAPI.audit, reads: .local) { request in
-                let list = try await backend.timeline(try filter(request, actsOnly: true))
-                return try .json(list, index: list.index)
-            },
+        @Sendable func list(_ filter: TimelineFilter) async throws -> ItemList<TimelineView> {
+            try await backend.list { try $0.timelineViews(filter) }
+        }
+        return [
+            .list(EventAPI.timeline) { try await list(filter($0, actsOnly: false)) },
+            .list(EventAPI.audit) { try await list(filter($0, actsOnly: true)) },
         ]
     }
 
@@ -46,5 +42,16 @@ package enum TimelineRoutes {
             )
         }
         return time
+    }
+}
+
+extension StateView {
+    /// Newest first.
+    func timelineViews(_ filter: TimelineFilter) throws -> [TimelineView] {
+        try timeline(filter).map { row in
+            TimelineView(
+                at: row.at, kind: row.kind, namespace: row.namespace.isEmpty ? nil : row.namespace, name: row.name,
+                app: row.app, actor: row.actor, what: row.what, detail: row.detail, times: row.times, index: row.index)
+        }
     }
 }

@@ -6,6 +6,7 @@ internal import Model
 internal import NIOCore
 internal import NodeMetrics
 internal import Store
+internal import Telemetry
 
 /// What open pages are told, as frames: read and encoded once for all that may see the same and are at the same place.
 struct OverviewNews: Sendable {
@@ -51,10 +52,17 @@ struct OverviewNews: Sendable {
         var object: AppView?
     }
 
+    let events: Events
+    private let history: MetricHistory
     private let steps = SharedAnswers<Question, Step>(countMax: 64)
     private let progresses = SharedAnswers<Question, [ObjectKey: ByteBuffer]>(countMax: 64)
     private let states = SharedAnswers<Question, ByteBuffer>(countMax: 64)
     private let uses = SharedAnswers<Int64, ByteBuffer>(countMax: 4)
+
+    init(events: Events, history: MetricHistory) {
+        self.events = events
+        self.history = history
+    }
 
     // MARK: - What the log changes
 
@@ -62,12 +70,12 @@ struct OverviewNews: Sendable {
     /// - Throws: `compacted`.
     func step(after position: EventPosition, for audience: Audience, _ backend: NodeBackend) async throws -> Step {
         try await steps.answer(to: Question(audience: audience, position: position, beat: nil)) {
-            let page = try await backend.events(after: position, limit: EventStream.pageEventsMax)
-            return try await Self.step(of: page, isFirst: false, for: audience, backend)
+            let page = try await events.events(after: position, limit: EventStream.pageEventsMax)
+            return try await step(of: page, isFirst: false, for: audience, backend)
         }
     }
 
-    static func step(
+    func step(
         of page: EventBatch, isFirst: Bool, for audience: Audience, _ backend: NodeBackend
     ) async throws -> Step {
         var step = Step(end: page.end, hasMore: page.hasMore)
@@ -75,19 +83,19 @@ struct OverviewNews: Sendable {
         var concernsJobs = isFirst
         for (index, found) in page.events.enumerated() where audience.filter.matches(found) {
             var event = found
-            if event.change != .deleted { event.object = try await backend.object(of: found) }
+            if event.change != .deleted { event.object = try await events.object(of: found) }
             let id = page.position(after: index)
             step.frames.writeImmutableBuffer(try EventStream.frame(event: event.kind, id: id, data: event))
             if let key = Self.app(concernedBy: event) { apps.insert(key) }
             // A job that waits for a node runs from its first task on.
             if event.kind == "job" || event.kind == "task" { concernsJobs = true }
-            if step.frames.readableBytes >= stepBytesMax, index + 1 < page.events.count {
+            if step.frames.readableBytes >= Self.stepBytesMax, index + 1 < page.events.count {
                 step.end = id
                 step.hasMore = true
                 break
             }
         }
-        if apps.count <= appsMax {
+        if apps.count <= Self.appsMax {
             for key in apps.sorted() {
                 var app = App(namespace: key.namespace, name: key.name, object: nil)
                 do {
@@ -95,17 +103,18 @@ struct OverviewNews: Sendable {
                 } catch let problem as Problem where problem.code == .notFound {
                     app.object = nil
                 }
-                step.frames.writeImmutableBuffer(try frame("app", app))
+                step.frames.writeImmutableBuffer(try Self.frame("app", app))
             }
         }
         let namespace = audience.filter.namespace
-        let alerts: [AlertView] = try await backend.alerts(all: false).items
-        step.lists["alerts"] = try frame(
-            "alerts", alerts.filter { $0.isShown(in: namespace, isBound: audience.isBound) })
-        var recent = TimelineFilter(namespace: namespace, limit: timelineEntries)
+        let alerts = try await backend.state.read {
+            try $0.alertViews(all: false, in: namespace, isBound: audience.isBound)
+        }
+        step.lists["alerts"] = try Self.frame("alerts", alerts)
+        var recent = TimelineFilter(namespace: namespace, limit: Self.timelineEntries)
         recent.includesAudit = audience.mayAudit
-        let timeline = try await backend.timeline(recent)
-        step.lists["timeline"] = try frame("timeline", timeline.items)
+        let timeline = try await backend.state.read { [recent] in try $0.timelineViews(recent) }
+        step.lists["timeline"] = try Self.frame("timeline", timeline)
         if concernsJobs, audience.filter.wantsJobs {
             let running = try await backend.jobs(namespace: namespace, name: nil, state: .running, limit: 1)
             let isInstalling: Bool = try await backend.state.read { view in
@@ -132,7 +141,9 @@ struct OverviewNews: Sendable {
     ) async throws -> [ObjectKey: ByteBuffer] {
         try await progresses.answer(to: Question(audience: audience, position: position, beat: beat)) {
             var frames: [ObjectKey: ByteBuffer] = [:]
-            for job in try await backend.progressedJobs(since: [:], namespace: audience.filter.namespace) {
+            for job in try await backend.progressedJobs(
+                since: [:], namespace: audience.filter.namespace, events.installations)
+            {
                 let event = EventView(progressOf: job, index: position.index)
                 frames[ObjectKey(namespace: job.namespace, name: job.id)] = try EventStream.frame(
                     event: event.kind, id: nil, data: event)
@@ -158,10 +169,10 @@ struct OverviewNews: Sendable {
     }
 
     /// The newest measures of each node, by its name.
-    func use(beat: Int64, _ backend: NodeBackend) async throws -> ByteBuffer {
+    func use(beat: Int64) async throws -> ByteBuffer {
         try await uses.answer(to: beat) {
-            async let cpu = Self.measured("cpu_percent", backend)
-            async let memory = Self.measured("memory_bytes", backend)
+            async let cpu = measured("cpu_percent")
+            async let memory = measured("memory_bytes")
             let (percents, bytes) = try await (cpu, memory)
             var nodes: [String: [String: Double]] = [:]
             for (node, value) in percents { nodes[node, default: [:]]["cpu_percent"] = value }
@@ -170,13 +181,13 @@ struct OverviewNews: Sendable {
         }
     }
 
-    private static func measured(_ name: String, _ backend: NodeBackend) async throws -> [String: Double] {
+    private func measured(_ name: String) async throws -> [String: Double] {
         let now: Int64 = Clock.now().milliseconds / 1000
         let query = MetricQuery(
             expression: try MetricExpression("hivemind_node_\(name)"),
-            span: try MetricSpan(from: now - useSeconds, to: now, step: 15, now: now), target: nil, namespace: nil,
+            span: try MetricSpan(from: now - Self.useSeconds, to: now, step: 15, now: now), target: nil, namespace: nil,
             showsNodes: true)
-        let view: MetricsRangeView = try await backend.metrics(query)
+        let view: MetricsRangeView = try await history.metrics(query)
         var values: [String: Double] = [:]
         for series in view.series {
             guard let node = series.labels["node"], let value = series.points.last?.last else { continue }

@@ -36,7 +36,7 @@ struct OverviewStream: BodySource {
 
     private func followLog(to writer: BodyStreamWriter, limits: RequestLimits) async throws {
         var told = Told(position: start)
-        var next: OverviewNews.Step? = try await OverviewNews.step(of: first, isFirst: true, for: audience, backend)
+        var next: OverviewNews.Step? = try await news.step(of: first, isFirst: true, for: audience, backend)
         var sentAt = ContinuousClock.now
         var progressBeat: Int64?
         while true {
@@ -80,7 +80,7 @@ struct OverviewStream: BodySource {
             if !audience.isBound, isFirst || beat % 2 == 0 {
                 var use = ByteBuffer()
                 do {
-                    use = try await news.use(beat: beat, backend)
+                    use = try await news.use(beat: beat)
                 } catch is Problem {
                     // The history is busy or cannot be read, which is no reason to end the events: the last measures stay.
                 }

@@ -5,16 +5,18 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+package import VolumeData
 
 package enum VolumeRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, volumes: ClusterVolumes, transfers: VolumeTransfers) -> [Route] {
         var putFile = Route(VolumeAPI.putFile, isImageWork: true, takesCondition: true) { request in
             let (key, path) = try await file(of: request, backend)
             request.audit(action: "put-file")
-            try await backend.putVolumeFile(key, path, from: request.archive, if: try request.condition())
+            try await transfers.putVolumeFile(key, path, from: request.archive, if: try request.condition())
             return APIReply(.noContent)
         }
         putFile.takesFile = true
+        let backups = VolumeBackups(backend)
         let fileReads = FairSlots(of: "reads of files in volumes", slots: 32, perShare: 2)
         return [
             putFile,
@@ -22,52 +24,40 @@ package enum VolumeRoutes {
                 let (key, path) = try await file(of: request, backend)
                 let slot = try await CPUShare.takeSlot(of: fileReads)
                 defer { slot?.release() }
-                let content: VolumeFileContent = try await backend.volumeFile(key, path)
+                let content: VolumeFileContent = try await transfers.volumeFile(key, path)
                 return try JSONReply.json(content, version: content.version).uncached
             },
             Route(VolumeAPI.deleteFile) { request in
                 let (key, path) = try await file(of: request, backend)
                 request.audit(action: "delete-file")
-                try await backend.deleteVolumeFile(key, path)
+                try await transfers.deleteVolumeFile(key, path)
                 return APIReply(.noContent)
             },
-            Route(VolumeAPI.list, reads: .local) { request in
-                let list = try await backend.volumes(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(VolumeAPI.get, reads: .linearizable) { request in
+            .list(VolumeAPI.list) { try await volumes.volumes(namespace: $0.namespaceFilter()) },
+            .get(VolumeAPI.get) { request in
                 let key = try request.key("volume")
-                let index = await backend.appliedIndex()
-                return try .json(try await CPUShare.scan { try await backend.volume(key) }, index: index)
+                return try await CPUShare.scan { try await volumes.volume(key) }
             },
             Route(VolumeAPI.put, dryRun: .supported) { request in
                 let key = try request.key("volume")
-                let written = try await backend.putVolume(key)
+                let written = try await volumes.putVolume(key)
                 let reply = try JSONReply.json(written.value, written.created ? .created : .ok, index: written.index)
                 return reply.location(written.created ? "/v1/volumes/\(key.name)" : nil)
             },
-            Route(VolumeAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.deleteVolume(try request.key("volume")))
-            },
+            .delete(VolumeAPI.delete) { try await VolumeDeletion(backend).deleteVolume($0.key("volume")) },
             Route(VolumeAPI.rename, dryRun: .supported) { request in
                 let key = try request.key("volume"), name = try request.json(for: VolumeAPI.rename).name
                 try Problem.at("name", Validation.name(name, kind: "volume"))
-                let written = try await backend.renameVolume(key, to: name)
+                let written = try await volumes.renameVolume(key, to: name)
                 return try .json(written.value, index: written.index)
             },
             Route(VolumeAPI.move, dryRun: .supported) { request in
                 let key = try request.key("volume")
-                let written = try await backend.moveVolume(key, try request.json(for: VolumeAPI.move))
+                let written = try await volumes.moveVolume(key, try request.json(for: VolumeAPI.move))
                 return try .json(written.value, .accepted, index: written.index)
             },
-            Route(VolumeAPI.getMove, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
-                return try .json(try await backend.volumeMove(try request.key("volume")), index: index)
-            },
-            Route(VolumeAPI.cancelMove, dryRun: .supported) { request in
-                let view = try await backend.cancelVolumeMove(try request.key("volume"))
-                return try .json(view, index: await backend.appliedIndex())
-            },
+            .get(VolumeAPI.getMove) { try await volumes.volumeMove($0.key("volume")) },
+            .perform(VolumeAPI.cancelMove, dryRun: .supported) { try await volumes.cancelVolumeMove($0.key("volume")) },
             Route(VolumeAPI.clone) { request in
                 let key = try request.key("volume")
                 try await backend.permit(request.caller, toUseContentOf: key)
@@ -76,11 +66,11 @@ package enum VolumeRoutes {
                 try Problem.at("name", Validation.key(copy, kind: "volume"))
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
-                let (session, node) = try await backend.cloneVolume(key, wanted)
+                let (session, node) = try await transfers.cloneVolume(key, wanted)
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
-            Route(VolumeAPI.files, reads: .linearizable) { request in
+            .get(VolumeAPI.files) { request in
                 try Authorization.require(.secret, of: request.caller, to: "list the files of volumes")
                 let key = try request.key("volume"), path = request.query["path"] ?? "/"
                 try await backend.permit(request.caller, toUseContentOf: key)
@@ -89,36 +79,30 @@ package enum VolumeRoutes {
                         .badRequest, "\(Validation.shown(path)) is not a valid path",
                         hint: "specify the path from the root of the volume")
                 }
-                let index = await backend.appliedIndex()
-                return try .json(try await CPUShare.scan { try await backend.volumeFiles(key, path) }, index: index)
+                return try await CPUShare.scan { try await transfers.volumeFiles(key, path) }
             },
-            Route(VolumeAPI.backups, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
+            .get(VolumeAPI.backups) { request in
                 let looks = try request.flag("look")
-                return try .json(
-                    try await backend.volumeBackups(try request.key("volume"), looks: looks), index: index)
+                return try await backups.volumeBackups(request.key("volume"), looks: looks)
             },
-            Route(VolumeAPI.putBackupRule) { request in
+            .put(VolumeAPI.putBackupRule, dryRun: .unsupported) { request in
                 let key = try request.key("volume")
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let rule = try request.json(for: VolumeAPI.putBackupRule).validated()
                 try judge(request, rule.order)
-                let written = try await backend.putVolumeBackups(
-                    key, rule, isFirstNow: try request.flag("now"))
-                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+                return try await backups.putVolumeBackups(key, rule, isFirstNow: request.flag("now"))
             },
-            Route(VolumeAPI.deleteBackupRule, dryRun: .supported) { request in
+            .delete(VolumeAPI.deleteBackupRule) { request in
                 let key = try request.key("volume")
                 let place = try request.query["to"].map { try VolumeBackupOrder.place($0, nil) }
-                let index = try await backend.endVolumeBackups(key, to: place, forgets: try request.flag("forget"))
-                return APIReply(.noContent, index: index)
+                return try await backups.endVolumeBackups(key, to: place, forgets: request.flag("forget"))
             },
             Route(VolumeAPI.backUp) { request in
                 let key = try request.key("volume")
                 try await backend.permit(request.caller, toUseContentOf: key)
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
-                let (session, node) = try await backend.backUpVolume(key, order)
+                let (session, node) = try await transfers.backUpVolume(key, order)
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
@@ -128,15 +112,15 @@ package enum VolumeRoutes {
                 let wanted = try request.json(for: VolumeAPI.restore).validated()
                 if wanted.test == true { request.audit(action: "test") }
                 // Which one is the latest is known to the cluster, and a backup of that very volume. Who is asked for it may not be.
-                let isOwn = try await backend.isClusterBackup(wanted.from, of: key)
+                let isOwn = try await backups.isClusterBackup(wanted.from, of: key)
                 try Authorization.judge(
                     request.caller,
                     backupsIn: wanted.namesPlace && !isOwn ? wanted.from : BucketPlace.scheme,
                     wanted.bucket)
-                let open = { try await backend.restoreVolume(key, wanted) }
+                let open = { try await transfers.restoreVolume(key, wanted) }
                 let (session, node) =
                     try await wanted.stop == true && wanted.test != true
-                    ? backend.pausingUsers(of: key, for: request.caller, open) : open()
+                    ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
                 let id = try await backend.sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },

@@ -30,6 +30,7 @@ struct EventFilter: Hashable, Sendable {
 /// WHATWG HTML, 9.2 (server-sent events).
 struct EventStream: BodySource {
     let backend: NodeBackend
+    let events: Events
     let caller: Caller
     let filter: EventFilter
     /// Where the client resumes.
@@ -81,7 +82,7 @@ struct EventStream: BodySource {
                 sentAt = .now
             }
             do {
-                page = try await backend.events(after: position, limit: Self.pageEventsMax)
+                page = try await events.events(after: position, limit: Self.pageEventsMax)
             } catch let problem as Problem where problem.code == .compacted {
                 return try await writer.write(Self.frame(event: "compacted", id: nil, data: problem))
             }
@@ -121,7 +122,7 @@ struct EventStream: BodySource {
 
     private func liveFrames(_ news: News, _ progress: inout ToldProgress) async throws -> [ByteBuffer] {
         var event = news.event
-        if event.change != .deleted { event.object = try await backend.object(of: event) }
+        if event.change != .deleted { event.object = try await events.object(of: event) }
         let last = try progress.last(before: event).map { try Self.frame(event: $0.kind, id: nil, data: $0) }
         let told = News(id: news.id, name: news.name, event: event)
         let frame = try await Self.news.answer(to: told) {
@@ -135,7 +136,7 @@ struct EventStream: BodySource {
         try await caller.oneAtATime {
             try await caller.serve {
                 var event = news.event
-                if event.change != .deleted { event.object = try await backend.readObject(of: event) }
+                if event.change != .deleted { event.object = try await events.readObject(of: event) }
                 return try Self.frame(event: news.name, id: news.id, data: event)
             }
         }
@@ -151,7 +152,9 @@ struct EventStream: BodySource {
         progress.lookedAt = now
         var buffer = ByteBuffer()
         try await caller.serve {
-            for job in try await backend.progressedJobs(since: progress.jobs, namespace: filter.namespace) {
+            for job in try await backend.progressedJobs(
+                since: progress.jobs, namespace: filter.namespace, events.installations)
+            {
                 progress.jobs[ObjectKey(namespace: job.namespace, name: job.id)] = JobProgress(job)
                 let event = EventView(progressOf: job, index: position.index)
                 buffer.writeImmutableBuffer(try Self.frame(event: event.kind, id: nil, data: event))

@@ -9,10 +9,11 @@ internal import HTTPTypes
 internal import Model
 internal import SizingPlan
 internal import Store
+package import Telemetry
 
 /// The routes for recommendations and for the rules of vertical autoscaling.
 package enum SizingRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, history: MetricHistory) -> [Route] {
         let reads: CallerPool = CallerPool(of: "recommendations", capacity: 8)
         return [
             Route(SizingAPI.recommend, reads: .local) { request in
@@ -20,7 +21,8 @@ package enum SizingRoutes {
                 let slot = try await reads.take(for: request.caller, within: .seconds(10))
                 defer { slot.release() }
                 return try .json(
-                    try await recommend(try request.key("app"), request.query["service"], window: window, backend))
+                    try await recommend(
+                        try request.key("app"), request.query["service"], window: window, backend, history))
             },
             Route(SizingAPI.list, reads: .local) { request in
                 let key: ObjectKey = try request.key("app")
@@ -81,7 +83,7 @@ package enum SizingRoutes {
 
     /// - Parameter window: nil for the window of each service's rule.
     private static func recommend(
-        _ key: ObjectKey, _ name: String?, window: Int64?, _ backend: NodeBackend
+        _ key: ObjectKey, _ name: String?, window: Int64?, _ backend: NodeBackend, _ history: MetricHistory
     ) async throws -> RecommendationView {
         var all: [SizedService] = try await backend.state.read { try Self.services(of: key, $0) }
         let app: AppRow = all[0].app
@@ -92,7 +94,7 @@ package enum SizingRoutes {
         let now: Int64 = Clock.now().milliseconds / 1000
         let windows: [Int64] = all.map { window ?? $0.rule?.window ?? AutosizeRule.defaultWindowSeconds }
         var past: UsageReader.Past?
-        let usage: UsageReader.Usage = try await UsageReader(backend: backend).usage(
+        let usage: UsageReader.Usage = try await UsageReader(backend: backend, history: history).usage(
             of: app, window: windows.max() ?? 0, now: now, past: &past)
         let services: [ServiceRecommendation] = zip(all, windows).map { sized, window in
             let history: UsageHistory = usage.services[sized.service.name] ?? UsageHistory()

@@ -5,6 +5,7 @@ internal import Model
 internal import NodeMetrics
 internal import SizingPlan
 internal import Store
+internal import Telemetry
 
 /// Reads the usage of an app's services from the metrics of all nodes.
 struct UsageReader: Sendable {
@@ -22,6 +23,7 @@ struct UsageReader: Sendable {
     }
 
     let backend: NodeBackend
+    let history: MetricHistory
 
     /// The last 10 to 15 minutes come in steps of 10 seconds, and the rest in steps of at least five minutes.
     /// - Parameter past: the result of an earlier call, which is reused while it is current.
@@ -78,7 +80,7 @@ struct UsageReader: Sendable {
     /// Concurrently, so that an unreachable node costs one timeout.
     private func answers(to queries: [MetricQuery]) async throws -> [(Int, MetricsRangeView)] {
         try await withThrowingTaskGroup(of: (Int, MetricsRangeView).self) { group in
-            for (index, query) in queries.enumerated() { group.addTask { (index, try await backend.metrics(query)) } }
+            for (index, query) in queries.enumerated() { group.addTask { (index, try await history.metrics(query)) } }
             var all: [(Int, MetricsRangeView)] = []
             for try await answer in group { all.append(answer) }
             return all

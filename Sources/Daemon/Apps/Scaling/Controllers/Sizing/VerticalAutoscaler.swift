@@ -8,6 +8,7 @@ internal import Logging
 package import Model
 package import Replication
 package import Store
+package import Telemetry
 
 /// Resizes the services that have a rule.
 package struct VerticalAutoscaler: Controller {
@@ -24,8 +25,12 @@ package struct VerticalAutoscaler: Controller {
     }
 
     private let backend: NodeBackend
+    private let history: MetricHistory
 
-    package init(backend: NodeBackend) { self.backend = backend }
+    package init(backend: NodeBackend, history: MetricHistory) {
+        self.backend = backend
+        self.history = history
+    }
 
     package var limits: WorkLimits {
         WorkLimits(deadline: .seconds(300), pause: .seconds(1), backoff: .seconds(10) ... .seconds(60))
@@ -58,7 +63,7 @@ package struct VerticalAutoscaler: Controller {
     private func evaluate(_ key: ObjectKey, _ memory: inout AppMemory) async throws {
         let all: [SizedService] = try await backend.state.read { try SizedService.all(of: key, $0) }
         guard let window = all.compactMap({ $0.rule?.window }).max() else { return }
-        let usage: UsageReader.Usage = try await UsageReader(backend: backend).usage(
+        let usage: UsageReader.Usage = try await UsageReader(backend: backend, history: history).usage(
             of: all[0].app, window: window, now: Clock.now().milliseconds / 1000, past: &memory.past)
         for name in all.filter({ $0.rule != nil }).map(\.service.name) {
             // The state may have changed while the nodes were queried.

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import APIModel
+internal import Backend
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Model
+internal import ModelWeights
+internal import Orchestrator
+internal import Raft
+internal import Store
+internal import VolumeData
+
+/// What happened, and what it happened to.
+struct Events: Sendable {
+    /// A read of the state with this applied index.
+    private struct At<Question: Hashable & Sendable>: Hashable, Sendable {
+        var index: UInt64
+        var question: Question
+    }
+
+    private struct Page: Hashable, Sendable {
+        var position: EventPosition
+        var limit: Int
+    }
+
+    private let backend: NodeBackend
+    private let volumes: ClusterVolumes
+    let installations: RunningInstallations
+    // After a change, all open streams make the same reads at the same time.
+    private let pages: SharedAnswers<At<Page>, EventBatch> = SharedAnswers(countMax: 16)
+    private let objects: SharedAnswers<At<EventView>, EventView.Object?> = SharedAnswers(countMax: 256)
+
+    init(_ backend: NodeBackend, volumes: ClusterVolumes) {
+        self.backend = backend
+        self.volumes = volumes
+        installations = RunningInstallations(backend)
+    }
+
+    /// The next events in order, without their objects. A position above the applied index gives an empty page.
+    /// - Throws: `compacted` when events after `position` are no longer kept.
+    func events(after position: EventPosition, limit: Int) async throws -> EventBatch {
+        // What a stream asks every second while nothing happens.
+        if position.sub == nil, position.index == backend.core.proposals.appliedIndex {
+            return EventBatch(events: [], end: position, hasMore: false)
+        }
+        let question = At(index: try await backend.stateIndex(), question: Page(position: position, limit: limit))
+        return try await pages.answer(to: question) { [self] in
+            try await readEvents(after: position, limit: limit)
+        }
+    }
+
+    private func readEvents(after position: EventPosition, limit: Int) async throws -> EventBatch {
+        let (found, announced): (EventPage, [EventView]) = try await backend.state.read { view in
+            (
+                try view.events(after: position.index, sub: position.sub, limit: limit),
+                try Announcement.events(after: position, in: view)
+            )
+        }
+        switch found {
+        case .compacted(let oldest, let applied):
+            var problem = Problem(
+                .compacted,
+                "events after \(position) are no longer available: the oldest index is \(oldest) and the "
+                    + "current index is \(applied)",
+                hint: "list the objects again, then follow events from index \(applied)")
+            problem.oldestIndex = oldest
+            problem.currentIndex = applied
+            throw problem
+        case .events(let events, let through):
+            let jobs = events.filter { $0.kind == .job }
+            var steps: [StateEvent: JobState] = [:]
+            if !jobs.isEmpty { steps = try await backend.state.read { try $0.jobSteps(of: jobs) } }
+            var views: [EventView] = events.map { event in
+                EventView(
+                    index: event.index, sub: event.sub, kind: event.kind.rawValue,
+                    namespace: event.namespace.isEmpty ? nil : event.namespace, name: event.name,
+                    change: EventView.Change(rawValue: event.change.rawValue) ?? .updated, version: event.version,
+                    type: steps[event].map { Self.word(for: $0) })
+            }
+            if !announced.isEmpty {
+                views += announced.filter { $0.index <= through }
+                views.sort { ($0.index, $0.sub) < ($1.index, $1.sub) }
+            }
+            let applied = backend.core.proposals.appliedIndex
+            return EventBatch(
+                events: views, end: through < position.index ? position : EventPosition(index: through),
+                hasMore: through < applied)
+        }
+    }
+
+    /// - Parameter step: what the job came to.
+    private static func word(for step: JobState) -> String {
+        step == .running ? "job.started" : "job.\(step.rawValue)"
+    }
+
+    /// What the event is about, if its version is still the event's.
+    func object(of event: EventView) async throws -> EventView.Object? {
+        let question = At(index: try await backend.stateIndex(), question: event)
+        return try await objects.answer(to: question) { [self] in try await readObject(of: event) }
+    }
+
+    /// Like `object(of:)`, but for one reader, against whose share it counts.
+    func readObject(of event: EventView) async throws -> EventView.Object? {
+        guard event.change != .deleted, let kind = StateEvent.Kind(rawValue: event.kind) else { return nil }
+        let stored = StateEvent(
+            index: event.index, sub: event.sub, kind: kind, namespace: event.namespace ?? "", name: event.name,
+            change: .updated, version: event.version)
+        guard try await backend.state.read({ try $0.version(of: stored) }) == event.version else { return nil }
+        let key = ObjectKey(namespace: event.namespace ?? "default", name: event.name)
+        let object: EventView.Object
+        do {
+            switch kind {
+            case .app: object = .app(try await backend.app(key))
+            case .service:
+                let parts = event.name.split(separator: "/", maxSplits: 1).map(String.init)
+                guard parts.count == 2 else { return nil }
+                object = .service(
+                    try await backend.service(ObjectKey(namespace: key.namespace, name: parts[1]), app: parts[0]))
+            case .task: object = .task(try await backend.task(event.name))
+            case .node: object = .node(try await backend.node(event.name))
+            case .volume:
+                guard let view = try await volumes.volumeView(key, measured: false, asking: false) else { return nil }
+                object = .volume(view)
+            case .config: object = .config(try await backend.config(key))
+            case .cluster: object = .cluster(try await backend.cluster())
+            case .job:
+                if let model = InstallationJob.model(of: key.name) {
+                    let model = ObjectKey(namespace: key.namespace, name: model)
+                    guard let view = try await InstalledModels(backend).storedWeights(model) else { return nil }
+                    object = .job(Installations.job(view, index: event.version))
+                } else {
+                    object = .job(try await backend.job(key))
+                }
+            case .cron: object = .cron(try await backend.cron(key))
+            }
+        } catch let problem as Problem where problem.code == .notFound {
+            return nil
+        }
+        // What was read may be newer than the version asked about.
+        return try await backend.state.read({ try $0.version(of: stored) }) == event.version ? object : nil
+    }
+}
+
+struct EventBatch: Sendable {
+    /// All events after the position asked for, up to and including `end`.
+    var events: [EventView]
+    /// Where to go on: up to here nothing is missing.
+    var end: EventPosition
+    /// More is there already.
+    var hasMore: Bool
+}

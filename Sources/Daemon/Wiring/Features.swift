@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Alerts
+internal import ModelWeights
+internal import Telemetry
+internal import VolumeData
+
+/// The features that need more than the backend. `Services` creates each once, and hands it to its routes and users.
+struct Features: Sendable {
+    let volumes: ClusterVolumes
+    let transfers: VolumeTransfers
+    let standbyReports: StandbyReports
+    let hubRefresher: HubRefresher
+    let history: MetricHistory
+    let gauges: NodeGauges
+    let logTargets: LogTargets
+    let notifyTargets: NotifyTargets
+}
