@@ -79,6 +79,9 @@ let targets: [Target] = [
     module(
         "Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Findings HTTPAPI Images Logs NodeAgent Sessions"),
 
+    // Nodes, tokens, quotas, images and network policies.
+    module("ClusterAdmin", "Daemon/Cluster", [.loose], uses: "Backend Images WebRouting"),
+
     // The work of each node.
     module("SimulatedEffects", "Daemon/Node/Simulated", [.loose], uses: "Model NIOPosix"),
     module(
@@ -88,8 +91,8 @@ let targets: [Target] = [
     module("NodeAgent", "Daemon/Node/Agent", [.loose], uses: "ClusterMembership ContainerRuntime Secrets"),
     module(
         "WebRouting", "Daemon/Node/Web", [.loose], uses: "ContainerRuntime Control NodeMetrics Secrets"),
-    module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "Backend Discovery FeatureAPI"),
-    module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "Backend FeatureAPI"),
+    module("NodeDiscovery", "Daemon/Node/NodeDiscovery", [.loose], uses: "ClusterAdmin Discovery FeatureAPI"),
+    module("NodeUpgrade", "Daemon/Node/Upgrade", [.loose], uses: "ClusterAdmin FeatureAPI"),
 
     // The servers of the daemon.
     module("OIDCPlan", "Daemon/Server/OIDC/Plan", uses: "FeatureAPI Store"),
@@ -97,7 +100,7 @@ let targets: [Target] = [
         "HTTPAPI", "Daemon/Server/HTTP", [.optimized, .loose],
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
     module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "Backend"),
-    module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "Backend OIDCPlan JWTKit"),
+    module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "ClusterAdmin OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Telemetry"),
     module(
         "DockerWriting", "Daemon/Server/Docker/Writing", [.loose],
@@ -105,15 +108,16 @@ let targets: [Target] = [
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.
-    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ModelWeights"),
+    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ClusterAdmin ModelWeights"),
     module("ResourcePlan", "Daemon/Apps/Resources/Plan", uses: "ResourceAPI Store"),
     module("SizingPlan", "Daemon/Apps/Scaling/Plan", uses: "FeatureAPI"),
     module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "FeatureAPI Store"),
     module("AutomationPlan", "Daemon/Apps/Automation/Plan", uses: "StandbyPlan"),
     module("Controllers", "Daemon/Apps/Scaling/Controllers", [.loose], uses: "AppManagement SizingPlan Telemetry"),
-    module("CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "Backend FeatureAPI ResourcePlan"),
-    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "FeatureAPI FleetProtocol Telemetry"),
-    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "Backend FeatureAPI"),
+    module(
+        "CustomResources", "Daemon/Apps/Resources/Controller", [.loose], uses: "AppManagement FeatureAPI ResourcePlan"),
+    module("FleetLink", "Daemon/Apps/FleetLink", [.loose], uses: "AppManagement FeatureAPI FleetProtocol Telemetry"),
+    module("Builds", "Daemon/Apps/Builds", [.loose], uses: "AppManagement FeatureAPI"),
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
@@ -142,7 +146,7 @@ let targets: [Target] = [
     module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "Backend Findings"),
     module("Logs", "Daemon/Monitoring/Logs", [.optimized, .loose], uses: "WebRouting"),
     module("Telemetry", "Daemon/Monitoring/Telemetry", [.loose], uses: "Logs VolumeData"),
-    module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "FeatureAPI Telemetry"),
+    module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "AppManagement FeatureAPI Telemetry"),
     module("Profiler", "Daemon/Monitoring/Profiler", [.loose], uses: "Backend CProfiler FeatureAPI"),
 
     // Creates the parts of a node and runs them.

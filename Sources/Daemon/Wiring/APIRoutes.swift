@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Automation
 internal import Backend
 internal import Builds
@@ -51,7 +52,9 @@ extension RouteTable {
                     ("the fleet link", FleetRoutes.check(backend)),
                     ("backups", RiskRoutes.check(backend, standbys: features.standbyReports)),
                 ]),
-            DomainRoutes.routes(backend),
+            DomainRoutes.routes(
+                backend, web: features.webRoutes,
+                check: RouteCheck(backend, routes: features.webRoutes, diagnoses: features.diagnoses)),
             PolicyRoutes.routes(backend),
             QuotaRoutes.routes(backend),
             ResourceRoutes.routes(backend),
@@ -61,9 +64,9 @@ extension RouteTable {
             WeightsRoutes.routes(backend, refresher: features.hubRefresher),
             HubRoutes.routes(backend),
             ExternalServiceRoutes.routes(backend),
-            PageRoutes.routes(backend),
+            PageRoutes.routes(backend, listener: features.pageListener),
             MetricsRoutes.routes(backend, history: features.history),
-            NodeRoutes.routes(backend),
+            NodeRoutes.routes(backend, status: features.status),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             ClusterRestoreRoutes.routes(backend),
@@ -76,14 +79,16 @@ extension RouteTable {
             SecurityRoutes.routes(backend),
             NetworkRoutes.routes(backend),
             RealtimeRoutes.extending(
-                EventRoutes.routes(backend, volumes: features.volumes, history: features.history), backend,
+                EventRoutes.routes(
+                    backend, status: features.status, volumes: features.volumes, history: features.history), backend,
+                status: features.status,
                 history: features.history, gauges: features.gauges),
             TokenRoutes.routes(backend),
             GrantRoutes.routes(backend),
             OIDCRoutes.routes(backend),
             RegistryRoutes.routes(backend),
             SessionRoutes.routes(backend, transfers: features.transfers),
-            MonitorRoutes.routes(backend, gauges: features.gauges),
+            MonitorRoutes.routes(backend, status: features.status, gauges: features.gauges),
             KubernetesRoutes.routes(backend),
             ComposeRoutes.routes(backend),
             ProjectRoutes.routes(backend, builder: builder),

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Alerts
+internal import AppManagement
+internal import ClusterAdmin
+internal import HTTPAPI
 internal import ModelWeights
 internal import Telemetry
 internal import VolumeData
@@ -14,4 +17,7 @@ struct Features: Sendable {
     let gauges: NodeGauges
     let logTargets: LogTargets
     let notifyTargets: NotifyTargets
+    let status: NodeStatus
+    let webRoutes: WebRoutes
+    let pageListener: PageListener
 }

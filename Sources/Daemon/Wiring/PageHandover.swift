@@ -20,16 +20,16 @@ struct PageHandover: Codable {
 
     private static func path(_ dataDirectory: String) -> String { dataDirectory + "/page-logins.json" }
 
-    static func save(_ backend: NodeBackend, in dataDirectory: String) {
+    static func save(_ backend: NodeBackend, _ listener: PageListener, in dataDirectory: String) {
         unlink(path(dataDirectory))
         guard let logins = backend.page.saved(now: Clock.now()) else { return }
-        let handover = PageHandover(savedAt: Clock.now(), logins: logins, port: backend.pageListener.knownPort)
+        let handover = PageHandover(savedAt: Clock.now(), logins: logins, port: listener.knownPort)
         do { try DurableFile.write(try JSON.encode(handover), to: path(dataDirectory)) } catch {
             backend.log.warning("cannot keep the logins of the web UI", metadata: ["error": "\(error)"])
         }
     }
 
-    static func restore(_ backend: NodeBackend, from dataDirectory: String) {
+    static func restore(_ backend: NodeBackend, _ listener: PageListener, from dataDirectory: String) {
         guard let data = FileManager.default.contents(atPath: path(dataDirectory)) else { return }
         // If a daemon on trial crashes, the old daemon needs the file.
         if !UpgradeProcess.isOnTrial { unlink(path(dataDirectory)) }
@@ -37,6 +37,6 @@ struct PageHandover: Codable {
             Clock.now() - handover.savedAt < ageMillisecondsMax
         else { return }
         backend.page.restore(handover.logins, now: Clock.now())
-        if let port = handover.port { backend.pageListener.reopen(on: port) }
+        if let port = handover.port { listener.reopen(on: port) }
     }
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Alerts
+internal import AppManagement
 internal import Automation
 internal import Backend
 internal import Builds
+internal import ClusterAdmin
 internal import ClusterBackups
 internal import ClusterMembership
 internal import Compliance
@@ -112,8 +114,11 @@ struct Services {
     func run() async throws -> Bool {
         try await assemble { node in
             ProxyExceptions.keep(node.network)
-            PageHandover.restore(node.backend, from: configuration.dataDirectory)
-            defer { if restart.isRequested { PageHandover.save(node.backend, in: configuration.dataDirectory) } }
+            let listener = node.features.pageListener
+            PageHandover.restore(node.backend, listener, from: configuration.dataDirectory)
+            defer {
+                if restart.isRequested { PageHandover.save(node.backend, listener, in: configuration.dataDirectory) }
+            }
             try await serve(node.runnable())
         }
         return restart.isRequested
@@ -177,7 +182,7 @@ struct Services {
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
             webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress,
             seal: seal, acts: acts,
-            pageListener: pageListener, readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
+            readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
             log: log)
         let standbyReports = StandbyReports()
         let features = Features(
@@ -188,7 +193,10 @@ struct Services {
             history: MetricHistory(calls: calls, store: history),
             gauges: NodeGauges(backend, history: history, standbys: standbyReports),
             logTargets: LogTargets(backend, desk: logTargetDesk),
-            notifyTargets: NotifyTargets(backend, notifier: notifier))
+            notifyTargets: NotifyTargets(backend, notifier: notifier),
+            status: NodeStatus(backend, publisher: publisher, webObstacles: webObstacles),
+            webRoutes: WebRoutes(backend, obstacles: webObstacles),
+            pageListener: pageListener)
         let builder = Builder(backend: backend, configuration: configuration)
         let routes = RouteTable.all(backend, features, version: Self.version, builder: builder)
         pageListener.serve(routes, node: backend)
@@ -267,7 +275,7 @@ struct Services {
             ScanSchedule(backend: backend),
             AuditShipping(backend: backend, desk: logTargetDesk),
             Autoscaler(backend: backend, history: features.history, log: log),
-            RestoreController(backend: backend),
+            RestoreController(backend: backend, webRoutes: features.webRoutes),
             RestoreCopier(backend: backend, transfers: features.transfers),
             VolumeMoveController(core: core, log: log),
             StandbyController(core: core),

@@ -6,6 +6,7 @@ import Store
 import Testing
 
 @testable import Backend
+@testable import ClusterAdmin
 @testable import Routes
 
 @Suite struct NetworkMatrixTests {
@@ -38,7 +39,7 @@ import Testing
         }
         let absent: [String] = try state.read { view in
             let row = try #require(try view.networkPolicies().first)
-            return try NodeBackend.absentCallers(of: row, try Reachability(view).members, view)
+            return try NetworkPolicies.absentCallers(of: row, try Reachability(view).members, view)
         }
         #expect(absent == ["namespace:ops", "shop/apii", "web"])
     }

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import Backend
+@testable import ClusterAdmin
 
 @Suite struct SharedWriteGuardTests {
     private static let confirmed: [String: String] = [SharedWriteConsent.header: SharedWriteConsent.confirmation]
@@ -142,7 +143,7 @@ import Testing
             try await withSimulatedNode(peers.options("n2")) { second in
                 try await server.node.waitUntilReady()
                 try await eventually("both nodes have registered") {
-                    try await server.node.backend.nodes().items.count == 2
+                    try await Nodes(server.node.backend).nodes().items.count == 2
                 }
                 var spec = service("db", at: "/srv")
                 spec.placement = Placement(constraints: ["node.hostname == n2"])

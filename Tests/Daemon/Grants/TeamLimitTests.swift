@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Backend
+@testable import ClusterAdmin
 @testable import HTTPAPI
 @testable import WebRouting
 

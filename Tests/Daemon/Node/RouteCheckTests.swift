@@ -3,7 +3,7 @@ import APIModel
 import Model
 import Testing
 
-@testable import Backend
+@testable import AppManagement
 
 @Suite struct RouteCheckTests {
     @Test func `a refused certificate is told, also while the route waits for something else`() {
@@ -11,10 +11,10 @@ import Testing
             address: WebAddress(domain: "a.example", path: "/"), namespace: "default", spec: WebRouteSpec(app: "web"),
             url: "https://a.example", state: .waiting, reason: Reason(.waiting, "no replica answers yet"),
             certificateSource: "local", certificateEndsAt: nil, createdAt: Timestamp(milliseconds: 0), version: 1)
-        let refused = NodeBackend.certificateStep(route, refusal: Reason(.waiting, "too many orders"))
+        let refused = RouteCheck.certificateStep(route, refusal: Reason(.waiting, "too many orders"))
         #expect(!refused.passed)
         #expect(refused.detail == "local: too many orders")
-        #expect(NodeBackend.certificateStep(route, refusal: nil).passed)
+        #expect(RouteCheck.certificateStep(route, refusal: nil).passed)
     }
 
     @Test func `the app fails the check for a closed port, but not for the node's obstacle`() {
@@ -23,7 +23,7 @@ import Testing
             address: WebAddress(domain: "a.example", path: "/"), namespace: "default", spec: WebRouteSpec(app: "web"),
             url: "https://a.example", state: .failing, reason: reason, certificateSource: "local",
             certificateEndsAt: nil, createdAt: Timestamp(milliseconds: 0), version: 1)
-        #expect(!NodeBackend.appStep(route, fault: nil, obstacles: []).passed)
-        #expect(NodeBackend.appStep(route, fault: nil, obstacles: [reason]).passed)
+        #expect(!RouteCheck.appStep(route, fault: nil, obstacles: []).passed)
+        #expect(RouteCheck.appStep(route, fault: nil, obstacles: [reason]).passed)
     }
 }

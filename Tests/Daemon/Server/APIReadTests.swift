@@ -6,6 +6,7 @@ import Replication
 import TestSupport
 import Testing
 
+@testable import ClusterAdmin
 @testable import HTTPAPI
 
 /// How current reads are, and what is said when nobody leads.
@@ -46,7 +47,7 @@ import Testing
                 try await eventually("the header is gone") { try await leaderless() == nil }
                 // A node that is still registering when the quorum goes would wait for its deadline before it stops.
                 try await eventually("both nodes have registered") {
-                    try await server.node.backend.nodes().items.count == 2
+                    try await Nodes(server.node.backend).nodes().items.count == 2
                 }
             }
         }
@@ -131,7 +132,7 @@ import Testing
                     try await server.request("POST", "/v1/cluster/transfer-leader", body: body)
                 }
                 try await eventually("both nodes have registered") {
-                    try await server.node.backend.nodes().items.count == 2
+                    try await Nodes(server.node.backend).nodes().items.count == 2
                 }
                 for body in [nil, "{}", #"{"to":"OTHER"}"#] {
                     let previous = try await leader(), other = previous == "n1" ? "n2" : "n1"

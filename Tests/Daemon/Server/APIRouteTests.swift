@@ -6,6 +6,8 @@ import Model
 import TestSupport
 import Testing
 
+@testable import ClusterAdmin
+
 @Suite struct APIRouteTests {
     private let spec = #"{"services":[{"name":"web","image":"nginx"}]}"#
 
@@ -73,7 +75,7 @@ import Testing
     @Test func `which blobs a node has is asked by their digests`() async throws {
         let absent = "sha256:" + String(repeating: "0a", count: 32)
         try await withServer { server async throws in
-            let digest = try await server.node.backend.pullImage("nginx").digest
+            let digest = try await ImageLibrary(server.node.backend).pullImage("nginx").digest
             let answer = try await server.request("GET", "/v1/images/blobs?digest=\(digest),\(absent)")
             #expect(try answer.json(ItemList<String>.self).items == [digest], "\(answer.text)")
         }
@@ -90,7 +92,7 @@ import Testing
             #expect(try list.json(ItemList<RegistryLoginView>.self).items.map(\.username) == ["ada"])
             #expect(!(made.text + list.text).contains("sesame"))
             #expect(try await server.request("DELETE", "/v1/registries/docker.io").status == 204)
-            #expect(try await server.node.backend.registryLogins().items.isEmpty)
+            #expect(try await Registries(server.node.backend).registryLogins().items.isEmpty)
         }
     }
 

@@ -15,7 +15,7 @@ import Testing
             let health = try await server.request("GET", "/api/health/detailed").json(MonitorHealthView.self)
             #expect(health.agent.agentId == "n1" && health.cluster.connected && health.cluster.apps == 1)
             // The simulated runtime reports itself as a problem. Without that the node is healthy.
-            var status = try await server.node.backend.status(visibleIn: nil)
+            var status = try await server.node.features.status.status(visibleIn: nil)
             #expect(health.status == .degraded && health.problems == status.runtime.conditions)
             (status.conditions, status.uptimeSeconds) = ([], 1)
             let healthy = MonitorHealthView(status, [], at: .epoch)

@@ -94,7 +94,7 @@ import Testing
             try await node.raiseAlerts([("ours", "shop"), ("theirs", "default"), ("machine", "")])
             let start = EventPosition(index: try await node.putConfig("a") - 1)
             let events = Events(node.backend, volumes: node.features.volumes)
-            let news = OverviewNews(events: events, history: node.features.history)
+            let news = OverviewNews(events: events, node: node.features.status, history: node.features.history)
             func step(_ namespace: String?) async throws -> OverviewNews.Step {
                 let filter = EventFilter(kinds: nil, namespace: namespace)
                 let audience = OverviewNews.Audience(filter: filter, isBound: namespace != nil)

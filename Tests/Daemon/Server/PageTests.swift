@@ -5,6 +5,7 @@ import HummingbirdCore
 import Model
 import Testing
 
+@testable import ClusterAdmin
 @testable import DaemonSupport
 @testable import HTTPAPI
 @testable import Routes
@@ -100,7 +101,7 @@ import Testing
                 let who = try await server.request("GET", "/v1/whoami", headers: headers)
                 #expect(try who.json(IdentityView.self).role == "viewer", "as the token is now")
             }
-            _ = try await server.node.backend.revokeAPIToken(token.id)
+            _ = try await APITokens(server.node.backend).revokeAPIToken(token.id)
             for headers in [said, other] {
                 #expect(try await server.request("GET", "/v1/whoami", headers: headers).status == 401)
             }

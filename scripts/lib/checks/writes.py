@@ -31,6 +31,7 @@ SAFE_DEFAULTS = (
     "static func matters(_ change: Change) -> Bool {",
 )
 REQUEST_CODE = (
+    "Sources/Daemon/Cluster/",
     "Sources/Daemon/Apps/Management/",
     "Sources/Daemon/Core/Backend/",
     "Sources/Daemon/Data/Models/Requests/",

@@ -35,7 +35,7 @@ package enum BuildRoutes {
         if let owner {
             try Validation.name(owner, kind: "namespace")
             try Authorization.judge(caller, .write, .image, namespace: owner)
-            if try await !builder.backend.hasImageOwners(waits: true) {
+            if try await !ImageChoice(builder.backend).hasImageOwners(waits: true) {
                 try await builder.backend.core.require(.level6)
             }
         }

@@ -2,6 +2,7 @@
 internal import APIModel
 package import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import ContainerRuntime
 package import DaemonSupport
 internal import Dockerfiles
@@ -118,10 +119,12 @@ package struct Builder: Sendable {
         }
         // The build wrote the archive, so the names in it do not count.
         let names: [String] = request.build.names.map { ScopedName(owner: request.owner, name: $0).description }
-        var images: [ImageSummary] = try await backend.importImages(archive: archive, name: request.build.image) { _ in
+        var images: [ImageSummary] = try await ImageLibrary(backend).importImages(
+            archive: archive, name: request.build.image
+        ) { _ in
             names[0]
         }.items
-        for name in names.dropFirst() { images.append(try await backend.tagImage(names[0], as: name)) }
+        for name in names.dropFirst() { images.append(try await ImageLibrary(backend).tagImage(names[0], as: name)) }
         return images
     }
 
@@ -185,7 +188,7 @@ package struct Builder: Sendable {
             var bases: [BaseImage] = []
             for name in names.sorted().prefix(Self.baseImagesMax) where (try? ImageReference(name)) != nil {
                 do {
-                    bases.append(try await backend.baseImage(name, for: request.caller, pull: pull))
+                    bases.append(try await ImageLibrary(backend).baseImage(name, for: request.caller, pull: pull))
                 } catch let problem as Problem {
                     if pull != .never {
                         try await log("the cluster cannot provide base image \(name): \(problem.detail)\n")

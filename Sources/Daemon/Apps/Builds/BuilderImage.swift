@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
@@ -95,8 +96,9 @@ actor BuilderImage {
                 .conflict, "node `\(backend.identity.name)` cannot assemble the image builder: \(fault)",
                 hint: "install Hivemind's package on every node; in a checkout, run: scripts/setup builder")
         }
-        let images: [ImageSummary] = try await backend.importImages(archive: "\(directory.path)/image.tar", name: name)
-        {
+        let images: [ImageSummary] = try await ImageLibrary(backend).importImages(
+            archive: "\(directory.path)/image.tar", name: name
+        ) {
             $0
         }.items
         guard let image = images.first else { throw Problem(.internal, "the image builder was not imported") }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
@@ -27,7 +28,9 @@ extension Builder {
             try await base.archive.forEachPiece { try file.append($0) }
             try await directory.run([program, "load", "-i", archive])
             // Podman fails to cache steps on top of an image that has no history.
-            if try await backend.describe(image: base.name).history.isEmpty { settings["BUILDAH_LAYERS"] = "false" }
+            if try await ImageLibrary(backend).describe(image: base.name).history.isEmpty {
+                settings["BUILDAH_LAYERS"] = "false"
+            }
         }
         var words: [String] = [try BuildDirectory.cli(), "build", build.context] + build.names.map { "--tag=\($0)" }
         func stored(_ bytes: [UInt8], as name: String) throws -> String {
@@ -48,6 +51,6 @@ extension Builder {
             try await log("warning: \(program) does not get the network, hosts, shm_size and ulimits of the build\n")
         }
         try await directory.run(words, settings: settings, show: log)
-        return try await backend.images().items.filter { build.isNamed($0.name) }
+        return try await ImageLibrary(backend).images().items.filter { build.isNamed($0.name) }
     }
 }

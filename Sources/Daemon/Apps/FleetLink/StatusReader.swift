@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FleetProtocol
 internal import Logging
@@ -40,7 +41,7 @@ struct StatusReader: Sendable {
 
     /// The `metadata` of a registration or a heartbeat.
     func metadata(_ usage: Usage?) async throws -> JSONValue {
-        let nodes: [NodeView] = try await backend.nodes().items
+        let nodes: [NodeView] = try await Nodes(backend).nodes().items
         let ready: Int = nodes.count(where: Self.isReady)
         let capacity: Quantities = Self.quantities(
             cpuMillis: nodes.reduce(0) { $0 + $1.capacity.cpuMillis },
@@ -59,7 +60,7 @@ struct StatusReader: Sendable {
 
     /// The status without the fields that change all the time. `completed` adds them.
     func objects() async throws -> ClusterStatus {
-        let nodes: [NodeView] = try await backend.nodes().items
+        let nodes: [NodeView] = try await Nodes(backend).nodes().items
         let apps: [AppView] = try await backend.apps(namespace: namespace).items
         let tasks: [TaskView] = try await backend.tasks(namespace: namespace, app: nil, all: false).items
         var (status, metrics) = (ClusterStatus(), ClusterStatus.Metrics())
@@ -100,7 +101,7 @@ struct StatusReader: Sendable {
             expression: try MetricExpression("\(Metric.nodeCPU.rawValue),\(Metric.nodeMemory.rawValue)"),
             span: try MetricSpan(from: now - 40, to: now + 1, step: 10, now: now), showsNodes: true)
         let series: [MetricsRangeView.Series] = try await history.metrics(query).series
-        let nodes: [NodeView] = try await backend.nodes().items
+        let nodes: [NodeView] = try await Nodes(backend).nodes().items
         func percent(_ metric: Metric, of capacity: (NodeView) -> Double) -> Double {
             var (used, total): (Double, Double) = (0, 0)
             for one in series where one.labels["__name__"] == metric.rawValue {

@@ -2,6 +2,7 @@
 package import APIModel
 package import Backend
 package import Builds
+internal import ClusterAdmin
 internal import Crypto
 internal import DaemonSupport
 package import FeatureAPI
@@ -178,7 +179,7 @@ package struct ProjectDeploy: Sendable {
             view.privileges = Authorization.privileges(of: request.services)
             return (view, builds)
         }
-        let stored: [ImageSummary] = project.builds.isEmpty ? [] : try await backend.images().items
+        let stored: [ImageSummary] = project.builds.isEmpty ? [] : try await ImageLibrary(backend).images().items
         let missing: [ImageBuild] = project.builds.filter { build in
             !stored.contains { $0.name == build.image && $0.namespace == caller.namespace }
         }

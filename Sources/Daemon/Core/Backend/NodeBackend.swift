@@ -38,7 +38,6 @@ package final class NodeBackend: Sendable {
     package let seal: ClusterSeal
     let acts: ActRecorder
     package let page = PageSessions()
-    package let pageListener: PageListener
     package let callerInput: CallerInput
     let jobProgress: JobProgressBoard
     package let sessions = OpenSessions()
@@ -53,7 +52,6 @@ package final class NodeBackend: Sendable {
     package let reader: StateReader
     /// How long the tasks of a new release must stay healthy, as configured on this node.
     let minHealthy: Duration
-    let startedAt = ContinuousClock.now
 
     /// A write that is not agreed by then is answered with "in doubt".
     package static let writeDeadline = Duration.seconds(15)
@@ -65,7 +63,7 @@ package final class NodeBackend: Sendable {
         identity: NodeIdentity, members: Members, membership: NodeMembership,
         webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
         seal: ClusterSeal, acts: ActRecorder,
-        pageListener: PageListener, readers: FileReaders, grants: Grants, minHealthy: Duration, log: Logger
+        readers: FileReaders, grants: Grants, minHealthy: Duration, log: Logger
     ) {
         self.minHealthy = minHealthy
         self.grants = grants
@@ -84,7 +82,6 @@ package final class NodeBackend: Sendable {
         localLogs = logs
         self.seal = seal
         self.acts = acts
-        self.pageListener = pageListener
         callerInput = CallerInput(readers)
         self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
         self.log = log
@@ -96,6 +93,18 @@ package final class NodeBackend: Sendable {
         _ read: @escaping @Sendable (StateView) throws -> [Item]
     ) async throws -> ItemList<Item> {
         try await state.read { state in ItemList(items: try read(state), index: try state.meta().appliedIndex) }
+    }
+
+    package func nodeRow(_ nameOrID: String) async throws -> NodeRow {
+        guard
+            let node = try await state.read({ try $0.nodes() }).first(where: {
+                $0.name == nameOrID || $0.id.raw == nameOrID
+            })
+        else {
+            throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
+                .about(Problem.Subject(kind: "node", name: nameOrID))
+        }
+        return node
     }
 
     /// Checks a change and writes it, with the authority of the running task.
@@ -226,6 +235,11 @@ package final class NodeBackend: Sendable {
                     : "this cluster uses a static peer list: add the machine to that list")
         }
         return duties
+    }
+
+    /// With registry and tag; an invalid reference stays as it is.
+    package static func fullName(_ reference: String) -> String {
+        (try? ImageReference(reference))?.description ?? reference
     }
 
     /// What an effect room threw, as the API says it.

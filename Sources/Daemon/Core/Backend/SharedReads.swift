@@ -19,12 +19,6 @@ struct SharedReads: Sendable {
         var placement: Reason?
     }
 
-    struct Counts: Sendable {
-        var apps: Int
-        var tasks: Int
-        var index: UInt64
-    }
-
     /// Tenants do not share lookups, which count against the limits of their caller.
     struct Image: Hashable, Sendable {
         let name: String
@@ -35,8 +29,6 @@ struct SharedReads: Sendable {
     let imageCopies = GatheredLookups<Image, ImageSupply.Copy>()
     let storedImages = GatheredLookups<Image, ResolvedImage?>()
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)
-    /// By the applied index.
-    let counts = SharedAnswers<UInt64, Counts>(countMax: 64, kept: .seconds(60))
 }
 
 extension NodeBackend {

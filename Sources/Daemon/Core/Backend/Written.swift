@@ -9,4 +9,11 @@ package struct Written<Value: Sendable>: Sendable {
     package var index: UInt64
     /// Where to follow long work: an operation id.
     package var operation: String?
+
+    package init(value: Value, created: Bool, index: UInt64, operation: String? = nil) {
+        self.value = value
+        self.created = created
+        self.index = index
+        self.operation = operation
+    }
 }

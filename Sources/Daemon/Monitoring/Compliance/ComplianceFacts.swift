@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Admission
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FeatureAPI
 internal import HTTPAPI
@@ -47,8 +48,8 @@ extension ComplianceFacts {
         -> ComplianceFacts
     {
         var facts: ComplianceFacts = try await backend.state.read { try read($0, now: Clock.now()) }
-        facts.network = try await backend.networkMatrix(namespace: nil).items
-        facts.tokens = try await backend.apiTokens().items
+        facts.network = try await NetworkPolicies(backend).networkMatrix(namespace: nil).items
+        facts.tokens = try await APITokens(backend).apiTokens().items
         facts.logTargets = try await logTargets.logTargets().items
         let reply: LocalReply = await request.api.call(
             LocalCall("GET", ScanAPI.list.description.path), as: request.caller)
@@ -64,7 +65,8 @@ extension ComplianceFacts {
         var seen: Set<String> = []
         for workload in facts.workloads where workload.spec.user == nil && ContinuousClock.now < end {
             let name: String = ScopedName(owner: workload.spec.imageOwner, name: workload.spec.image).description
-            guard seen.insert(workload.imageKey).inserted, let image = try? await backend.describe(image: name),
+            guard seen.insert(workload.imageKey).inserted,
+                let image = try? await ImageLibrary(backend).describe(image: name),
                 image.digest == (workload.spec.imageDigest ?? image.digest)
             else { continue }
             facts.imageUsers[workload.imageKey] = image.user ?? ""

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Backend
+internal import ClusterAdmin
 internal import ClusterMembership
 internal import DaemonSupport
 internal import FeatureAPI
@@ -54,7 +55,7 @@ package actor DiscoveryService: Service {
         status.owned = stored?.owned ?? [:]
         let labels: [String: String] = status.claim(from: node.labels)
         if !labels.isEmpty {
-            _ = try await backend.patchNode(id.raw, NodePatch(labels: labels))
+            _ = try await Nodes(backend).patchNode(id.raw, NodePatch(labels: labels))
             backend.log.info("set node labels from the metadata service", metadata: ["labels": "\(labels)"])
         }
         guard status != stored else { return }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
@@ -189,7 +190,7 @@ package actor UpgradeCoordinator: Service {
             try await routes.prepare(node, request(sha256))
         }
 
-        func saveSnapshot() async throws -> String { try await routes.backend.takeSnapshot().path }
+        func saveSnapshot() async throws -> String { try await ClusterSnapshots(routes.backend).takeSnapshot().path }
         func start(_ node: String, sha256: String) async throws { try await routes.start(node, request(sha256)) }
         func transientReason(of error: any Error) -> String? { failureText(error) }
         func note(_ text: String) async { await coordinator.note(text) }

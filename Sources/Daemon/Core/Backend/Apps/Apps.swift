@@ -106,14 +106,6 @@ extension NodeBackend {
         }
     }
 
-    @Sendable func resolve(_ image: String) async throws -> ResolvedImage {
-        do {
-            return try await effects.runtime.resolve(image: image)
-        } catch {
-            throw problem(for: error)
-        }
-    }
-
     /// Ports that nobody has published yet.
     private func newPorts(of services: [ServiceSpec]) async throws -> [PublishedPort] {
         // Ports in host mode are left out: the nodes of their tasks are not chosen yet.

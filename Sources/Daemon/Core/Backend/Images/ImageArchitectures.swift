@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import Store
 
 /// Decides which architectures a spec records for its images, so that the scheduler skips nodes that cannot run them. Pure.
@@ -27,9 +27,9 @@ struct ArchitectureChoice: Sendable {
     }
 }
 
-extension NodeBackend {
+extension ImageChoice {
     func architectureChoice() async throws -> ArchitectureChoice {
-        try await reader.read { view in
+        try await backend.reader.read { view in
             guard try view.meta().level >= .level7 else { return ArchitectureChoice(nodes: []) }
             // A new node reports its platform only after a second.
             let platforms: [String] = try view.nodes().compactMap(\.platform) + [NodePlatform.own]
@@ -38,7 +38,7 @@ extension NodeBackend {
     }
 
     /// For jobs and schedules. Only a mixed cluster pays for the additional lookups.
-    func withArchitectures(_ service: ServiceSpec) async throws -> ServiceSpec {
+    package func withArchitectures(_ service: ServiceSpec) async throws -> ServiceSpec {
         let choice: ArchitectureChoice = try await architectureChoice()
         func name(_ container: ServiceSpec) -> String {
             guard let digest = container.imageDigest, !container.image.contains("@") else {

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Images
-internal import Model
+package import Model
 internal import Replication
 internal import Store
 
 /// Decides whether a container's image comes from its namespace or from the cluster.
-extension NodeBackend {
+extension ImageChoice {
     /// Sets `imageOwner` of every container, whatever the request said.
-    func withImageOwners(_ spec: AppSpec, pull: [String: PullPolicy]) async throws -> AppSpec {
-        let present = try await reader.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
+    package func withImageOwners(_ spec: AppSpec, pull: [String: PullPolicy]) async throws -> AppSpec {
+        let present = try await backend.reader.read { try $0.services(of: spec.key) }.filter { !$0.removed }.map(\.spec)
         var spec = spec
         spec.services = try await withImageOwners(spec.services, in: spec.key.namespace, present: present) {
             pull[$0] ?? .always
@@ -23,7 +23,7 @@ extension NodeBackend {
     /// - Parameters:
     ///   - present: the services that these replace.
     ///   - pull: the policy of a service, by its name.
-    func withImageOwners(
+    package func withImageOwners(
         _ services: [ServiceSpec], in namespace: String, present: [ServiceSpec] = [], pull: (String) -> PullPolicy
     ) async throws -> [ServiceSpec] {
         let images = services.flatMap(\.containers).map(\.image)
@@ -40,7 +40,7 @@ extension NodeBackend {
             return running.first { $0.image == container.image && $0.imageDigest == digest }
         }
         let open = hasOwners ? services.flatMap(\.containers).filter { kept($0) == nil }.map(\.image) : []
-        let supplies = try await ImageQuestions.answers(to: open) { [self] image in
+        let supplies = try await ImageQuestions.answers(to: open) { image in
             try await supply(of: image, in: namespace, isBound: isBound)
         }
         return services.map { service in
@@ -63,9 +63,9 @@ extension NodeBackend {
     /// Below feature level 6 all images and logins belong to the cluster.
     /// - Parameter waits: for a level that is about to rise, as in a node's first second.
     package func hasImageOwners(waits: Bool) async throws -> Bool {
-        if try await acts.isCarried() { return true }
+        if try await backend.acts.isCarried() { return true }
         guard waits else { return false }
-        do { try await core.require(.level6) } catch is Problem { return false }
+        do { try await backend.core.require(.level6) } catch is Problem { return false }
         return true
     }
 
@@ -73,14 +73,14 @@ extension NodeBackend {
         let registry = RegistryName.of(image: image)
         var supply = ImageSupply(isLocalRegistry: RegistryName.isLocal(registry), isPinned: image.contains("@"))
         let login = ScopedName(owner: namespace, name: registry).description
-        supply.hasOwnLogin = try await reader.read { try $0.registryLogin(login) != nil }
+        supply.hasOwnLogin = try await backend.reader.read { try $0.registryLogin(login) != nil }
         supply.own = try await copy(of: ScopedName(owner: namespace, name: image).description)
         if isBound || supply.own != .absent { supply.shared = try await copy(of: image) }
         return supply
     }
 
     private func copy(of image: String) async throws -> ImageSupply.Copy {
-        try await sharedReads.imageCopies.answer(for: SharedReads.Image(name: image)) { [self] in
+        try await backend.sharedReads.imageCopies.answer(for: SharedReads.Image(name: image)) {
             try await findCopy(of: image)
         }
     }
@@ -90,9 +90,13 @@ extension NodeBackend {
         // An invalid name is reported when it is resolved.
         guard (try? ImageReference(image)) != nil else { return .absent }
         var copies: [HeldImage?] = []
-        do { copies.append(try await effects.runtime.held(image: image)) } catch { throw problem(for: error) }
+        do { copies.append(try await backend.effects.runtime.held(image: image)) } catch {
+            throw backend.problem(for: error)
+        }
         if copies[0]?.importedAt == nil {
-            for (_, answer) in try await calls.askOthers(ImageCall.image(image), deadline: NodeImages.answerLimit) {
+            for (_, answer) in try await backend.calls.askOthers(
+                ImageCall.image(image), deadline: NodeImages.answerLimit)
+            {
                 copies.append((try? answer.get())?.image)
             }
         }

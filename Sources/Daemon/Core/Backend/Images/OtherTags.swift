@@ -4,15 +4,16 @@ internal import Model
 internal import Store
 
 /// Helps whoever asked for a tag that cannot be had, while the cluster runs another one of the same image.
-extension NodeBackend {
+extension ImageChoice {
     func naming<Value: Sendable>(
         otherTagsOf image: String, in namespace: String, _ find: () async throws -> Value
     ) async throws -> Value {
         do { return try await find() } catch var problem as Problem {
             problem.subject = problem.subject ?? Problem.Subject(kind: "image", name: image)
             guard [.imageNotFound, .registryUnreachable, .registryDenied].contains(problem.code) else { throw problem }
-            let specs = try await state.read { try $0.services(namespace: namespace) }.filter { !$0.removed }.map(
-                \.spec)
+            let specs = try await backend.state.read { try $0.services(namespace: namespace) }.filter { !$0.removed }
+                .map(
+                    \.spec)
             let others = OtherTags.names(of: image, among: specs.map(\.image), besides: problem.hint ?? "")
             guard !others.isEmpty else { throw problem }
             var told = problem

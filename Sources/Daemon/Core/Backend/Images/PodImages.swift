@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
-internal import Model
+package import APIModel
+package import Model
 
 /// The images of the containers of a pod besides the main one.
-extension NodeBackend {
+extension ImageChoice {
     /// Chooses them as it does those of services. A container that is sent back with the digest it runs keeps it.
     /// - Parameter present: the service as it is now.
     /// - Returns: the service with the digests, and the doubts about them.
-    func chooseOtherImages(
+    package func chooseOtherImages(
         of service: ServiceSpec, in app: ObjectKey, present: ServiceSpec?, pull: PullPolicy?,
         _ find: @escaping @Sendable (String) async throws -> ResolvedImage?
     ) async throws -> (service: ServiceSpec, doubts: [Reason]) {

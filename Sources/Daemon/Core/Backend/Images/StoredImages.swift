@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import DaemonSupport
-internal import Model
+package import Model
 
 /// Images that are chosen without asking their registry.
-extension NodeBackend {
+extension ImageChoice {
     /// - Parameters:
     ///   - present: what the app's services are now, with the volumes alone that their images asked for.
     /// - Returns: by service; without those for which the registry has to be asked.
@@ -13,7 +13,7 @@ extension NodeBackend {
         of services: [ServiceSpec], _ pull: [String: PullPolicy], present: [ServiceSpec]
     ) async throws -> [String: ResolvedImage] {
         let services = services.filter { (pull[$0.name] ?? .always) != .always }
-        let found = try await ImageQuestions.answers(to: services.map(\.storedImage)) { [self] image in
+        let found = try await ImageQuestions.answers(to: services.map(\.storedImage)) { image in
             try await storedImage(image)
         }
         var images: [String: ResolvedImage] = [:]
@@ -40,17 +40,17 @@ extension NodeBackend {
         return kept
     }
 
-    func storedImage(_ image: String) async throws -> ResolvedImage? {
+    package func storedImage(_ image: String) async throws -> ResolvedImage? {
         do {
-            return try await sharedReads.storedImages.answer(for: SharedReads.Image(name: image)) { [self] in
-                try await effects.runtime.resolve(stored: image)
+            return try await backend.sharedReads.storedImages.answer(for: SharedReads.Image(name: image)) {
+                try await backend.effects.runtime.resolve(stored: image)
             }
         } catch {
-            throw problem(for: error)
+            throw backend.problem(for: error)
         }
     }
 
-    static func neverPulled(_ image: String) -> Problem {
+    package static func neverPulled(_ image: String) -> Problem {
         Problem(
             .notFound, "no node has image `\(image)`, and its pull policy is `never`",
             hint: "run `hivemind image pull \(image)` or `hivemind image import` first")

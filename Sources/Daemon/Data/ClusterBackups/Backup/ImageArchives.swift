@@ -2,6 +2,7 @@
 internal import Archive
 internal import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import FeatureAPI
 internal import Model

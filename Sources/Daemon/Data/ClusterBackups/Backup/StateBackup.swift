@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
 internal import BackupFormat
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
@@ -46,7 +47,7 @@ struct StateBackup: Sendable {
         try await target.connection.requireOwner(setup.clusterID)
         let (entry, tags) = repository.contents.next(
             kind, at: Clock.now(), images: images.map(\.digest), directories: directories.compactMap(\.fileName))
-        let stream: BackupStream = try await backend.backup()
+        let stream: BackupStream = try await ClusterSnapshots(backend).backup()
         let bytes: Int64 = try await repository.write(RepositoryContents.stateName(entry.id)) { take in
             try await BackupFile.produce(stream.reader, stream.worker, node: stream.node, take)
         }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import Control
 internal import DaemonSupport
@@ -19,8 +20,12 @@ package struct RestoreController: Controller {
     private static let keptMilliseconds: Int64 = 7 * 86_400_000
 
     let backend: NodeBackend
+    let webRoutes: WebRoutes
 
-    package init(backend: NodeBackend) { self.backend = backend }
+    package init(backend: NodeBackend, webRoutes: WebRoutes) {
+        self.backend = backend
+        self.webRoutes = webRoutes
+    }
 
     package var limits: WorkLimits { WorkLimits(deadline: .seconds(600), backoff: .seconds(1) ... .seconds(10)) }
 
@@ -41,7 +46,7 @@ package struct RestoreController: Controller {
             return .done
         }
         var plan: RestorePlan = stored.plan(now: Clock.now())
-        plan.facts = try await RestoreFacts(backend: backend, record: plan.record).of(plan.parts)
+        plan.facts = try await RestoreFacts(backend: backend, webRoutes: webRoutes, record: plan.record).of(plan.parts)
         plan.nodes = try await backend.state.read { view in
             try view.nodes().filter { $0.liveness == .ready && $0.availability == .active }.map(\.id)
         }

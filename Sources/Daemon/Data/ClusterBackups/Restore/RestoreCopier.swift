@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 package import Control
 internal import DaemonSupport
 internal import FeatureAPI
@@ -133,14 +134,14 @@ package struct RestoreCopier: Controller {
         let present: [ImageSummary] = try await backend.effects.runtime.images().filter { $0.digest == digest }
         if present.contains(where: { $0.name == name }) { return done }
         // A name with a digest cannot be a tag. The download below works for it too.
-        if let other = present.first, let tagged = try? await backend.tagImage(other.name, as: name) {
+        if let other = present.first, let tagged = try? await ImageLibrary(backend).tagImage(other.name, as: name) {
             done.item.bytes = tagged.sizeBytes
             return done
         }
         let repository: ClusterRepository = try await repository(of: restore)
         let images: [ImageSummary] = try await ClusterRestores(backend).withRestoreScratch { directory in
             let archive: String = try await repository.downloadImage(digest, into: directory)
-            return try await backend.importImages(archive: archive, name: name) { _ in name }.items
+            return try await ImageLibrary(backend).importImages(archive: archive, name: name) { _ in name }.items
         }
         if let other = images.first(where: { $0.digest != digest }) {
             throw Problem(.imageInvalid, "the backup has the image \(other.digest) in place of \(digest)")

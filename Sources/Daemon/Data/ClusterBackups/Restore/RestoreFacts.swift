@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import Databases
 internal import FeatureAPI
@@ -11,6 +12,7 @@ internal import Store
 /// Finds out what has become of the objects of a restore.
 struct RestoreFacts {
     let backend: NodeBackend
+    let webRoutes: WebRoutes
     let record: RestoreRecord
 
     /// It also advances the restores of the databases whose services were started.
@@ -77,7 +79,7 @@ struct RestoreFacts {
             return .incomplete(
                 Reason(cause.code, "not all of its replicas are ready: \(cause.message)", hint: cause.hint))
         case .running:
-            let routes: [WebRouteView] = try await backend.webRoutes(leadingTo: key)
+            let routes: [WebRouteView] = try await webRoutes.webRoutes(leadingTo: key)
             guard let route = routes.first(where: { $0.state != .ready }) else { return .ready }
             let text: String = "route \(route.url) is not served: \(route.reason?.message ?? route.state.rawValue)"
             return .incomplete(Reason(.networkFailed, text, hint: route.reason?.hint ?? why))

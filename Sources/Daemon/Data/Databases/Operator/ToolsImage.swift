@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
 internal import CReplica
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import FeatureAPI
@@ -96,8 +97,8 @@ actor ToolsImage {
                 .conflict, "node `\(backend.identity.name)` cannot assemble the database tools: \(fault)",
                 hint: "install Hivemind's package on every node; in a checkout, run: packaging/postgres-tools")
         }
-        let imported = try await backend.importImages(archive: "\(directory)/image.tar", name: nil) { $0 }
-        _ = try await backend.tagImage(DatabaseService.toolsImage, as: Self.versioned)
+        let imported = try await ImageLibrary(backend).importImages(archive: "\(directory)/image.tar", name: nil) { $0 }
+        _ = try await ImageLibrary(backend).tagImage(DatabaseService.toolsImage, as: Self.versioned)
         return imported.items.first?.digest
     }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import Admission
+package import ClusterAdmin
 internal import ContainerRuntime
 package import Model
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Admission
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import Model
 internal import Replication

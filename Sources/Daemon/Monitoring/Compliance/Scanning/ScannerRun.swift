@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Admission
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Logging

@@ -2,6 +2,7 @@
 internal import APIModel
 package import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
@@ -19,7 +20,7 @@ package enum KubernetesRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             list("nodes", of: "Node", .node) { _ in
-                let nodes: ItemList<NodeView> = try await backend.nodes()
+                let nodes: ItemList<NodeView> = try await Nodes(backend).nodes()
                 return (nodes.items.map(KubernetesObjects.node), nodes.index)
             },
             list("namespaces", of: "Namespace", .app) { request in

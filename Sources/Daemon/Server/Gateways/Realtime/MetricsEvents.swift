@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPAPI
@@ -12,6 +13,7 @@ internal import Telemetry
 struct MetricsEvents: BodySource {
     let events: any BodySource
     let backend: NodeBackend
+    let node: NodeStatus
     let gauges: NodeGauges
     let requests: APIMetrics
     let samples: SharedAnswers<Int64, ByteBuffer>
@@ -38,7 +40,7 @@ struct MetricsEvents: BodySource {
     private func sample() async throws -> ByteBuffer {
         let text: String = await gauges.metrics() + requests.text
         let view: MonitorRuntimeView = MonitorRuntimeView(
-            try await backend.status(visibleIn: nil), metrics: text, at: Clock.now())
+            try await node.status(visibleIn: nil), metrics: text, at: Clock.now())
         var frame: ByteBuffer = ByteBuffer(string: "event: metrics\ndata: ")
         frame.writeBytes(try JSON.encode(view))
         frame.writeString("\n\n")

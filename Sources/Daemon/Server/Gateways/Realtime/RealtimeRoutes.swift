@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import ClusterAdmin
 internal import DaemonSupport
 package import HTTPAPI
 internal import Model
@@ -9,7 +10,9 @@ package import Telemetry
 
 /// Adds metrics to the stream `/api/realtime/events`, and client messages to `/ws`.
 package enum RealtimeRoutes {
-    package static func extending(_ routes: [Route], _ backend: NodeBackend, history: MetricHistory, gauges: NodeGauges)
+    package static func extending(
+        _ routes: [Route], _ backend: NodeBackend, status: NodeStatus, history: MetricHistory, gauges: NodeGauges
+    )
         -> [Route]
     {
         // All streams share it, so that each sample is read and encoded once.
@@ -24,7 +27,8 @@ package enum RealtimeRoutes {
             return route.mappingStream { events, request in
                 guard try wantsMetrics(request) else { return events }
                 return MetricsEvents(
-                    events: events, backend: backend, gauges: gauges, requests: request.metrics, samples: samples)
+                    events: events, backend: backend, node: status, gauges: gauges, requests: request.metrics,
+                    samples: samples)
             }
         }
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FeatureAPI
 internal import HTTPAPI

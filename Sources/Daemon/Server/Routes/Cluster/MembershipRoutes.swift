@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 internal import ClusterMembership
 package import HTTPAPI
 internal import HTTPTypes
@@ -9,78 +10,66 @@ internal import Model
 /// How nodes come to a cluster and leave it.
 package enum MembershipRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
+        let setup = ClusterSetup(backend)
+        let tokens = JoinTokens(backend)
+        return [
             Route(ClusterAPI.initialize) { request in
-                let wanted =
-                    request.body.readableBytes > 0 ? try request.json(for: ClusterAPI.initialize) : ClusterInitRequest()
-                return try .json(try await backend.initializeCluster(wanted), index: nil)
+                let wanted = try request.optionalJSON(for: ClusterAPI.initialize) ?? ClusterInitRequest()
+                return try .json(try await setup.initializeCluster(wanted))
             },
             Route(ClusterAPI.join) { request in
                 let wanted = try request.json(for: ClusterAPI.join)
-                return try .json(try await backend.joinCluster(wanted), index: nil)
+                return try .json(try await setup.joinCluster(wanted))
             },
             Route(ClusterAPI.checkJoin, endsByItself: true) { request in
                 let wanted = try request.json(for: ClusterAPI.checkJoin)
-                return try .json(try await backend.checkJoin(wanted), index: nil)
+                return try .json(try await setup.checkJoin(wanted))
             },
             Route(ClusterAPI.leave) { _ in
-                try await backend.leaveCluster()
+                try await setup.leaveCluster()
                 return APIReply(.noContent)
             },
             Route(ClusterAPI.address, reads: .local) { _ in
-                try .json(try await backend.nodeAddress(), index: nil)
+                try .json(try await setup.nodeAddress())
             },
             Route(ClusterAPI.setAddress, endsByItself: true) { request in
                 let wanted = try request.json(for: ClusterAPI.setAddress)
-                return try .json(try await backend.setNodeAddress(wanted), index: nil)
+                return try .json(try await setup.setNodeAddress(wanted))
             },
-            Route(JoinTokenAPI.list, reads: .linearizable) { _ in
-                let list = try await backend.joinTokens()
-                return try .json(list, index: list.index)
+            .list(JoinTokenAPI.list, reads: .linearizable) { _ in try await tokens.joinTokens() },
+            .perform(JoinTokenAPI.create, status: .created) { request in
+                let wanted = try request.optionalJSON(for: JoinTokenAPI.create) ?? JoinTokenRequest()
+                return try await tokens.createJoinToken(wanted)
             },
-            Route(JoinTokenAPI.create) { request in
-                let wanted =
-                    request.body.readableBytes > 0 ? try request.json(for: JoinTokenAPI.create) : JoinTokenRequest()
-                let token = try await backend.createJoinToken(wanted)
-                return try .json(token, .created, index: await backend.appliedIndex())
-            },
-            Route(JoinTokenAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.revokeJoinToken(request.names["id"] ?? ""))
-            },
-            Route(JoinTokenAPI.rotateOnly) { _ in
-                let token = try await backend.rotateJoinToken(nil)
-                return try .json(token, .created, index: await backend.appliedIndex())
-            },
-            Route(JoinTokenAPI.rotate) { request in
-                let token = try await backend.rotateJoinToken(request.names["id"] ?? "")
-                return try .json(token, .created, index: await backend.appliedIndex())
-            },
+            .delete(JoinTokenAPI.delete) { try await tokens.revokeJoinToken($0.names["id"] ?? "") },
+            .perform(JoinTokenAPI.rotateOnly, status: .created) { _ in try await tokens.rotateJoinToken(nil) },
+            .perform(JoinTokenAPI.rotate, status: .created) { try await tokens.rotateJoinToken($0.names["id"] ?? "") },
         ] + publicRoutes(backend)
     }
 
     /// For machines that are not nodes yet.
     private static func publicRoutes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(SecurityAPI.authority) { _ in try .json(try await backend.authorities(), index: nil) },
+            Route(SecurityAPI.authority) { _ in try .json(try await backend.authorities()) },
             // The node that asks believes the answer because of this node's certificate. The read is linearizable so that a
             // node without a leader does not answer.
             Route(JoinAPI.succession, reads: .linearizable) { request in
                 let found = try await backend.succession(
                     of: request.names["cluster"] ?? "", node: NodeID(request.names["node"] ?? ""))
-                return try .json(found, index: nil)
+                return try .json(found)
             },
             Route(JoinAPI.join) { request in
                 let application = try request.json(for: JoinAPI.join)
-                return try .json(try await backend.admit(application), index: nil)
+                return try .json(try await backend.admit(application))
             },
             Route(JoinAPI.renew) { request in
                 let proof = try request.json(for: JoinAPI.renew)
-                return try .json(try await backend.renew(proof), index: nil)
+                return try .json(try await backend.renew(proof))
             },
             // Linearizable, so that a token that was just made is known.
             Route(JoinAPI.check, endsByItself: true, reads: .linearizable) { request in
                 let question = try request.json(for: JoinAPI.check)
-                return try .json(try await backend.preflight(question), index: nil)
+                return try .json(try await backend.preflight(question))
             },
         ]
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import ClusterAdmin
 internal import Control
 package import HTTPAPI
 internal import HTTPTypes
@@ -8,22 +9,16 @@ internal import Model
 
 /// Nodes, and this one in particular.
 package enum NodeRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(NodeAPI.list, reads: .local) { _ in
-                let list = try await backend.nodes()
-                return try .json(list, index: list.index)
-            },
-            Route(NodeAPI.get, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
-                return try .json(try await backend.node(request.names["id"] ?? ""), index: index)
-            },
-            Route(NodeAPI.patch, dryRun: .supported) { request in
+    package static func routes(_ backend: NodeBackend, status: NodeStatus) -> [Route] {
+        let nodes = Nodes(backend)
+        return [
+            .list(NodeAPI.list) { _ in try await nodes.nodes() },
+            .get(NodeAPI.get) { try await nodes.node($0.names["id"] ?? "") },
+            .perform(NodeAPI.patch, dryRun: .supported) { request in
                 let patch = try request.json(for: NodeAPI.patch)
                 // Choosing who votes takes more rights than moving tasks.
                 if patch.role != nil { try request.permit(.write, .membership) }
-                let node = try await backend.patchNode(request.names["id"] ?? "", patch)
-                return try .json(node, index: await backend.appliedIndex())
+                return try await nodes.patchNode(request.names["id"] ?? "", patch)
             },
             Route(NodeAPI.planRebalance, reads: .linearizable) { request in
                 try await rebalance(request, backend, begins: false)
@@ -37,26 +32,22 @@ package enum NodeRoutes {
                 let failures = try await backend.controllers.failures(in: namespace, asking: backend.calls)
                 return try .json(ItemList(items: failures, index: index), index: index)
             },
-            Route(SystemAPI.why, reads: .local) { request in
-                let index = await backend.appliedIndex()
+            .get(SystemAPI.why, reads: .local) { request in
                 let kind = request.names["kind"] ?? ""
                 if kind == "node" { try permitAllNamespaces(request) }
                 let key = ObjectKey(
-                    namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace,
+                    namespace: try request.namespace(),
                     name: request.names["id"] ?? "")
-                let why = try await backend.why(kind: kind, key, for: request.caller)
-                return try .json(why, index: index)
+                return try await backend.why(kind: kind, key, for: request.caller)
             },
-            Route(NodeAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.removeNode(request.names["id"] ?? ""))
-            },
-            Route(SystemAPI.status, reads: .local) { try await status($0, backend) },
-            Route(ManagerAPI.systemInfo, reads: .local) { try await status($0, backend) },
+            .delete(NodeAPI.delete) { try await nodes.removeNode($0.names["id"] ?? "") },
+            Route(SystemAPI.status, reads: .local) { try await reply($0, status) },
+            Route(ManagerAPI.systemInfo, reads: .local) { try await reply($0, status) },
         ]
     }
 
-    private static func status(_ request: APIRequest, _ backend: NodeBackend) async throws -> JSONReply<StatusView> {
-        let status = try await backend.status(visibleIn: request.caller.namespace)
+    private static func reply(_ request: APIRequest, _ node: NodeStatus) async throws -> JSONReply<StatusView> {
+        let status = try await node.status(visibleIn: request.caller.namespace)
         return try .json(status, index: status.appliedIndex)
     }
 

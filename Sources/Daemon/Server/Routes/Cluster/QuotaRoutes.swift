@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 package import HTTPAPI
 internal import Model
 internal import Store
@@ -8,14 +9,15 @@ internal import Store
 /// How much namespaces may have. The name of the path is that of the namespace.
 package enum QuotaRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            .list(QuotaAPI.list) { try await backend.quotas(namespace: $0.namespaceFilter()) },
-            .get(QuotaAPI.get) { try await backend.quota(of: $0.quotaNamespace()) },
+        let quotas = Quotas(backend)
+        return [
+            .list(QuotaAPI.list) { try await quotas.quotas(namespace: $0.namespaceFilter()) },
+            .get(QuotaAPI.get) { try await quotas.quota(of: $0.quotaNamespace()) },
             .put(QuotaAPI.put) { request in
                 let namespace = try request.quotaNamespace()
                 let limits = try request.json(for: QuotaAPI.put)
                 try limits.validate()
-                return try await backend.putQuota(namespace, limits)
+                return try await quotas.putQuota(namespace, limits)
             },
             .delete(QuotaAPI.delete) {
                 try await backend.write(.removeQuota(QuotaChange(namespace: $0.quotaNamespace()))).index

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 package import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
@@ -11,6 +12,7 @@ package import Telemetry
 package enum SystemRoutes {
     package static func routes(_ backend: NodeBackend, gauges: NodeGauges, version: VersionView) -> [Route] {
         let hubStates: SharedAnswers<Int, HubState> = SharedAnswers(countMax: 1)
+        let disks = DiskUsage(backend)
         return [
             Route(SystemAPI.query, reads: .local) { request in
                 let index = await backend.appliedIndex()
@@ -20,15 +22,15 @@ package enum SystemRoutes {
                 return .encoded(answer, index: index)
             },
             Route(SystemAPI.diskUsage, isImageWork: true) { _ in
-                let list = try await backend.diskUse()
+                let list = try await disks.diskUse()
                 return try .json(list, index: list.index)
             },
             Route(SystemAPI.prunable, isImageWork: true) { request in
-                let list = try await backend.leftovers(withVolumes: try request.flag("volumes"))
+                let list = try await disks.leftovers(withVolumes: try request.flag("volumes"))
                 return try .json(list, index: list.index)
             },
             Route(SystemAPI.prune, isImageWork: true) { request in
-                let list = try await backend.prune(try request.json(for: SystemAPI.prune))
+                let list = try await disks.prune(try request.json(for: SystemAPI.prune))
                 return try .json(list, index: list.index)
             },
             // Editors fetch it, and show no token.
@@ -38,7 +40,7 @@ package enum SystemRoutes {
             Route(SystemAPI.version) { _ in try .json(version) },
             Route(SystemAPI.health) { _ in try .json(["status": "ok"]) },
             Route(SystemAPI.healthz) { _ in try .json(["status": "ok"]) },
-            Route(SystemAPI.ready) { request in
+            .perform(SystemAPI.ready) { request in
                 guard await backend.isReady() else {
                     throw Problem(
                         .runtimeUnavailable, "this node is not ready yet", hint: "see GET /v1/status for the reason")
@@ -46,7 +48,7 @@ package enum SystemRoutes {
                 // The hub does not affect the status: a dead hub must not take nodes out of service.
                 var reply: [String: String] = ["status": "ready"]
                 reply["control_plane"] = await HubState.forProbe(request.api, hubStates)
-                return try .json(reply, index: await backend.appliedIndex())
+                return reply
             },
             Route(MetricsAPI.prometheus) { request in
                 .text(await gauges.metrics() + request.metrics.text, type: "text/plain; version=0.0.4")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -9,24 +10,19 @@ internal import Store
 /// Tokens of people and programs, and what whoever asks may do.
 package enum TokenRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(TokenAPI.list, reads: .linearizable) { _ in
-                let list = try await backend.apiTokens()
-                return try .json(list, index: list.index)
-            },
+        let tokens = APITokens(backend)
+        return [
+            .list(TokenAPI.list, reads: .linearizable) { _ in try await tokens.apiTokens() },
             Route(TokenAPI.create) { request in
-                let wanted = request.body.readableBytes > 0 ? try request.json(for: TokenAPI.create) : APITokenRequest()
+                let wanted = try request.optionalJSON(for: TokenAPI.create) ?? APITokenRequest()
                 request.audit(name: wanted.name ?? "")
-                let token = try await backend.createAPIToken(wanted)
+                let token = try await tokens.createAPIToken(wanted)
                 return try JSONReply.json(token, .created, index: await backend.appliedIndex()).uncached
             },
-            Route(TokenAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.revokeAPIToken(request.names["id"] ?? ""))
-            },
+            .delete(TokenAPI.delete) { try await tokens.revokeAPIToken($0.names["id"] ?? "") },
             Route(TokenAPI.rotate) { request in
-                let wanted: TokenRotateRequest =
-                    request.body.readableBytes > 0 ? try request.json(for: TokenAPI.rotate) : TokenRotateRequest()
-                let token: APITokenView = try await backend.rotateAPIToken(request.names["id"] ?? "", wanted)
+                let wanted: TokenRotateRequest = try request.optionalJSON(for: TokenAPI.rotate) ?? TokenRotateRequest()
+                let token: APITokenView = try await tokens.rotateAPIToken(request.names["id"] ?? "", wanted)
                 return try JSONReply.json(token).uncached
             },
             Route(TokenAPI.renew) { request in
@@ -36,14 +32,14 @@ package enum TokenRoutes {
                         .badRequest, "the request has no API token to renew",
                         hint: "send the token in `Authorization`, or run: hivemind auth token rotate ID")
                 }
-                return try .json(try await backend.renewAPIToken(of: request.caller, request.json(for: TokenAPI.renew)))
+                return try .json(try await tokens.renewAPIToken(of: request.caller, request.json(for: TokenAPI.renew)))
             },
             Route(TokenAPI.whoAmI) { request in
                 let caller = request.caller
                 var view = IdentityView(
                     kind: caller.kind.rawValue, name: caller.name, token: caller.token, role: caller.role.rawValue,
                     namespace: caller.namespace, expiresAt: caller.expiresAt,
-                    node: try await backend.status(visibleIn: request.caller.namespace).node)
+                    node: backend.identity.name)
                 if !caller.without.isEmpty { view.without = caller.without }
                 view.session = caller.session?.source
                 if try request.flag("endpoints") {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+package import ClusterAdmin
 internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
@@ -14,12 +15,12 @@ package enum MonitorRoutes {
     /// Lines of each task that a stream of logs begins with, unless it is told otherwise.
     private static let tailLines = 10
 
-    package static func routes(_ backend: NodeBackend, gauges: NodeGauges) -> [Route] {
-        let connectivity: ConnectivityChecks = ConnectivityChecks(backend: backend)
+    package static func routes(_ backend: NodeBackend, status node: NodeStatus, gauges: NodeGauges) -> [Route] {
+        let connectivity: ConnectivityChecks = ConnectivityChecks(backend: backend, node: node)
         return [
             Route(MonitorAPI.health, reads: .local) { request in
-                let status = try await backend.status(visibleIn: request.caller.namespace),
-                    nodes = try await backend.nodes()
+                let status = try await node.status(visibleIn: request.caller.namespace),
+                    nodes = try await Nodes(backend).nodes()
                 var view: MonitorHealthView = MonitorHealthView(status, nodes.items, at: Clock.now())
                 let hub: HubState = await HubState.read(request.api)
                 view.controlPlane = hub.view(for: request.caller)
@@ -37,7 +38,7 @@ package enum MonitorRoutes {
                 return try .json(view, index: nodes.index)
             },
             Route(MonitorAPI.features, reads: .local) { request in
-                let status = try await backend.status(visibleIn: request.caller.namespace)
+                let status = try await node.status(visibleIn: request.caller.namespace)
                 var view: MonitorFeaturesView = MonitorFeaturesView(status, at: Clock.now())
                 for name in ["k8s_proxy", "websocket_commands"] { view.features[name] = true }
                 view.features["control_plane"] = await HubState.read(request.api).isConfigured
@@ -47,7 +48,7 @@ package enum MonitorRoutes {
                 try .json(try await connectivity.view(request), index: backend.appliedIndex)
             },
             Route(MonitorAPI.runtime, reads: .local) { request in
-                let status = try await backend.status(visibleIn: request.caller.namespace)
+                let status = try await node.status(visibleIn: request.caller.namespace)
                 let text = await gauges.metrics() + request.metrics.text
                 return try .json(
                     MonitorRuntimeView(status, metrics: text, at: Clock.now()), index: status.appliedIndex)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPAPI
@@ -19,16 +20,15 @@ struct ConnectivityChecks: Sendable {
     private static let deadline: Duration = .seconds(2)
     private static let failedLookupsMax: Int64 = 3
 
-    private let backend: NodeBackend
+    let backend: NodeBackend
+    let node: NodeStatus
     /// Callers share the results for a second, so that polling does not load the other nodes.
     private let nodeTests: SharedAnswers<Int, [String: Test]> = SharedAnswers(countMax: 1)
     private let lookups: SharedAnswers<String, Test> = SharedAnswers(countMax: 4)
 
-    init(backend: NodeBackend) { self.backend = backend }
-
     func view(_ request: APIRequest) async throws -> MonitorConnectivityView {
-        let status: StatusView = try await backend.status(visibleIn: request.caller.namespace),
-            nodes: [NodeView] = try await backend.nodes().items
+        let status: StatusView = try await node.status(visibleIn: request.caller.namespace),
+            nodes: [NodeView] = try await Nodes(backend).nodes().items
         var view: MonitorConnectivityView = MonitorConnectivityView(status, nodes, at: Clock.now())
         async let measured: [String: Test] = nodeTests.answer(to: 0) { try await pingNodes() }
         let hub: HubState = await HubState.read(request.api)

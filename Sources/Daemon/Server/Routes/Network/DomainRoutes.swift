@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Logs
 internal import Model
+internal import Store
 
 /// Domains and paths that lead to apps, and who makes their certificates.
 package enum DomainRoutes {
@@ -19,47 +21,32 @@ package enum DomainRoutes {
         return try await checks.take(for: share, within: .seconds(15))
     }
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, web: WebRoutes, check: RouteCheck) -> [Route] {
         [
-            Route(RouteAPI.list, reads: .local) { request in
-                let list = try await backend.webRoutes(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
+            .list(RouteAPI.list) { try await web.webRoutes(namespace: $0.namespaceFilter()) },
             // The name is the address, with its slashes.
-            Route(RouteAPI.get, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
-                let route = try await backend.webRoute(
-                    try WebAddress(request.name), namespace: try request.routeNamespace())
-                return try .json(route, index: index, version: route.version)
+            .get(RouteAPI.get, version: \.version) { request in
+                try await web.webRoute(WebAddress(request.name), namespace: request.namespace())
             },
-            Route(RouteAPI.put, isImageWork: true, dryRun: .supported) { request in
+            .put(RouteAPI.put, isImageWork: true, version: \.version) { request in
                 let address = try Problem.at("name", WebAddress(request.name))
                 let spec = try request.json(for: RouteAPI.put)
                 if spec.users != nil || spec.certificate != nil { try request.permit(.read, .secret) }
                 try spec.validate()
-                let written = try await backend.putWebRoute(
-                    address, namespace: try request.routeNamespace(), spec)
-                return try .json(
-                    written.value, written.created ? .created : .ok, index: written.index,
-                    version: written.value.version)
+                return try await web.putWebRoute(address, namespace: request.namespace(), spec)
             },
-            Route(RouteAPI.delete, dryRun: .supported) { request in
-                APIReply(
-                    .noContent,
-                    index: try await backend.removeWebRoute(
-                        try WebAddress(request.name), namespace: try request.routeNamespace()))
-            },
+            .delete(RouteAPI.delete) { try await web.removeWebRoute(WebAddress($0.name), namespace: $0.namespace()) },
             Route(RouteAPI.check, endsByItself: true, reads: .local) { request in
                 let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
                 defer { slot?.release() }
                 return try .json(
-                    try await backend.checkWebRoute(
-                        try WebAddress(request.name), namespace: try request.routeNamespace()), index: nil)
+                    try await check.checkWebRoute(
+                        try WebAddress(request.name), namespace: try request.namespace()), index: nil)
             },
             Route(RouteAPI.checkDomain, reads: .local) { request in
                 let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)
                 defer { slot?.release() }
-                return try .json(try await backend.checkDomain(try WebAddress(request.name)), index: nil)
+                return try .json(try await check.checkDomain(try WebAddress(request.name)))
             },
             Route(RouteAPI.logs, reads: .local) { request in
                 var selection = try request.logSelection()
@@ -74,36 +61,24 @@ package enum DomainRoutes {
                     LogStream(lines: try await backend.logs(selection), follow: selection.follow))
                 return reply
             },
-            Route(RouteAPI.getFronts, reads: .local) { _ in
-                try .json(try await backend.webFronts(), index: await backend.appliedIndex())
-            },
+            .get(RouteAPI.getFronts, reads: .local) { _ in try await backend.state.read { try $0.webFronts() } },
             Route(RouteAPI.putFronts, dryRun: .supported) { request in
                 let fronts = try request.json(for: RouteAPI.putFronts)
                 try fronts.validate()
-                let index = try await backend.setWebFronts(fronts)
-                return try .json(try await backend.webFronts(), index: index)
+                let index = try await backend.write(.setWebFronts(SetWebFronts(fronts: fronts))).index
+                return try .json(try await backend.state.read { try $0.webFronts() }, index: index)
             },
-            Route(RouteAPI.deleteFronts, dryRun: .supported) { _ in
-                APIReply(.noContent, index: try await backend.setWebFronts(nil))
+            .delete(RouteAPI.deleteFronts) { _ in
+                try await backend.write(.setWebFronts(SetWebFronts(fronts: nil))).index
             },
-            Route(RouteAPI.getAuthority, reads: .local) { _ in
-                try .json(try await backend.webAuthority(), index: await backend.appliedIndex())
-            },
+            .get(RouteAPI.getAuthority, reads: .local) { _ in try await web.webAuthority() },
             Route(RouteAPI.putAuthority, dryRun: .supported) { request in
                 let settings = try request.json(for: RouteAPI.putAuthority)
                 try settings.validate()
-                let index = try await backend.setACME(settings)
-                return try .json(try await backend.webAuthority(), index: index)
+                let index = try await web.setACME(settings)
+                return try .json(try await web.webAuthority(), index: index)
             },
-            Route(RouteAPI.deleteAuthority, dryRun: .supported) { _ in
-                APIReply(.noContent, index: try await backend.setACME(nil))
-            },
+            .delete(RouteAPI.deleteAuthority) { _ in try await web.setACME(nil) },
         ]
-    }
-}
-
-extension APIRequest {
-    fileprivate func routeNamespace() throws(Problem) -> String {
-        try namespaceFilter() ?? ObjectKey.defaultNamespace
     }
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
@@ -8,13 +9,11 @@ internal import Model
 /// The network as a whole.
 package enum NetworkRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(NetworkAPI.list, reads: .local) { _ in
-                let list = try await backend.networks()
-                return try .json(list, index: list.index)
-            },
+        let networks = Networks(backend)
+        return [
+            .list(NetworkAPI.list) { _ in try await networks.networks() },
             Route(NetworkAPI.get, reads: .local) { request in
-                let list = try await backend.networks()
+                let list = try await networks.networks()
                 let name = request.names["name"] ?? ""
                 guard let network = list.items.first(where: { $0.name == name }) else {
                     throw Problem(
@@ -24,10 +23,10 @@ package enum NetworkRoutes {
                 return try .json(network, index: list.index)
             },
             Route(NetworkAPI.doctor, endsByItself: true, reads: .local) { _ in
-                try .json(try await backend.diagnoseNetwork(), index: nil)
+                try .json(try await networks.diagnoseNetwork())
             },
             Route(NetworkAPI.addresses, endsByItself: true, reads: .local) { _ in
-                try .json(try await backend.checkAddresses(), index: nil)
+                try .json(try await networks.checkAddresses())
             },
         ]
     }

@@ -1,62 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 package import HTTPAPI
 internal import Model
 
 /// Who may call whom, and whom apps may call.
 package enum PolicyRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(NetworkPolicyAPI.list, reads: .local) { request in
-                let list = try await backend.networkPolicies(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(NetworkPolicyAPI.put, dryRun: .supported) { request in
+        let policies = NetworkPolicies(backend)
+        return [
+            .list(NetworkPolicyAPI.list) { try await policies.networkPolicies(namespace: $0.namespaceFilter()) },
+            .put(NetworkPolicyAPI.put, version: \.version) { request in
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.put)
-                let written = try await backend.putNetworkPolicy(
-                    key, try NetworkPolicySpec(to: wanted.to, from: wanted.from),
-                    isBound: request.caller.namespace != nil)
-                return try .json(
-                    written.value, written.created ? .created : .ok, index: written.index,
-                    version: written.value.version)
+                return try await policies.putNetworkPolicy(
+                    key, NetworkPolicySpec(to: wanted.to, from: wanted.from), isBound: request.caller.namespace != nil)
             },
-            Route(NetworkPolicyAPI.delete, dryRun: .supported) { request in
-                APIReply(
-                    .noContent,
-                    index: try await backend.removeNetworkPolicy(
-                        try request.key("policy"), isBound: request.caller.namespace != nil))
+            .delete(NetworkPolicyAPI.delete) { request in
+                try await policies.removeNetworkPolicy(request.key("policy"), isBound: request.caller.namespace != nil)
             },
-            Route(NetworkPolicyAPI.listEgress, reads: .local) { request in
-                let list = try await backend.egressPolicies(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(NetworkPolicyAPI.putEgress, dryRun: .supported) { request in
+            .list(NetworkPolicyAPI.listEgress) { try await policies.egressPolicies(namespace: $0.namespaceFilter()) },
+            .put(NetworkPolicyAPI.putEgress, version: \.version) { request in
                 let key = try request.key("policy")
                 let wanted = try request.json(for: NetworkPolicyAPI.putEgress)
-                let written = try await backend.putEgressPolicy(
-                    key, try EgressPolicySpec(from: wanted.from, to: wanted.to),
-                    isBound: request.caller.namespace != nil)
-                return try .json(
-                    written.value, written.created ? .created : .ok, index: written.index,
-                    version: written.value.version)
+                return try await policies.putEgressPolicy(
+                    key, EgressPolicySpec(from: wanted.from, to: wanted.to), isBound: request.caller.namespace != nil)
             },
-            Route(NetworkPolicyAPI.matrix, reads: .local) { request in
-                let matrix = try await backend.networkMatrix(namespace: try request.namespaceFilter())
-                return try .json(
-                    matrix.hiding { !request.isVisible($0) }, index: await backend.appliedIndex())
+            .get(NetworkPolicyAPI.matrix, reads: .local) { request in
+                let matrix = try await policies.networkMatrix(namespace: try request.namespaceFilter())
+                return matrix.hiding { !request.isVisible($0) }
             },
             Route(NetworkPolicyAPI.putDefault, dryRun: .supported) { request in
                 let wanted = try request.json(for: NetworkPolicyAPI.putDefault)
-                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let namespace = try request.namespace()
                 let denies = wanted.default == .deny
                 let index: UInt64
                 if wanted.egress == true {
-                    index = try await backend.setEgressDefault(
+                    index = try await policies.setEgressDefault(
                         namespace, denies: denies, isBound: request.caller.namespace != nil)
                 } else {
-                    index = try await backend.setNetworkDefault(
+                    index = try await policies.setNetworkDefault(
                         namespace, denies: denies, isBound: request.caller.namespace != nil)
                 }
                 return try .json(wanted, index: index)

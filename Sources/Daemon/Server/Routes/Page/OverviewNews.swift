@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import Model
 internal import NIOCore
@@ -54,13 +55,15 @@ struct OverviewNews: Sendable {
 
     let events: Events
     private let history: MetricHistory
+    private let node: NodeStatus
     private let steps = SharedAnswers<Question, Step>(countMax: 64)
     private let progresses = SharedAnswers<Question, [ObjectKey: ByteBuffer]>(countMax: 64)
     private let states = SharedAnswers<Question, ByteBuffer>(countMax: 64)
     private let uses = SharedAnswers<Int64, ByteBuffer>(countMax: 4)
 
-    init(events: Events, history: MetricHistory) {
+    init(events: Events, node: NodeStatus, history: MetricHistory) {
         self.events = events
+        self.node = node
         self.history = history
     }
 
@@ -157,12 +160,12 @@ struct OverviewNews: Sendable {
         try await states.answer(to: Question(audience: audience, position: nil, beat: beat)) {
             var frames = ByteBuffer()
             // First: it says why there is no leader.
-            let status = try await backend.status(visibleIn: audience.isBound ? audience.filter.namespace : nil)
+            let status = try await node.status(visibleIn: audience.isBound ? audience.filter.namespace : nil)
             frames.writeImmutableBuffer(try Self.frame("status", status))
-            frames.writeImmutableBuffer(try Self.frame("cluster", try await backend.cluster()))
+            frames.writeImmutableBuffer(try Self.frame("cluster", try await ClusterInfo(backend).cluster()))
             // Their events are in no namespace.
             if audience.filter.namespace != nil {
-                frames.writeImmutableBuffer(try Self.frame("nodes", try await backend.nodes().items))
+                frames.writeImmutableBuffer(try Self.frame("nodes", try await Nodes(backend).nodes().items))
             }
             return frames
         }

@@ -5,10 +5,11 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 
 /// The web page, and how one logs in to it.
 package enum PageRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, listener: PageListener) -> [Route] {
         [
             Route(PageAPI.index) { try file("index.html", $0) },
             Route(PageAPI.enter) { request in
@@ -49,9 +50,38 @@ package enum PageRoutes {
                 return reply
             },
             Route(TokenAPI.createPageLink) { request in
-                try JSONReply.json(try await backend.pageLink(for: request.caller), .created).uncached
+                try JSONReply.json(try await pageLink(for: request.caller, backend, listener), .created).uncached
             },
         ]
+    }
+
+    /// A link that logs its reader in once, as whoever asks for it.
+    private static func pageLink(for caller: Caller, _ backend: NodeBackend, _ listener: PageListener) async throws
+        -> PageLinkView
+    {
+        // A browser of this machine needs no certificate; whoever asks over TCP has a way to that address.
+        guard caller.kind != .task else {
+            throw Problem(.forbidden, "a container cannot log in to the web UI", hint: "run `hivemind ui` on a node")
+        }
+        guard caller.kind != .fleet else {
+            throw Problem(.forbidden, "a fleet hub cannot log in to the web UI", hint: "run `hivemind ui` on a node")
+        }
+        let origin: String
+        if caller.kind == .socket {
+            origin = "http://127.0.0.1:\(try await listener.open())"
+        } else if let address = try await backend.state.read({ try $0.node(backend.identity.id)?.apiAddress }),
+            !address.isEmpty
+        {
+            origin = "https://\(address)"
+        } else if let address = backend.membership.api {
+            origin = "https://\(address)"
+        } else {
+            throw Problem(
+                .conflict, "this node does not serve the web UI to remote clients",
+                hint: "run `hivemind ui` on the node itself")
+        }
+        let (code, until) = backend.page.invite(caller, now: Clock.now())
+        return PageLinkView(url: "\(origin)/page/enter/\(code)", expiresAt: until)
     }
 
     /// Any site can have a browser send a form here, but none can have it add a header.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 package import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
@@ -13,24 +14,24 @@ package enum ImageRoutes {
         of: "image imports", limits: FairQueue.Limits(slots: 64, slotsPerShare: 1))
 
     package static func routes(_ backend: NodeBackend) -> [Route] {
-        [
-            Route(ImageAPI.list) { request in
+        let library = ImageLibrary(backend)
+        return [
+            .list(ImageAPI.list, reads: nil) { request in
                 let owner = try await ImageScope(request, backend).owner
-                var list = try await backend.images()
+                var list = try await library.images()
                 if try owner != nil || !request.flag("all") { list.items.removeAll { $0.namespace != owner } }
-                return try .json(list, index: list.index)
+                return list
             },
-            Route(ImageAPI.pulls) { request in
+            .list(ImageAPI.pulls, reads: nil) { request in
                 let scope = try await ImageScope(request, backend)
-                var list = try await backend.imagePulls(everywhere: try request.flag("all"))
+                var list = try await library.imagePulls(everywhere: try request.flag("all"))
                 list.items = scope.visible(list.items)
-                return try .json(list, index: list.index)
+                return list
             },
-            Route(ImageAPI.pull, isImageWork: true) { request in
+            .perform(ImageAPI.pull, isImageWork: true) { request in
                 let reference = try await ImageScope(request, backend).changed(
                     try request.json(for: ImageAPI.pull).image)
-                return try .json(
-                    try await backend.pullImage(reference), index: await backend.appliedIndex())
+                return try await library.pullImage(reference)
             },
             Route(ImageAPI.importArchive, isImageWork: true) { request in
                 guard let archive = request.archive else { throw Problem(.internal, "the archive was not stored") }
@@ -40,7 +41,7 @@ package enum ImageRoutes {
                 let scope = try await ImageScope(request, backend)
                 let check = try await backend.imageNameCheck(for: request.caller)
                 let list = try await Worker.$share.withValue(request.caller.shareName) {
-                    try await backend.importImages(archive: archive, name: request.query["name"]) { name in
+                    try await library.importImages(archive: archive, name: request.query["name"]) { name in
                         try check(name)
                         return try scope.stored(name)
                     }
@@ -48,55 +49,52 @@ package enum ImageRoutes {
                 request.audit(name: list.items.map(\.name).joined(separator: ", "))
                 return try .json(list, index: list.index)
             },
-            Route(ImageAPI.blobs) { request in
+            .list(ImageAPI.blobs, reads: nil) { request in
                 let digests = try digests(request)
                 // The answer would tell a tenant which layers the others have, so it sends all of its own.
-                let list = try await backend.blobs(request.caller.namespace == nil ? digests : [])
-                return try .json(list, index: list.index)
+                return try await library.blobs(request.caller.namespace == nil ? digests : [])
             },
-            Route(ImageAPI.pushes) { request in
+            .list(ImageAPI.pushes, reads: nil) { request in
                 let scope = try await ImageScope(request, backend)
-                var list = await backend.imagePushes()
+                var list = await library.imagePushes()
                 list.items = scope.visible(list.items)
-                return try .json(list, index: list.index)
+                return list
             },
-            Route(ImageAPI.details) { request in
+            .perform(ImageAPI.details) { request in
                 let reference = try await ImageScope(request, backend).stored(try named(request)[0])
-                var details = try await backend.describe(image: reference)
+                var details = try await library.describe(image: reference)
                 details.name = ScopedName(details.name).name
-                return try .json(details, index: await backend.appliedIndex())
+                return details
             },
             Route(ImageAPI.archive, isImageWork: true) { request in
                 let scope = try await ImageScope(request, backend)
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
-                reply.body = .stream(try await backend.archive(of: try named(request).map { try scope.stored($0) }))
+                reply.body = .stream(try await library.archive(of: try named(request).map { try scope.stored($0) }))
                 return reply
             },
-            Route(ImageAPI.tag) { request in
+            .perform(ImageAPI.tag) { request in
                 let wanted = try request.json(for: ImageAPI.tag), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
                 let target = try Problem.at("target", scope.changed(wanted.target))
                 try await backend.imageNameCheck(for: request.caller)(target)
-                return try .json(
-                    try await backend.tagImage(try scope.stored(wanted.image), as: target),
-                    index: await backend.appliedIndex())
+                return try await library.tagImage(scope.stored(wanted.image), as: target)
             },
-            Route(ImageAPI.push, isImageWork: true) { request in
+            .perform(ImageAPI.push, isImageWork: true) { request in
                 let wanted = try request.json(for: ImageAPI.push), scope = try await ImageScope(request, backend)
                 try Problem.at("image", Validation.image(wanted.image))
                 let target = try Problem.at("target", scope.changed(wanted.target ?? wanted.image))
                 try await backend.imageNameCheck(for: request.caller)(target)
                 try await requireOwnLogin(toPush: ScopedName(target), backend)
-                var pushed = try await backend.push(
+                var pushed = try await library.push(
                     image: try scope.stored(wanted.image), to: wanted.target == nil ? nil : target)
                 pushed.name = ScopedName(pushed.name).name
-                return try .json(pushed, index: await backend.appliedIndex())
+                return pushed
             },
             Route(ImageAPI.delete) { request in
                 guard let reference = request.query["name"] else {
                     throw Problem(.badRequest, "no image is specified", hint: "add ?name=REFERENCE")
                 }
-                try await backend.removeImage(try await ImageScope(request, backend).changed(reference))
+                try await library.removeImage(try await ImageScope(request, backend).changed(reference))
                 return APIReply(.noContent, index: await backend.appliedIndex())
             },
         ]
@@ -106,7 +104,9 @@ package enum ImageRoutes {
     private static func requireOwnLogin(toPush target: ScopedName, _ backend: NodeBackend) async throws {
         guard let owner = target.owner else { return }
         let registry = RegistryName.of(image: target.name)
-        guard try await !backend.registryLogins(of: owner).items.contains(where: { $0.registry == registry }) else {
+        guard
+            try await !Registries(backend).registryLogins(of: owner).items.contains(where: { $0.registry == registry })
+        else {
             return
         }
         var problem = Problem(

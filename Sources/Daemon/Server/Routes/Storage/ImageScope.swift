@@ -17,7 +17,7 @@ struct ImageScope: Sendable {
         guard let owner else { return }
         try Validation.name(owner, kind: "namespace")
         try Authorization.judge(request.caller, .read, .image, namespace: owner)
-        if try await !backend.hasImageOwners(waits: true) { try await backend.core.require(.level6) }
+        if try await !ImageChoice(backend).hasImageOwners(waits: true) { try await backend.core.require(.level6) }
     }
 
     /// The name under which an image or a login is stored. Messages show that form, so it is accepted as well.

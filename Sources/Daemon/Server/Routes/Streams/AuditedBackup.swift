@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
+internal import ClusterAdmin
 internal import HTTPAPI
 internal import Store
 

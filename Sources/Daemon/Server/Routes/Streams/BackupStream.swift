@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Backend
 internal import BackupFormat
+internal import ClusterAdmin
 internal import HTTPAPI
 internal import NIOCore
 internal import OfflineTools

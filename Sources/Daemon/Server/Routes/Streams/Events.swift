@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Backend
+internal import ClusterAdmin
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
@@ -117,12 +118,12 @@ struct Events: Sendable {
                 object = .service(
                     try await backend.service(ObjectKey(namespace: key.namespace, name: parts[1]), app: parts[0]))
             case .task: object = .task(try await backend.task(event.name))
-            case .node: object = .node(try await backend.node(event.name))
+            case .node: object = .node(try await Nodes(backend).node(event.name))
             case .volume:
                 guard let view = try await volumes.volumeView(key, measured: false, asking: false) else { return nil }
                 object = .volume(view)
             case .config: object = .config(try await backend.config(key))
-            case .cluster: object = .cluster(try await backend.cluster())
+            case .cluster: object = .cluster(try await ClusterInfo(backend).cluster())
             case .job:
                 if let model = InstallationJob.model(of: key.name) {
                     let model = ObjectKey(namespace: key.namespace, name: model)

@@ -2,6 +2,7 @@
 internal import APIModel
 internal import Backend
 internal import BaseText
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import DaemonSupport
 package import DockerReading
@@ -18,7 +19,7 @@ package struct DockerImages: Sendable {
 
     /// Finds an image by name, id or id prefix.
     package func find(_ text: String, _ request: DockerRequest) async throws -> DockerImage {
-        let held: [ImageSummary] = try await catalog.backend.images().items
+        let held: [ImageSummary] = try await ImageLibrary(catalog.backend).images().items
         let all: [DockerImage] = try await visible(among: held, request)
         var found: DockerImage?
         if let name = try? Self.reference(text) {
@@ -57,7 +58,7 @@ package struct DockerImages: Sendable {
     /// Newest first.
     func all(_ request: DockerRequest) async throws -> [DockerImage] {
         var images: [DockerImage] = []
-        for image in try await visible(among: try await catalog.backend.images().items, request) {
+        for image in try await visible(among: try await ImageLibrary(catalog.backend).images().items, request) {
             images.append(await described(image))
         }
         return images.sorted { ($0.createdAt, $0.id) > ($1.createdAt, $1.id) }

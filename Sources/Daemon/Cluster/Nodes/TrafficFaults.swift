@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
+package import Model
 internal import NodeAgent
 internal import Store
 internal import WebRouting
 
 /// The routes and published ports that this node cannot serve. They are the conditions that belong to namespaces.
-struct TrafficFaults: Sendable {
-    var routes: [Reason]
-    var ports: [Reason]
+package struct TrafficFaults: Sendable {
+    package var routes: [Reason]
+    package var ports: [Reason]
 
     init(_ obstacles: [WebObstacle], _ refused: [PublishedPort]) {
         routes = obstacles.map(\.reason)
@@ -29,15 +29,5 @@ struct TrafficFaults: Sendable {
             obstacles.filter { $0.domain.map(domains.contains) ?? true },
             refused.filter { port in published.contains { $0.hostPort == port.hostPort && $0.protocol == port.protocol }
             })
-    }
-}
-
-extension NodeBackend {
-    /// - Parameter namespace: the only one that the caller may read; nil for all.
-    func trafficFaults(visibleIn namespace: String?) async throws -> TrafficFaults {
-        let obstacles = webObstacles.all
-        let refused = publisher.refusedPorts
-        guard let namespace, !obstacles.isEmpty || !refused.isEmpty else { return TrafficFaults(obstacles, refused) }
-        return try await state.read { try TrafficFaults(obstacles, refused, in: namespace, $0) }
     }
 }

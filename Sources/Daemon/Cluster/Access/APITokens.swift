@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import HTTPAPI
@@ -7,32 +8,21 @@ internal import Model
 internal import Replication
 package import Store
 
-/// Tokens for the API, and whom certificates name.
-extension NodeBackend {
+/// Creates, lists and revokes API tokens.
+package struct APITokens: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     static let apiTokenLife = Duration.seconds(90 * 86_400)
     static let apiTokenLifeMax = Duration.seconds(3_650 * 86_400)
     static let apiTokenNameBytesMax = 64
 
-    /// As this node knows it: nobody else is needed.
-    package func apiToken(_ id: String) async throws -> APITokenRow? {
-        try await state.read { try $0.apiToken(id) ?? $0.sessionToken(id) }
-    }
-
-    /// Name of the node of this cluster that is named by one of the alternative names of a certificate.
-    package func node(named names: [String]) async throws -> String? {
-        try await state.read { [identity] view in
-            let clusters = [identity.clusterID, identity.formerClusterID].compactMap { $0 }
-            return try view.nodes().first { node in
-                clusters.contains { names.contains(PeerConfiguration.uri(clusterID: $0, node: node.id)) }
-            }?.name
-        }
-    }
-
     package func createAPIToken(_ request: APITokenRequest) async throws -> APITokenView {
-        guard let own = membership.api else {
+        guard let own = backend.membership.api else {
             throw Problem(
                 .conflict, "cannot create an API token: this node does not serve the API over TCP",
-                hint: membership.cluster == nil
+                hint: backend.membership.cluster == nil
                     ? "run `hivemind cluster init` to create a cluster, or start the daemon with --listen ADDRESS"
                     : "use the local socket as root")
         }
@@ -63,11 +53,11 @@ extension NodeBackend {
         let without = try Problem.at("without", Self.rights(request.without ?? [], role))
         let life = try Problem.at("ttl", Self.apiTokenLife(request.ttl))
         let period: Int64? = try Problem.at("rotate", Self.rotationPeriod(request.rotate, life: life))
-        if period != nil { try await core.require(.level6) }
+        if period != nil { try await backend.core.require(.level6) }
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
-        let (authorities, nodes) = try await state.read { (try $0.authorities(), try $0.nodes()) }
-        let lone: String? = membership.loneAuthority.map { Hexadecimal.text($0.digest) }
+        let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }
+        let lone: String? = backend.membership.loneAuthority.map { Hexadecimal.text($0.digest) }
         guard let digest = lone ?? authorities.first?.id,
             let token = APIToken(identity: bytes(APIToken.identityBytes), secret: bytes(APIToken.secretBytes))
         else { throw Problem(.noLeader, "the cluster has no certificate authority yet", hint: "try again in a moment") }
@@ -76,22 +66,23 @@ extension NodeBackend {
             id: token.id, name: name, hash: Hexadecimal.text(Authentication.digest(of: token)), role: role,
             namespace: request.namespace, createdAt: now, expiresAt: now + Int64(life / .milliseconds(1)))
         row.without = without
-        try await write(.putAPIToken(row))
+        try await backend.write(.putAPIToken(row))
         let rotation: TokenRotation? = period.map {
             TokenRotation(hash: row.hash, issuedAt: now, periodMilliseconds: $0)
         }
         // If this fails, the secret is never shown, so the token cannot be used without its rotation.
         if let rotation {
-            try await write(.changeRecords(ChangeRecords([try TokenRotation.records.put(row.id, rotation, over: nil)])))
+            try await backend.write(
+                .changeRecords(ChangeRecords([try TokenRotation.records.put(row.id, rotation, over: nil)])))
         }
-        log.notice(
+        backend.log.notice(
             "API token created",
             metadata: ["token": "\(row.id)", "role": "\(role.rawValue)", "expires": "\(row.expiresAt)"])
         var view = APITokenView(row, rotation)
         view.token = token.text
         view.authorityDigest = digest
         // This node first, then some that can stand in for it.
-        let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != identity.id }
+        let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
             .sorted { $0.member < $1.member }.map(\.apiAddress)
         view.addresses = Array((["\(own)"] + others).prefix(JoinToken.addressesMax))
         return view
@@ -130,7 +121,7 @@ extension NodeBackend {
     }
 
     package func apiTokens() async throws -> ItemList<APITokenView> {
-        try await list { view in
+        try await backend.list { view in
             let rotations = try view.list(TokenRotation.records).byKey
             let tokens: [APITokenView] = try view.apiTokens().map { APITokenView($0, rotations[$0.id]?.value) }
             let sessions: [APITokenView] = try view.sessionTokens(now: Clock.now()).map { APITokenView($0) }
@@ -139,13 +130,13 @@ extension NodeBackend {
     }
 
     package func revokeAPIToken(_ id: String) async throws -> UInt64 {
-        try await catchUp()
+        try await backend.catchUp()
         guard let row: APITokenRow = try await apiToken(id) else { throw Self.unknownToken(id) }
         let change: Change =
             row.session == nil
             ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([TokenSession.records.delete(id)]))
-        let index = try await write(change).index
-        log.notice("API token revoked", metadata: ["token": "\(id)"])
+        let index = try await backend.write(change).index
+        backend.log.notice("API token revoked", metadata: ["token": "\(id)"])
         return index
     }
 }

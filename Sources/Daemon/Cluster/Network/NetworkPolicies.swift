@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 package import Model
 internal import Orchestrator
 internal import Store
 
 /// Network policies, and who may call whom.
-extension NodeBackend {
+package struct NetworkPolicies: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func networkPolicies(namespace: String?) async throws -> ItemList<NetworkPolicyView> {
-        try await list { view in
+        try await backend.list { view in
             let reachability = try Reachability(view)
             return try view.networkPolicies(namespace: namespace).map { try Self.view($0, reachability, view) }
         }
@@ -24,11 +29,11 @@ extension NodeBackend {
                     + "it",
                 hint: "deploy it without --network host, or protect its port with the node's firewall")
         }
-        let before: Reachability = try await state.read { try Reachability($0) }
+        let before: Reachability = try await backend.state.read { try Reachability($0) }
         let (index, effect) = try await writePolicy(
             .putNetworkPolicy(PutNetworkPolicy(policy: key, spec: spec)),
             asTenant: isBound ? .putIngress(policy: key, spec: spec) : nil)
-        let view = try await state.read { view -> NetworkPolicyView? in
+        let view = try await backend.state.read { view -> NetworkPolicyView? in
             guard let row = try view.networkPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
             }
@@ -60,7 +65,7 @@ extension NodeBackend {
     }
 
     package func networkMatrix(namespace: String?) async throws -> NetworkMatrixView {
-        try await state.read { view in
+        try await backend.state.read { view in
             let reachability = try Reachability(view)
             // Nobody calls a job, and there are many that ended.
             let jobs = try view.jobKeys()

@@ -1,28 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import ContainerRuntime
 internal import Images
 package import Model
 internal import Orchestrator
 internal import Store
 
-/// Images of this node.
-extension NodeBackend {
+/// The images on this node.
+package struct ImageLibrary: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// Of this node.
     package func images() async throws -> ItemList<ImageSummary> {
-        do { return ownImages(try await effects.runtime.images()) } catch { throw problem(for: error) }
+        do { return ownImages(try await backend.effects.runtime.images()) } catch { throw backend.problem(for: error) }
     }
 
     package func pullImage(_ reference: String) async throws -> ImageSummary {
         do {
-            let resolved = try await effects.runtime.resolve(image: reference)
-            try await effects.runtime.pull(image: reference, digest: resolved.digest)
+            let resolved = try await backend.effects.runtime.resolve(image: reference)
+            try await backend.effects.runtime.pull(image: reference, digest: resolved.digest)
             let image =
-                try await effects.runtime.images().first { $0.name == resolved.reference }
+                try await backend.effects.runtime.images().first { $0.name == resolved.reference }
                 ?? ImageSummary(name: resolved.reference, digest: resolved.digest, sizeBytes: 0, createdAt: nil)
             return ownImages([image]).items[0]
         } catch {
-            throw problem(for: error)
+            throw backend.problem(for: error)
         }
     }
 
@@ -35,23 +40,24 @@ extension NodeBackend {
                 return pull
             }
         }
-        var pulls = named(await effects.runtime.pulls(), identity.name)
+        var pulls = named(await backend.effects.runtime.pulls(), backend.identity.name)
         if everywhere {
             // A node that does not answer is left out.
-            for (node, answer) in try await calls.askOthers(ImageCall.pulls, deadline: NodeImages.answerLimit) {
+            for (node, answer) in try await backend.calls.askOthers(ImageCall.pulls, deadline: NodeImages.answerLimit) {
                 pulls += named((try? answer.get())?.pulls ?? [], node.name)
             }
         }
-        return ItemList(items: pulls, index: core.status.appliedIndex)
+        return ItemList(items: pulls, index: backend.core.status.appliedIndex)
     }
 
     package func importImages(
         archive path: String, name: String?, storedAs: @Sendable (String) throws -> String
     ) async throws -> ItemList<ImageSummary> {
         do {
-            return ownImages(try await effects.runtime.importImages(archive: path, name: name, storedAs: storedAs))
+            return ownImages(
+                try await backend.effects.runtime.importImages(archive: path, name: name, storedAs: storedAs))
         } catch {
-            throw problem(for: error)
+            throw backend.problem(for: error)
         }
     }
 
@@ -60,70 +66,67 @@ extension NodeBackend {
         var held: [String] = []
         do {
             for digest in digests {
-                let start = try await effects.runtime.read(blob: digest, at: 0, count: 1)
+                let start = try await backend.effects.runtime.read(blob: digest, at: 0, count: 1)
                 if start != nil { held.append(digest) }
             }
-        } catch { throw problem(for: error) }
-        return ItemList(items: held, index: core.status.appliedIndex)
+        } catch { throw backend.problem(for: error) }
+        return ItemList(items: held, index: backend.core.status.appliedIndex)
     }
 
     package func tagImage(_ reference: String, as target: String) async throws -> ImageSummary {
-        do { return ownImages([try await effects.runtime.tagImage(reference, as: target)]).items[0] } catch {
-            throw problem(for: error, absent: .notFound)
+        do { return ownImages([try await backend.effects.runtime.tagImage(reference, as: target)]).items[0] } catch {
+            throw backend.problem(for: error, absent: .notFound)
         }
     }
 
     package func describe(image reference: String) async throws -> ImageDetails {
-        do { return try await effects.runtime.describe(image: reference) } catch {
-            throw problem(for: error, absent: .notFound)
+        do { return try await backend.effects.runtime.describe(image: reference) } catch {
+            throw backend.problem(for: error, absent: .notFound)
         }
     }
 
     /// - Throws: before the first byte, when one of them is not all there.
     package func archive(of references: [String]) async throws -> ImageArchiveStream {
         do {
-            let runtime = effects.runtime
+            let runtime = backend.effects.runtime
             return ImageArchiveStream(parts: try await runtime.archive(of: references)) { digest, offset, count in
                 try await runtime.read(blob: digest, at: offset, count: count)
             }
-        } catch { throw problem(for: error, absent: .notFound) }
+        } catch { throw backend.problem(for: error, absent: .notFound) }
     }
 
     package func push(image reference: String, to target: String?) async throws -> PushedImage {
-        do { return try await effects.runtime.push(image: reference, to: target) } catch {
-            throw problem(for: error, absent: .notFound)
+        do { return try await backend.effects.runtime.push(image: reference, to: target) } catch {
+            throw backend.problem(for: error, absent: .notFound)
         }
     }
 
     /// Images on their way from this node to registries.
     package func imagePushes() async -> ItemList<PullProgress> {
-        let pushes = await effects.runtime.pushes().map { push in
+        let pushes = await backend.effects.runtime.pushes().map { push in
             var push = push
-            push.node = identity.name
+            push.node = backend.identity.name
             return push
         }
-        return ItemList(items: pushes, index: core.status.appliedIndex)
+        return ItemList(items: pushes, index: backend.core.status.appliedIndex)
     }
 
     private func ownImages(_ images: [ImageSummary]) -> ItemList<ImageSummary> {
         let items = images.map { image in
             var image = image
             let scoped = ScopedName(image.name)
-            (image.name, image.namespace, image.node) = (scoped.name, scoped.owner, identity.name)
+            (image.name, image.namespace, image.node) = (scoped.name, scoped.owner, backend.identity.name)
             return image
         }
-        return ItemList(items: items, index: core.status.appliedIndex)
+        return ItemList(items: items, index: backend.core.status.appliedIndex)
     }
 
-    /// With registry and tag; an invalid reference stays as it is.
-    static func fullName(_ reference: String) -> String { (try? ImageReference(reference))?.description ?? reference }
-
     package func removeImage(_ reference: String) async throws {
-        let name = Self.fullName(reference)
+        let name = NodeBackend.fullName(reference)
         func needs(_ spec: ServiceSpec) -> Bool {
-            spec.containers.contains { Self.fullName($0.storedImage) == name }
+            spec.containers.contains { NodeBackend.fullName($0.storedImage) == name }
         }
-        let (services, jobs) = try await state.read { (try $0.services(), try $0.comingJobs()) }
+        let (services, jobs) = try await backend.state.read { (try $0.services(), try $0.comingJobs()) }
         let users = services.filter { !$0.removed && needs($0.spec) }
         guard users.isEmpty else {
             throw Problem(
@@ -134,7 +137,9 @@ extension NodeBackend {
         if let job = jobs.first(where: { needs($0.spec) }) {
             throw Problem(.imageInUse, "image `\(reference)` is used by \(job.text)", hint: job.hint)
         }
-        do { try await effects.runtime.removeImage(reference) } catch { throw problem(for: error, absent: .notFound) }
+        do { try await backend.effects.runtime.removeImage(reference) } catch {
+            throw backend.problem(for: error, absent: .notFound)
+        }
     }
 }
 

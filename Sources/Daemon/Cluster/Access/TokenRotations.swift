@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Backend
 internal import DaemonSupport
 package import HTTPAPI
 internal import Logging
@@ -8,13 +9,9 @@ internal import Replication
 internal import Store
 
 /// New secrets for existing API tokens.
-extension NodeBackend {
+extension APITokens {
     private static let day: Int64 = 86_400_000
     private static let graceMillisecondsMax: Int64 = 30 * day
-
-    package func tokenRotation(_ id: String) async throws -> TokenRotation? {
-        try await state.read { try $0.get(TokenRotation.records, id) }?.value
-    }
 
     /// Gives any token a secret that the daemon chooses. The reply contains the new token.
     package func rotateAPIToken(_ id: String, _ request: TokenRotateRequest) async throws -> APITokenView {
@@ -78,9 +75,9 @@ extension NodeBackend {
     private func changeRotation(
         of id: String, _ change: (TokenRotation) async throws -> TokenRotation
     ) async throws -> APITokenView {
-        try await core.require(.level6)
-        let (view, index) = try await updateRecords(of: "token \(id)") { () -> (ChangeRecords?, APITokenView) in
-            let (found, record) = try await state.read {
+        try await backend.core.require(.level6)
+        let (view, index) = try await backend.updateRecords(of: "token \(id)") { () -> (ChangeRecords?, APITokenView) in
+            let (found, record) = try await backend.state.read {
                 (try $0.apiToken(id) ?? $0.sessionToken(id), try $0.get(TokenRotation.records, id))
             }
             guard let row: APITokenRow = found else { throw Self.unknownToken(id) }
@@ -99,7 +96,7 @@ extension NodeBackend {
             let item = try TokenRotation.records.put(id, new, over: record)
             return (new == old ? nil : ChangeRecords([item]), APITokenView(row, new))
         }
-        if index != nil { log.notice("API token rotated", metadata: ["token": "\(id)"]) }
+        if index != nil { backend.log.notice("API token rotated", metadata: ["token": "\(id)"]) }
         return view
     }
 
@@ -139,12 +136,6 @@ extension NodeBackend {
             .notFound, "no API token \(Validation.shown(id))",
             hint: "use the token's ID, not its name; `hivemind auth token ls` shows it")
     }
-}
-
-extension TokenRotation {
-    /// By the token's ID.
-    static let records: RecordType<String, TokenRotation> = RecordType(
-        APITokenRow.rotationKind, coding: .snakeCase, level: .level6, owner: { .apiToken($0) })
 }
 
 extension APITokenView {

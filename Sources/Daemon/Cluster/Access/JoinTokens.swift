@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import Crypto
 internal import DaemonSupport
 internal import FoundationEssentials
@@ -7,11 +8,15 @@ internal import Model
 internal import Store
 
 /// Tokens that let machines join.
-extension NodeBackend {
+package struct JoinTokens: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     static let tokenLifeMax = Duration.seconds(365 * 86_400)
 
     package func createJoinToken(_ request: JoinTokenRequest) async throws -> JoinTokenView {
-        _ = try duties()
+        _ = try backend.duties()
         guard let pin = NodeRow.Pin(rawValue: request.role ?? "auto") else {
             throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
@@ -39,16 +44,16 @@ extension NodeBackend {
         let row = JoinTokenRow(
             id: token.id, hash: Self.hash(of: token), role: pin, usesLeft: request.uses, createdAt: now,
             expiresAt: now + Int64(life / .milliseconds(1)))
-        try await write(.putJoinToken(row))
+        try await backend.write(.putJoinToken(row))
         return JoinTokenView(row, token: token.text)
     }
 
     /// - Parameter id: nil for the only one there is.
     package func rotateJoinToken(_ id: String?) async throws -> JoinTokenView {
-        _ = try duties()
-        try await catchUp()
+        _ = try backend.duties()
+        try await backend.catchUp()
         let now = Clock.now()
-        let good = try await state.read { try $0.joinTokens() }.filter { $0.expiresAt > now }
+        let good = try await backend.state.read { try $0.joinTokens() }.filter { $0.expiresAt > now }
         if id == nil, good.count != 1 {
             throw Problem(
                 .conflict, good.isEmpty ? "the cluster has no join token" : "the cluster has \(good.count) join tokens",
@@ -58,13 +63,13 @@ extension NodeBackend {
         }
         let old = id ?? good[0].id
         let token = try await freshToken()
-        try await write(.rotateJoinToken(RotateJoinToken(id: old, newID: token.id, hash: Self.hash(of: token))))
-        guard let row = try await state.read({ try $0.joinToken(token.id) }) else {
+        try await backend.write(.rotateJoinToken(RotateJoinToken(id: old, newID: token.id, hash: Self.hash(of: token))))
+        guard let row = try await backend.state.read({ try $0.joinToken(token.id) }) else {
             throw Problem(
                 .conflict, "the new join token was revoked immediately after it was created",
                 hint: "hivemind cluster token create")
         }
-        log.notice("join token rotated", metadata: ["token": "\(old)", "new_token": "\(token.id)"])
+        backend.log.notice("join token rotated", metadata: ["token": "\(old)", "new_token": "\(token.id)"])
         return JoinTokenView(row, token: token.text)
     }
 
@@ -74,9 +79,9 @@ extension NodeBackend {
     private func freshToken() async throws -> JoinToken {
         var generator = SystemRandomNumberGenerator()
         func bytes(_ count: Int) -> [UInt8] { (0..<count).map { _ in UInt8.random(in: 0...255, using: &generator) } }
-        let (authorities, nodes) = try await state.read { (try $0.authorities(), try $0.nodes()) }
-        let own = membership.cluster?.api.map { ["\($0)"] } ?? []
-        let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != identity.id }
+        let (authorities, nodes) = try await backend.state.read { (try $0.authorities(), try $0.nodes()) }
+        let own = backend.membership.cluster?.api.map { ["\($0)"] } ?? []
+        let others = nodes.filter { !$0.apiAddress.isEmpty && $0.liveness != .down && $0.id != backend.identity.id }
             .sorted { $0.member < $1.member }.map(\.apiAddress)
         guard let digest = authorities.first.flatMap({ Hexadecimal.bytes($0.id) }),
             let token = JoinToken(
@@ -91,7 +96,7 @@ extension NodeBackend {
 
     package func joinTokens() async throws -> ItemList<JoinTokenView> {
         let now = Clock.now()
-        return try await state.read { view in
+        return try await backend.state.read { view in
             ItemList(
                 items: try view.joinTokens().filter { $0.expiresAt > now }.map { JoinTokenView($0, token: nil) },
                 index: try view.meta().appliedIndex)
@@ -99,12 +104,12 @@ extension NodeBackend {
     }
 
     package func revokeJoinToken(_ id: String) async throws -> UInt64 {
-        try await catchUp()
-        guard try await state.read({ try $0.joinToken(id) }) != nil else {
+        try await backend.catchUp()
+        guard try await backend.state.read({ try $0.joinToken(id) }) != nil else {
             throw Problem(
                 .notFound, "no join token `\(id)`", hint: "run `hivemind cluster token ls` to list the join tokens")
         }
-        return try await write(.removeJoinToken(JoinTokenChange(id: id))).index
+        return try await backend.write(.removeJoinToken(JoinTokenChange(id: id))).index
     }
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import ClusterMembership
 internal import DaemonSupport
 internal import FoundationEssentials
@@ -10,27 +11,31 @@ internal import Store
 internal import X509
 
 /// How this node founds, joins and leaves a cluster, and changes its address.
-extension NodeBackend {
+package struct ClusterSetup: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     // MARK: - Founding
 
     package func initializeCluster(_ request: ClusterInitRequest) async throws -> ClusterInitView {
-        guard membership.cluster == nil else {
+        guard backend.membership.cluster == nil else {
             throw Problem(
-                .conflict, "this node already belongs to cluster `\(identity.clusterID)`",
+                .conflict, "this node already belongs to cluster `\(backend.identity.clusterID)`",
                 hint: "to add nodes, create a join token: hivemind cluster token create")
         }
-        let known = try await state.read { try $0.settings().isEncrypted }
+        let known = try await backend.state.read { try $0.settings().isEncrypted }
         let isEncrypted = request.encrypt ?? known
         if isEncrypted {
-            try await core.require(.level5)
-            if let problem = try await effects.networking.problemOfEncryption() { throw problem }
+            try await backend.core.require(.level5)
+            if let problem = try await backend.effects.networking.problemOfEncryption() { throw problem }
         }
         var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
         joined.isEncrypted = isEncrypted
         try await tryPorts(of: joined)
-        let port = try await state.read { try $0.settings().overlayPort }
+        let port = try await backend.state.read { try $0.settings().overlayPort }
         let overlay = PublishedPort(hostPort: port, containerPort: port, protocol: .udp)
-        guard await effects.networking.portsInUse([overlay]).isEmpty else {
+        guard await backend.effects.networking.portsInUse([overlay]).isEmpty else {
             throw Problem(
                 .portConflict,
                 "UDP port \(port), which the overlay network needs, is used by another program on this "
@@ -40,41 +45,43 @@ extension NodeBackend {
         }
         let now = Date()
         // Whoever believed this node while it was alone goes on doing so.
-        let lone = try LoneAuthority.read(of: identity.clusterID, in: membership.dataDirectory)
-        let authority = try lone ?? CertificateAuthority.make(clusterID: identity.clusterID, now: now)
+        let lone = try LoneAuthority.read(of: backend.identity.clusterID, in: backend.membership.dataDirectory)
+        let authority = try lone ?? CertificateAuthority.make(clusterID: backend.identity.clusterID, now: now)
         // The key stays when there is one: logins of registries may be encrypted with it.
-        let key = try ClusterFiles(dataDirectory: membership.dataDirectory).ensureClusterKey()
-        let own = try CertificateRequest(name: identity.name)
+        let key = try ClusterFiles(dataDirectory: backend.membership.dataDirectory).ensureClusterKey()
+        let own = try CertificateRequest(name: backend.identity.name)
         let certificate = try authority.issue(
             own.request,
             to: CertificateAuthority.Subject(
-                name: identity.name, node: identity.id.raw, clusterID: identity.clusterID), now: now)
-        let files = try IdentityChange.files(membership.dataDirectory)
+                name: backend.identity.name, node: backend.identity.id.raw, clusterID: backend.identity.clusterID),
+            now: now)
+        let files = try IdentityChange.files(backend.membership.dataDirectory)
         try files.write(
             certificate: try CertificateAuthority.text(of: certificate), key: try own.keyText,
             authorities: [try authority.certificateText])
         try files.write(key)
         // An authority without a node that uses it does no harm; a node without its authority would.
-        try await write(
+        try await backend.write(
             .putAuthority(
                 AuthorityRow(
                     id: Hexadecimal.text(authority.digest), certificate: try authority.certificateText,
                     sealedKey: try key.seal(try authority.keyText), createdAt: Clock.now())))
-        if isEncrypted != known { try await write(.setNetwork(SetNetwork(isEncrypted: isEncrypted))) }
-        var file = try NodeFile.read(membership.dataDirectory)
+        if isEncrypted != known { try await backend.write(.setNetwork(SetNetwork(isEncrypted: isEncrypted))) }
+        var file = try NodeFile.read(backend.membership.dataDirectory)
         (file.joined, file.standaloneAddress) = (joined, nil)
-        try IdentityChange(kind: .found, node: file).write(membership.dataDirectory)
-        log.notice("cluster initialized; other nodes can now join", metadata: ["address": "\(joined.advertise)"])
-        membership.restart()
+        try IdentityChange(kind: .found, node: file).write(backend.membership.dataDirectory)
+        backend.log.notice(
+            "cluster initialized; other nodes can now join", metadata: ["address": "\(joined.advertise)"])
+        backend.membership.restart()
         return ClusterInitView(
-            id: identity.clusterID, node: identity.name,
+            id: backend.identity.clusterID, node: backend.identity.name,
             address: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", recoveryCode: key.recoveryCode)
     }
 
     /// Whoever joins tries them with the other nodes.
     private func tryPorts(of joined: NodeFile.JoinedCluster) async throws {
         guard let address = IPv4Address(joined.advertise) else { return }
-        let ports = membership.servesAPI(of: joined) ? [joined.peerPort] : [joined.peerPort, joined.apiPort]
+        let ports = backend.membership.servesAPI(of: joined) ? [joined.peerPort] : [joined.peerPort, joined.apiPort]
         let (listeners, taken) = await NonceListener.listen(address, ports: ports, nonce: [])
         for listener in listeners { await listener.close() }
         if let first = taken.first { throw Problem(.portConflict, first.message, hint: first.hint) }
@@ -82,7 +89,7 @@ extension NodeBackend {
 
     private func advertised(_ advertise: String?, peerPort: Int?, apiPort: Int?) async throws -> NodeFile.JoinedCluster
     {
-        let host = advertise ?? membership.configuredAddress ?? identity.address
+        let host = advertise ?? backend.membership.configuredAddress ?? backend.identity.address
         guard let address = IPv4Address(host) else {
             throw Problem(
                 .badRequest, "invalid IPv4 address `\(host)`",
@@ -95,14 +102,14 @@ extension NodeBackend {
                 hint: "use one of its addresses: \(HostAddresses.all().joined(separator: ", "))"
             ).at("advertise")
         }
-        try membership.checkConfiguredAddress(host)
+        try backend.membership.checkConfiguredAddress(host)
         // A new node answers /ready a moment before it has registered itself.
         for _ in 0..<100 {
-            if try await state.read({ [id = identity.id] in try $0.node(id) != nil }) { break }
+            if try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) != nil }) { break }
             try await Task.sleep(for: .milliseconds(50))
         }
-        let meta = try await state.read { try $0.meta() }
-        guard let row = try await state.read({ [id = identity.id] in try $0.node(id) }) else {
+        let meta = try await backend.state.read { try $0.meta() }
+        guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
             throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
         let joined = NodeFile.JoinedCluster(
@@ -117,16 +124,17 @@ extension NodeBackend {
 
     package func joinCluster(_ request: ClusterJoinRequest) async throws -> ClusterJoinView {
         let token = try Problem.at("token", JoinToken(request.token))
-        if let cluster = membership.cluster {
-            if membership.isRemoved() {
+        if let cluster = backend.membership.cluster {
+            if backend.membership.isRemoved() {
                 throw Problem(
                     .conflict, "the cluster removed this node permanently: it cannot rejoin with the same id",
                     hint: "reset the node, then join again: hivemind cluster leave --yes")
             }
             // Harmless to repeat: the token names the cluster this node belongs to already.
-            let known = try await state.read { try $0.authorities() }
+            let known = try await backend.state.read { try $0.authorities() }
             if known.contains(where: { $0.id == Hexadecimal.text(token.digest) }) {
-                return ClusterJoinView(id: identity.clusterID, node: identity.name, member: core.member)
+                return ClusterJoinView(
+                    id: backend.identity.clusterID, node: backend.identity.name, member: backend.core.member)
             }
             throw Problem(
                 .conflict, "this node belongs to cluster `\(cluster.clusterID)`, but the token is for another cluster",
@@ -137,42 +145,42 @@ extension NodeBackend {
             throw Problem(.badRequest, "unknown role `\(request.role ?? "")`", hint: "use voter or observer").at("role")
         }
         var joined = try await advertised(request.advertise, peerPort: request.peerPort, apiPort: request.apiPort)
-        guard let row = try await state.read({ [id = identity.id] in try $0.node(id) }) else {
+        guard let row = try await backend.state.read({ [id = backend.identity.id] in try $0.node(id) }) else {
             throw Problem(.noLeader, "this node has not finished starting", hint: "try again in a moment")
         }
-        let own = try CertificateRequest(name: identity.name)
+        let own = try CertificateRequest(name: backend.identity.name)
         // Each attempt has a new id: the cluster may have taken the last one although its answer was lost.
         var generator = SystemRandomNumberGenerator()
         let id = NodeID(IdentifierMaker.make(using: &generator))
         let welcome = try await Joining(token: token).apply(
             JoinApplication(
-                tokenId: "", secret: "", node: id, name: identity.name, address: joined.advertise,
+                tokenId: "", secret: "", node: id, name: backend.identity.name, address: joined.advertise,
                 peerAddress: "\(PeerAddress(host: joined.advertise, port: joined.peerPort))",
                 apiAddress: "\(PeerAddress(host: joined.advertise, port: joined.apiPort))", pin: pin.rawValue,
                 cpuMillis: row.cpuMillis, memoryBytes: row.memoryBytes, program: BuildInfo.version,
                 request: try own.request.serializeAsPEM().pemString, now: Clock.now().milliseconds))
-        let files = try IdentityChange.files(membership.dataDirectory)
+        let files = try IdentityChange.files(backend.membership.dataDirectory)
         try files.write(certificate: welcome.certificate, key: try own.keyText, authorities: welcome.authorities)
         (joined.subnet, joined.ranges, joined.seeds) = (welcome.subnet, welcome.ranges, welcome.seeds)
         (joined.overlayPort, joined.isEncrypted) = (welcome.overlayPort, welcome.isEncrypted)
         try IdentityChange(
             kind: .join,
             node: NodeFile(
-                id: id, name: identity.name, clusterId: welcome.clusterId, memberId: welcome.member,
+                id: id, name: backend.identity.name, clusterId: welcome.clusterId, memberId: welcome.member,
                 joined: joined)
-        ).write(membership.dataDirectory)
-        log.notice(
+        ).write(backend.membership.dataDirectory)
+        backend.log.notice(
             "joining a cluster", metadata: ["cluster": "\(welcome.clusterId)", "member": "\(welcome.member)"])
-        membership.restart()
-        return ClusterJoinView(id: welcome.clusterId, node: identity.name, member: welcome.member)
+        backend.membership.restart()
+        return ClusterJoinView(id: welcome.clusterId, node: backend.identity.name, member: welcome.member)
     }
 
     /// What keeps this machine from joining; changes nothing.
     package func checkJoin(_ request: ClusterJoinRequest) async throws -> ClusterJoinCheckView {
         let token = try JoinToken(request.token)
-        guard membership.cluster == nil else {
+        guard backend.membership.cluster == nil else {
             throw Problem(
-                .conflict, "this node already belongs to cluster `\(identity.clusterID)`",
+                .conflict, "this node already belongs to cluster `\(backend.identity.clusterID)`",
                 hint: "run `hivemind cluster status` to list the members")
         }
         let (findings, nodes) = try await inspect(request, token)
@@ -184,7 +192,7 @@ extension NodeBackend {
         _ request: ClusterJoinRequest, _ token: JoinToken
     ) async throws -> (findings: [JoinFinding], nodes: [String]) {
         var findings: [JoinFinding] = []
-        let (apps, volumes, configs) = try await state.read {
+        let (apps, volumes, configs) = try await backend.state.read {
             // Old copies stay on the disk, and are listed again in the new cluster.
             let copies = try $0.oldCopies().count
             return (
@@ -206,9 +214,9 @@ extension NodeBackend {
             findings.append(JoinFinding(.address, problem.code, problem.detail, hint: problem.hint))
         }
         let ways = await Preflight(
-            joining: Joining(token: token), networking: effects.networking, name: identity.name,
+            joining: Joining(token: token), networking: backend.effects.networking, name: backend.identity.name,
             address: own.flatMap { IPv4Address($0.advertise) }, peerPort: own?.peerPort ?? 0,
-            apiPort: own.flatMap { membership.servesAPI(of: $0) ? nil : $0.apiPort }
+            apiPort: own.flatMap { backend.membership.servesAPI(of: $0) ? nil : $0.apiPort }
         ).run()
         return (findings + ways.findings, ways.nodes)
     }
@@ -216,36 +224,36 @@ extension NodeBackend {
     // MARK: - Changing the address
 
     package func nodeAddress() async throws -> NodeAddressView {
-        let address: String = membership.cluster?.own.address.host ?? identity.address
-        let row: NodeRow? = try await state.read { [id = identity.id] in try $0.node(id) }
+        let address: String = backend.membership.cluster?.own.address.host ?? backend.identity.address
+        let row: NodeRow? = try await backend.state.read { [id = backend.identity.id] in try $0.node(id) }
         return NodeAddressView(
-            node: identity.name, address: address,
-            isRegistered: row?.address == address && core.status.consensus.leader != nil)
+            node: backend.identity.name, address: address,
+            isRegistered: row?.address == address && backend.core.status.consensus.leader != nil)
     }
 
     package func setNodeAddress(_ request: NodeAddressRequest) async throws -> NodeAddressView {
-        let view: NodeAddressView = try await AddressChange(identity, state: state)
-            .apply(request, membership: membership, calls: calls, transport: members.transport)
-        log.notice("set the address of this node", metadata: ["address": "\(view.address)"])
+        let view: NodeAddressView = try await AddressChange(backend.identity, state: backend.state)
+            .apply(request, membership: backend.membership, calls: backend.calls, transport: backend.members.transport)
+        backend.log.notice("set the address of this node", metadata: ["address": "\(view.address)"])
         return view
     }
 
     // MARK: - Leaving
 
     package func leaveCluster() async throws {
-        guard let cluster = membership.cluster, !cluster.isFixed else {
+        guard let cluster = backend.membership.cluster, !cluster.isFixed else {
             throw Problem(
                 .conflict, "this node is not in a cluster that was formed with join tokens",
                 hint: "run `hivemind cluster status` to list the members")
         }
-        if !membership.isRemoved() {
-            try await catchUp()
-            let others = try await state.read { try $0.nodes().count { $0.id != self.identity.id } }
-            if others > 0 { _ = try await removeNode(identity.id.raw) }
+        if !backend.membership.isRemoved() {
+            try await backend.catchUp()
+            let others = try await backend.state.read { try $0.nodes().count { $0.id != backend.identity.id } }
+            if others > 0 { _ = try await Nodes(backend).removeNode(backend.identity.id.raw) }
         }
-        try IdentityChange(kind: .leave, node: nil).write(membership.dataDirectory)
-        acts.end()
-        log.notice("leaving the cluster", metadata: ["cluster": "\(cluster.clusterID)"])
-        membership.restart()
+        try IdentityChange(kind: .leave, node: nil).write(backend.membership.dataDirectory)
+        backend.acts.end()
+        backend.log.notice("leaving the cluster", metadata: ["cluster": "\(cluster.clusterID)"])
+        backend.membership.restart()
     }
 }

@@ -1,15 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import Model
 internal import NodeAgent
 internal import Orchestrator
 internal import Replication
 internal import Store
 
-/// Addresses, and what lies between nodes.
-extension NodeBackend {
+/// The address ranges, and the checks of the network between the nodes.
+package struct Networks: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func networks() async throws -> ItemList<NetworkView> {
-        try await list { view in
+        try await backend.list { view in
             let meta = try view.meta()
             let nodes = try view.nodes()
             let encryption = try view.settings().encryption
@@ -31,7 +36,7 @@ extension NodeBackend {
 
     /// The way from every node to every other one, tried out now.
     package func diagnoseNetwork() async throws -> NetworkDoctorView {
-        let answers = try await calls.askAll(NetworkCall.probe, deadline: NetworkCall.probeLimit * 2)
+        let answers = try await backend.calls.askAll(NetworkCall.probe, deadline: NetworkCall.probeLimit * 2)
         let names = Dictionary(answers.map { ($0.node.id, $0.node.name) }, uniquingKeysWith: { first, _ in first })
         var (paths, silent): ([NetworkDoctorView.Path], [SilentNode]) = ([], [])
         var nodes: [NetworkDoctorView.Node] = []
@@ -58,30 +63,32 @@ extension NodeBackend {
 
     /// What stops the traffic of containers on these nodes. A node that does not answer is left out.
     func obstacles(of wanted: Set<NodeID>) async -> [NodeID: [Reason]] {
-        var found = wanted.contains(identity.id) ? [identity.id: networkRepair.obstacles] : [:]
-        let others = wanted.subtracting([identity.id])
+        var found = wanted.contains(backend.identity.id) ? [backend.identity.id: backend.networkRepair.obstacles] : [:]
+        let others = wanted.subtracting([backend.identity.id])
         guard !others.isEmpty else { return found }
         do {
-            let nodes = try await state.read { try $0.nodes() }.filter {
+            let nodes = try await backend.state.read { try $0.nodes() }.filter {
                 others.contains($0.id) && $0.liveness == .ready
             }
             await withTaskGroup(of: (NodeID, [Reason]?).self) { group in
                 for node in nodes.prefix(Self.nodesAsked) {
-                    group.addTask { [calls, log] in
+                    group.addTask {
                         do {
                             return (
                                 node.id,
-                                try await calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1)).obstacles
+                                try await backend.calls.ask(NetworkCall.obstacles, of: node, deadline: .seconds(1))
+                                    .obstacles
                             )
                         } catch {
-                            log.debug("cannot get the network status of a node", metadata: ["node": "\(node.name)"])
+                            backend.log.debug(
+                                "cannot get the network status of a node", metadata: ["node": "\(node.name)"])
                             return (node.id, nil)
                         }
                     }
                 }
                 for await (node, reasons) in group { found[node] = reasons }
             }
-        } catch { log.warning("cannot read the list of nodes", metadata: ["error": "\(error)"]) }
+        } catch { backend.log.warning("cannot read the list of nodes", metadata: ["error": "\(error)"]) }
         return found
     }
 
@@ -101,7 +108,7 @@ extension NodeBackend {
     }
 
     private func lookAtAddresses() async throws -> AddressCheckView {
-        let answers = try await calls.askAll(NetworkCall.addresses, deadline: .seconds(3))
+        let answers = try await backend.calls.askAll(NetworkCall.addresses, deadline: .seconds(3))
         var links: [NodeID: [TaskID: IPv4Address]] = [:]
         var silent: [SilentNode] = []
         for (node, answer) in answers {
@@ -109,7 +116,7 @@ extension NodeBackend {
                 silent.append(SilentNode(node: node.name, why: failureText(error)))
             }
         }
-        let check = try await state.read { view in
+        let check = try await backend.state.read { view in
             AddressCheck(
                 nodes: try view.nodes(), tasks: try view.tasks(), services: try view.services(),
                 ranges: try view.meta().ranges)
@@ -117,5 +124,4 @@ extension NodeBackend {
         return AddressCheckView(
             compared: links.values.reduce(0) { $0 + $1.count }, findings: check.findings(links), silent: silent)
     }
-
 }

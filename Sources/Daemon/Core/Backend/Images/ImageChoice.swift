@@ -1,30 +1,43 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 internal import HTTPClient
-internal import Model
+package import Model
 internal import Orchestrator
 internal import Store
 
-extension NodeBackend {
+/// Chooses the image of each container: its owner, its digest and its architectures.
+package struct ImageChoice: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
+    @Sendable package func resolve(_ image: String) async throws -> ResolvedImage {
+        do {
+            return try await backend.effects.runtime.resolve(image: image)
+        } catch {
+            throw backend.problem(for: error)
+        }
+    }
+
     /// A spec with the digests of its images and the volumes that these ask for.
-    struct ChosenApp: Sendable {
-        var spec: AppSpec
-        var doubts: [Reason] = []
+    package struct ChosenApp: Sendable {
+        package var spec: AppSpec
+        package var doubts: [Reason] = []
         /// The volumes that were added for the images' `VOLUME` paths.
-        var imageVolumes: [String] = []
+        package var imageVolumes: [String] = []
     }
 
     /// The tag is resolved here, once: every replica and every later restart runs the same image. Whoever sends back the digest that
     /// is there keeps it, also when the tag has moved or its registry does not answer.
     /// - Parameter find: what a name means; nil leaves it open.
-    func chooseImages(
+    package func chooseImages(
         of spec: AppSpec, pull: [String: PullPolicy],
         _ find: @escaping @Sendable (String) async throws -> ResolvedImage?
     ) async throws -> ChosenApp {
         let key = spec.key
         var chosen = ChosenApp(spec: spec)
         for index in spec.services.indices { chosen.spec.services[index].setArchitectures { _ in nil } }
-        let (present, former) = try await reader.read {
+        let (present, former) = try await backend.reader.read {
             (try $0.services(namespace: key.namespace, app: key.name), try $0.formerNames(of: key))
         }
         let open = spec.services.indices.filter { index in
@@ -45,7 +58,7 @@ extension NodeBackend {
         let names = asked.filter { stored[$0.name] == nil }.map(\.storedImage)
         // Git sources and admins have no share. That of the namespace would make them wait for its tasks' downloads.
         let share: String = HTTPClient.share ?? "deploys of \(key.namespace)"
-        let found: [String: ResolvedImage?] = try await ImageQuestions.answers(to: names) { [self] image in
+        let found: [String: ResolvedImage?] = try await ImageQuestions.answers(to: names) { image in
             try await HTTPClient.$share.withValue(share) {
                 try await naming(otherTagsOf: ScopedName(image).name, in: key.namespace) { try await find(image) }
             }
@@ -72,7 +85,8 @@ extension NodeBackend {
                 declared: declared[sent.name], present: running.first { $0.name == sent.name }?.mounts ?? [],
                 app: key.name, formerly: former)
         }
-        if chosen.spec.services.contains(where: { $0.mounts.contains { $0.fromImage != nil } }), try await !hasLevel7()
+        if chosen.spec.services.contains(where: { $0.mounts.contains { $0.fromImage != nil } }),
+            try await !backend.hasLevel7()
         {
             for index in spec.services.indices { chosen.spec.services[index].forgetMountOrigins() }
         }

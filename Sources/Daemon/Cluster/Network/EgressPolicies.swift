@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 package import Model
 internal import Orchestrator
 internal import Store
 
 /// Whom apps may call.
-extension NodeBackend {
+extension NetworkPolicies {
     package func egressPolicies(namespace: String?) async throws -> ItemList<EgressPolicyView> {
-        try await list { view in
+        try await backend.list { view in
             let reachability = try Reachability(view)
             return try view.egressPolicies(namespace: namespace).map { try Self.view($0, reachability, view) }
         }
@@ -26,7 +27,7 @@ extension NodeBackend {
                     + "restrict it",
                 hint: "deploy it without --network host")
         }
-        let named: ExternalServiceRow? = try await state.read { view in
+        let named: ExternalServiceRow? = try await backend.state.read { view in
             for case .app(let name, nil) in spec.to.map(\.place) {
                 let external = try view.externalService(ObjectKey(namespace: key.namespace, name: name))
                 if case .name? = external?.place.host { return external }
@@ -42,7 +43,7 @@ extension NodeBackend {
         }
         let (index, effect) = try await writePolicy(
             .changeEgress(.put(policy: key, spec: spec)), asTenant: isBound ? .putEgress(policy: key, spec: spec) : nil)
-        let view = try await state.read { view -> EgressPolicyView? in
+        let view = try await backend.state.read { view -> EgressPolicyView? in
             guard let row = try view.egressPolicies(namespace: key.namespace).first(where: { $0.key == key }) else {
                 return nil
             }
@@ -65,16 +66,16 @@ extension NodeBackend {
     func writePolicy(
         _ change: Change, asTenant tenants: TenantPolicyChange?
     ) async throws -> (index: UInt64, effect: Applied.Effect) {
-        guard let tenants, try await state.read({ try $0.meta().level }) >= .level6 else {
-            return try await write(change)
+        guard let tenants, try await backend.state.read({ try $0.meta().level }) >= .level6 else {
+            return try await backend.write(change)
         }
-        return try await write(.changeTenantPolicy(tenants))
+        return try await backend.write(.changeTenantPolicy(tenants))
     }
 
     /// Policies are about containers with addresses of their own.
     /// - Returns: a service that has none, among those that a policy means.
     func serviceOfNode(_ target: PolicyTarget, in namespace: String) async throws -> String? {
-        try await state.read { try $0.services(namespace: namespace, app: target.app) }.first {
+        try await backend.state.read { try $0.services(namespace: namespace, app: target.app) }.first {
             !$0.removed && $0.spec.options?.network == .host && (target.service ?? $0.name) == $0.name
         }?.name
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Logging
@@ -22,14 +23,23 @@ struct PreparedRoutes: Sendable {
     var changes: [Change] { (outside + announced).map(Change.putWebRoute) }
 }
 
-extension NodeBackend {
+/// Checks and writes the routes that a deploy declares.
+struct DeployRoutes: Sendable {
+    let backend: NodeBackend
+    private let validation: RouteValidation
+
+    init(_ backend: NodeBackend) {
+        self.backend = backend
+        validation = RouteValidation(backend: backend)
+    }
+
     /// Checks the routes of a plan or a deploy with the permissions of the running request.
     /// - Parameter unbuilt: images that do not exist yet, so that their ports are unknown.
     func prepareRoutes(of given: AppSpec, _ request: PutAppRequest, unbuilt: Set<String>) async throws -> PreparedRoutes
     {
         let key: ObjectKey = given.key
         // A node that is behind would reject an address that was just freed through another node.
-        if !given.routes.isEmpty || request.domains?.isEmpty == false { try await catchUp() }
+        if !given.routes.isEmpty || request.domains?.isEmpty == false { try await backend.catchUp() }
         var result: PreparedRoutes = PreparedRoutes(spec: try await adding(request.domains ?? [], to: given))
         let target: RouteTarget = RouteTarget(app: result.spec, files: request.files ?? [], unbuilt: unbuilt)
         for (address, spec) in request.routes {
@@ -45,10 +55,10 @@ extension NodeBackend {
             }
         }
         guard result.spec.services.contains(where: { $0.routes != nil }) else { return result }
-        if try await state.read({ try $0.meta().level }) >= .level7 { return result }
+        if try await backend.state.read({ try $0.meta().level }) >= .level7 { return result }
         let routes: [DeclaredRoute] = result.spec.routes
         // A new cluster reaches the level within its first second.
-        if !routes.isEmpty, (try? await core.require(.level7)) != nil { return result }
+        if !routes.isEmpty, (try? await backend.core.require(.level7)) != nil { return result }
         result.outside = routes.map { PutWebRoute(address: $0.webAddress, namespace: key.namespace, spec: $0.spec) }
         for index in result.spec.services.indices { result.spec.services[index].routes = nil }
         return result
@@ -73,7 +83,7 @@ extension NodeBackend {
         guard !domains.isEmpty else { return given }
         let key: ObjectKey = given.key
         let addresses: [WebAddress] = Set(try domains.map { try WebAddress($0) }).sorted()
-        let (present, manual): ([ServiceSpec], [WebAddress]) = try await state.read { view in
+        let (present, manual): ([ServiceSpec], [WebAddress]) = try await backend.state.read { view in
             let owned: [WebAddress] = try view.ownedRoutes(of: key)
             return (
                 try view.services(of: key).filter { !$0.removed }.map(\.spec),
@@ -106,7 +116,7 @@ extension NodeBackend {
         -> WebRouteSpec
     {
         let key: ObjectKey = target.app.key
-        let (known, refusal): (WebRouteSpec?, Problem?) = try await state.read {
+        let (known, refusal): (WebRouteSpec?, Problem?) = try await backend.state.read {
             (try $0.webRoute(address)?.spec, try $0.refusal(ofRouting: address, to: key))
         }
         if let refusal { throw refusal }
@@ -127,7 +137,7 @@ extension NodeBackend {
                 try Authorization.judge(caller, .read, .secret, namespace: key.namespace)
             }
         }
-        try await refuseUnfit(spec, for: address.domain, in: key.namespace, files: target.files)
+        try await validation.refuseUnfit(spec, for: address.domain, in: key.namespace, files: target.files)
         return spec
     }
 
@@ -137,16 +147,17 @@ extension NodeBackend {
     {
         let alone: WebRouteSpec = WebRouteSpec(app: goal.app, service: goal.service, port: goal.port)
         let key: ObjectKey = target.app.key
-        guard goal.app == key.name else { return try await port(of: alone, in: key.namespace) }
+        guard goal.app == key.name else { return try await validation.port(of: alone, in: key.namespace) }
         let services: [ServiceRow] = Self.rows(of: target.app)
-        try refuseSecluded(alone, services)
+        try validation.refuseSecluded(alone, services)
         if let port = goal.port { return port }
         if let service = WebPlan.service(named: goal.service, of: goal.app, services),
             WebPlan.port(nil, service) != nil
         {
             return nil
         }
-        do { return try await port(of: alone, key, services, built: target.unbuilt) ?? last } catch let problem
+        do { return try await validation.port(of: alone, key, services, built: target.unbuilt) ?? last } catch let
+            problem
             as Problem
         {
             throw Problem(
@@ -166,25 +177,29 @@ extension NodeBackend {
     /// rolled back. The other routes wait for the rollout, also if the client has gone.
     func applyRoutes(_ prepared: PreparedRoutes, after operation: String?) async throws {
         guard !prepared.outside.isEmpty else { return }
-        let known: [WebRouteRow] = try await state.read { try $0.webRoutes(namespace: prepared.spec.key.namespace) }
+        let known: [WebRouteRow] = try await backend.state.read {
+            try $0.webRoutes(namespace: prepared.spec.key.namespace)
+        }
         let domains: Set<String> = Set(known.map(\.address.domain))
         let early: [PutWebRoute] = prepared.outside.filter {
             operation == nil || domains.isDisjoint(with: [$0.address.domain, $0.address.wildcard])
         }
-        for route in early { try await writePrerequisite(.putWebRoute(route)) }
+        for route in early { try await backend.writePrerequisite(.putWebRoute(route)) }
         guard let operation else { return }
         let late: [PutWebRoute] = prepared.outside.filter { !early.contains($0) }
-        releaseChecks.lateRoutes.withLock { $0[operation] = ReleaseStatus(waitsFor: "the routes to be written") }
+        backend.releaseChecks.lateRoutes.withLock {
+            $0[operation] = ReleaseStatus(waitsFor: "the routes to be written")
+        }
         Task {
             var status: ReleaseStatus?
             do { try await writeRoutes(late, after: operation, undoing: early) } catch {
                 let text: String = (error as? Problem)?.detail ?? failureText(error)
-                log.warning("cannot write the routes of a deploy", metadata: ["error": "\(text)"])
+                backend.log.warning("cannot write the routes of a deploy", metadata: ["error": "\(text)"])
                 status = ReleaseStatus(failures: [
                     Reason(.networkFailed, "its routes could not be written: \(text)", hint: "deploy again")
                 ])
             }
-            releaseChecks.lateRoutes.withLock { [status] in $0[operation] = status }
+            backend.releaseChecks.lateRoutes.withLock { [status] in $0[operation] = status }
         }
     }
 
@@ -193,11 +208,13 @@ extension NodeBackend {
     {
         let end: ContinuousClock.Instant = .now + Self.lateRouteLimit
         while true {
-            let outcome: RolloutView.State? = try await state.read { try $0.rollout(id: operation)?.state }
-            if outcome == .succeeded { for route in routes { try await writePrerequisite(.putWebRoute(route)) } }
+            let outcome: RolloutView.State? = try await backend.state.read { try $0.rollout(id: operation)?.state }
+            if outcome == .succeeded {
+                for route in routes { try await backend.writePrerequisite(.putWebRoute(route)) }
+            }
             if outcome == .rolledBack {
                 for route in early {
-                    try await writePrerequisite(
+                    try await backend.writePrerequisite(
                         .removeWebRoute(WebRouteChange(address: route.address, namespace: route.namespace)))
                 }
             }

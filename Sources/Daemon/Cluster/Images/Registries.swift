@@ -1,17 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import Model
 internal import Store
 
 /// Logins of registries: tried here, kept in the state for every node.
-extension NodeBackend {
+package struct Registries: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     static let registryUserBytesMax = 256
     /// Tokens of some clouds have several KiB.
     static let registrySecretBytesMax = 32 << 10
 
     /// - Parameter owner: only those of this namespace; nil for all.
     package func registryLogins(of owner: String? = nil) async throws -> ItemList<RegistryLoginView> {
-        try await list {
+        try await backend.list {
             try $0.registryLogins().map { RegistryLoginView($0) }.filter { owner == nil || $0.namespace == owner }
         }
     }
@@ -24,26 +29,26 @@ extension NodeBackend {
         let login = RegistryLogin(username: request.username, secret: request.password)
         try Self.check(login)
         // Checked before the registry is asked: a cluster that cannot store the login needs no answer.
-        try await core.require(.level5)
-        do { try await effects.runtime.check(login, for: registry) } catch { throw problem(for: error) }
+        try await backend.core.require(.level5)
+        do { try await backend.effects.runtime.check(login, for: registry) } catch { throw backend.problem(for: error) }
         var row = RegistryLoginRow(
-            registry: registry, username: login.username, sealedSecret: try await seal.seal(login.secret))
-        row.version = try await write(.putRegistryLogin(row)).index
-        log.notice(
+            registry: registry, username: login.username, sealedSecret: try await backend.seal.seal(login.secret))
+        row.version = try await backend.write(.putRegistryLogin(row)).index
+        backend.log.notice(
             "registry login stored", metadata: ["registry": "\(registry)", "user": "\(login.username)"])
         return RegistryLoginView(row)
     }
 
     package func removeRegistryLogin(_ registry: String) async throws -> UInt64 {
-        try await catchUp()
-        guard try await state.read({ try $0.registryLogin(registry) }) != nil else {
+        try await backend.catchUp()
+        guard try await backend.state.read({ try $0.registryLogin(registry) }) != nil else {
             let scoped = ScopedName(registry), owner = scoped.owner.map { "namespace `\($0)`" } ?? "the cluster"
             throw Problem(
                 .notFound, "\(owner) has no login for \(scoped.name)",
                 hint: "run `hivemind registry ls` to list the registry logins")
         }
-        let index = try await write(.removeRegistryLogin(RegistryLoginChange(registry: registry))).index
-        log.notice("registry login removed", metadata: ["registry": "\(registry)"])
+        let index = try await backend.write(.removeRegistryLogin(RegistryLoginChange(registry: registry))).index
+        backend.log.notice("registry login removed", metadata: ["registry": "\(registry)"])
         return index
     }
 

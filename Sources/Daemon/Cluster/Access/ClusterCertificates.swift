@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import Model
 internal import Replication
 internal import Store
 
-/// What nodes show one another, and the authority that vouches for it.
-extension NodeBackend {
+/// The certificates of the nodes, and the certificate authority.
+package struct ClusterCertificates: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func certificates() async throws -> CertificatesView {
-        _ = try duties()
-        let (meta, nodes, authorities, rows) = try await state.read { view in
+        _ = try backend.duties()
+        let (meta, nodes, authorities, rows) = try await backend.state.read { view in
             (try view.meta(), try view.nodes(), try view.authorities(), try view.certificates())
         }
         let exchange = AuthorityExchange(nodes: nodes.map(\.id), authorities: authorities, certificates: rows)
@@ -53,23 +58,23 @@ extension NodeBackend {
 
     /// Asks nodes to renew their certificates; answers with those they still use.
     package func renewCertificates(_ request: CertificateRenewRequest) async throws -> CertificatesView {
-        _ = try duties()
-        try await catchUp()
+        _ = try backend.duties()
+        try await backend.catchUp()
         var nodes: [NodeID] = []
         if let names = request.nodes {
-            for name in names { nodes.append(try await nodeRow(name).id) }
+            for name in names { nodes.append(try await backend.nodeRow(name).id) }
         } else {
-            nodes = try await state.read { try $0.nodes() }.map(\.id)
+            nodes = try await backend.state.read { try $0.nodes() }.map(\.id)
         }
-        try await write(.changeCertificates(.renew(nodes)))
+        try await backend.write(.changeCertificates(.renew(nodes)))
         return try await certificates()
     }
 
     /// Begins to exchange the authority.
     /// - Throws: `conflict` while it is exchanged already.
     package func rotateAuthority() async throws -> CertificatesView {
-        _ = try await duties().ask(.rotateAuthority)
-        _ = try await readBarrier(.linearizable)
+        _ = try await backend.duties().ask(.rotateAuthority)
+        _ = try await backend.readBarrier(.linearizable)
         return try await certificates()
     }
 }

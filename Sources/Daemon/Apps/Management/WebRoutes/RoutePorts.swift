@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import Findings
 internal import Model
 internal import Orchestrator
@@ -20,7 +21,7 @@ struct ServicePort: Hashable, Sendable {
 }
 
 // Finds routes to ports on which nothing listens. It reads the containers' socket tables, so apps see no connection.
-extension NodeBackend {
+extension WebRoutes {
     /// For one request. Ports that are known to be open do not count.
     private static let portQuestionsMax: Int = 200
     private static let openPortsMax: Int = 50_000
@@ -30,16 +31,16 @@ extension NodeBackend {
     func closedPorts(of routes: @escaping @Sendable (StateView) throws -> [WebRouteRow]) async throws
         -> [ServicePort: String]
     {
-        let (targets, nodes): ([ServicePort: TaskRow], [NodeRow]) = try await state.read { view in
+        let (targets, nodes): ([ServicePort: TaskRow], [NodeRow]) = try await backend.state.read { view in
             (try Self.readyTasks(behind: try routes(view), view), try view.nodes())
         }
-        let open: Set<TaskPort> = releaseChecks.openPorts.withLock { $0 }
+        let open: Set<TaskPort> = openPorts.withLock { $0 }
         let unknown = targets.filter { !open.contains(TaskPort(task: $1.id, port: $0.port)) }.shuffled()
             .prefix(Self.portQuestionsMax)
         guard !unknown.isEmpty else { return [:] }
         let homes: Set<NodeID> = Set(unknown.map(\.value.node))
         let request: ObservationRequest = ObservationRequest(tasks: [], callees: unknown.map(\.value.id), apps: [])
-        let answers = await calls.answers(
+        let answers = await backend.calls.answers(
             to: ObservationCall.observe(request), of: nodes.filter { homes.contains($0.id) && $0.liveness == .ready },
             deadline: ObservationCall.deadline)
         var sockets: [TaskID: NetworkObservation.Sockets] = [:]
@@ -51,7 +52,7 @@ extension NodeBackend {
             guard let own = sockets[task.id] else { continue }
             closed[target] = own.fault(on: HostPort(target.port, protocol: .tcp))
             guard closed[target] == nil else { continue }
-            releaseChecks.openPorts.withLock { all in
+            openPorts.withLock { all in
                 if all.count > Self.openPortsMax { all = [] }
                 all.insert(TaskPort(task: task.id, port: target.port))
             }

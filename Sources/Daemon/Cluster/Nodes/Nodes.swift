@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import HTTPAPI
 package import Model
 internal import NodeAgent
@@ -7,13 +8,17 @@ internal import Orchestrator
 internal import Raft
 package import Store
 
-/// Nodes, and what is said about them.
-extension NodeBackend {
+/// Lists, changes and removes nodes.
+package struct Nodes: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func nodes() async throws -> ItemList<NodeView> {
-        let info = await effects.runtime.info()
-        let own = identity.id
-        let leader = leaderName(core.status)
-        return try await list { state in
+        let info = await backend.effects.runtime.info()
+        let own = backend.identity.id
+        let leader = ClusterInfo(backend).leaderName(backend.core.status)
+        return try await backend.list { state in
             let index = try state.meta().appliedIndex
             let devices = try state.devices(), held = try state.heldDevices()
             let keys = try state.nodeKeys()
@@ -48,7 +53,7 @@ extension NodeBackend {
         }
         let id = node.id
         async let hidden = hiddenDevices(of: id)
-        let traffic = await obstacles(of: [id])[id] ?? []
+        let traffic = await Networks(backend).obstacles(of: [id])[id] ?? []
         let found = traffic + (await hidden)
         node.obstacles = found.isEmpty ? nil : found
         if node.encryption != nil {
@@ -60,8 +65,8 @@ extension NodeBackend {
 
     /// As this node's kernel tells; nil also when that cannot be asked.
     private func lastHandshake(with node: NodeID) async -> Timestamp? {
-        do { return try await effects.networking.handshakes()[node] } catch {
-            log.debug("cannot read WireGuard handshake times from the kernel", metadata: ["reason": "\(error)"])
+        do { return try await backend.effects.networking.handshakes()[node] } catch {
+            backend.log.debug("cannot read WireGuard handshake times from the kernel", metadata: ["reason": "\(error)"])
             return nil
         }
     }
@@ -69,17 +74,19 @@ extension NodeBackend {
     /// Why containers cannot have devices of a node. Nothing when it does not answer.
     private func hiddenDevices(of node: NodeID) async -> [Reason] {
         do {
-            let (row, level) = try await state.read { (try $0.node(node), try $0.meta().level) }
+            let (row, level) = try await backend.state.read { (try $0.node(node), try $0.meta().level) }
             guard let row, level >= .level5, row.liveness == .ready else { return [] }
-            return try await calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles ?? []
+            return try await backend.calls.ask(TaskCall.hiddenDevices, ofAny: row, deadline: .seconds(1)).obstacles
+                ?? []
         } catch {
-            log.debug("cannot get the hidden devices of a node", metadata: ["node": "\(node)", "reason": "\(error)"])
+            backend.log.debug(
+                "cannot get the hidden devices of a node", metadata: ["node": "\(node)", "reason": "\(error)"])
             return []
         }
     }
 
     package func patchNode(_ nameOrID: String, _ patch: NodePatch) async throws -> NodeView {
-        let node = try await nodeRow(nameOrID)
+        let node = try await backend.nodeRow(nameOrID)
         var change = SetNode(node: node.id, labels: patch.labels ?? [:])
         if let text = patch.availability {
             guard let availability = NodeRow.Availability(rawValue: text) else {
@@ -104,42 +111,30 @@ extension NodeBackend {
             throw Problem(.badRequest, "node `\(node.name)` cannot have more than \(Validation.nodeTaintsMax) taints")
                 .at("add_taints")
         }
-        try await write(.setNode(change))
+        try await backend.write(.setNode(change))
         return try await self.node(node.id.raw)
-    }
-
-    package func nodeRow(_ nameOrID: String) async throws -> NodeRow {
-        guard
-            let node = try await state.read({ try $0.nodes() }).first(where: {
-                $0.name == nameOrID || $0.id.raw == nameOrID
-            })
-        else {
-            throw Problem(.notFound, "no node `\(nameOrID)`", hint: "run `hivemind node ls` to list the nodes")
-                .about(Problem.Subject(kind: "node", name: nameOrID))
-        }
-        return node
     }
 
     package func removeNode(_ nameOrID: String) async throws -> UInt64 {
         // An old state may still give the name to a node that was removed.
-        try await catchUp()
-        let node = try await nodeRow(nameOrID)
-        guard try await state.read({ try $0.nodes().count }) > 1 else {
+        try await backend.catchUp()
+        let node = try await backend.nodeRow(nameOrID)
+        guard try await backend.state.read({ try $0.nodes().count }) > 1 else {
             throw Problem(
                 .conflict, "cannot remove node `\(node.name)`: it is the only node of its cluster",
                 hint: "stop its daemon instead")
         }
         if let run = DryRun.current {
-            _ = try duties()
-            throw try await tried(.removeNode(NodeChange(node: node.id)), run)
+            _ = try backend.duties()
+            throw try await backend.tried(.removeNode(NodeChange(node: node.id)), run)
         }
-        if node.id == identity.id, core.status.isLeader {
+        if node.id == backend.identity.id, backend.core.status.isLeader {
             // A node cannot decide about its own removal.
-            _ = try await core.transferLeadership(to: nil)
+            _ = try await backend.core.transferLeadership(to: nil)
         }
         // With its removal a node loses the connection that would bring the answer.
-        let isOwn = node.id == identity.id
-        _ = try await duties().ask(.removeNode(node.id)) { [membership] in isOwn && membership.isRemoved() }
-        return core.proposals.appliedIndex
+        let isOwn = node.id == backend.identity.id
+        _ = try await backend.duties().ask(.removeNode(node.id)) { isOwn && backend.membership.isRemoved() }
+        return backend.core.proposals.appliedIndex
     }
 }

@@ -1,12 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import Images
 internal import Model
 internal import Replication
 internal import Store
 
-/// What lies on the disks of nodes, and what may go.
-extension NodeBackend {
+/// Measures the disks of the nodes, and removes unused images and volumes.
+package struct DiskUsage: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// Volumes are gone through file by file.
     private static let measuringDeadline = Duration.seconds(30)
 
@@ -24,9 +29,9 @@ extension NodeBackend {
 
     /// - Returns: what was removed, or should have been.
     package func prune(_ request: PruneRequest) async throws -> NodesList<LeftoverView> {
-        try await catchUp()
+        try await backend.catchUp()
         let names = Set(request.items.filter { $0.kind == .image }.map(\.name))
-        var removed = NodesList<LeftoverView>(items: [], index: appliedIndex)
+        var removed = NodesList<LeftoverView>(items: [], index: backend.appliedIndex)
         if !names.isEmpty {
             let found = try await askEverybody(ImageCall.removeImages(names), \.leftovers) {
                 try await $0.remove(images: names)
@@ -37,13 +42,13 @@ extension NodeBackend {
         for var volume in request.items where volume.kind == .volume {
             let key = ObjectKey(namespace: volume.namespace ?? ObjectKey.defaultNamespace, name: volume.name)
             do {
-                let needs = try await state.read {
+                let needs = try await backend.state.read {
                     try Needs(
                         in: $0, having: Needs.words(forVolume: key.name),
                         models: $0.weightsVolumes().map(\.key) + $0.oldCopies().map(\.volume))
                 }
                 guard !needs.contains(volume: key) else { continue }
-                removed.index = try await VolumeDeletion(self).deleteVolume(key)
+                removed.index = try await VolumeDeletion(backend).deleteVolume(key)
             } catch let problem as Problem {
                 if problem.code == .notFound { continue }
                 volume.refusal = problem.detail
@@ -57,14 +62,15 @@ extension NodeBackend {
     private func askEverybody<Value: Codable & Hashable & Sendable>(
         _ call: ImageCall, _ part: (ImageCall.Answer) -> Value?, here: @Sendable (NodeDisk) async throws -> Value
     ) async throws -> NodesList<Value> {
-        let (nodes, index) = try await state.read { (try $0.nodes(), try $0.meta().appliedIndex) }
+        let (nodes, index) = try await backend.state.read { (try $0.nodes(), try $0.meta().appliedIndex) }
         let disk = NodeDisk(
-            own: identity.id, state: state, runtime: effects.runtime, volumes: effects.volumes, log: log)
+            own: backend.identity.id, state: backend.state, runtime: backend.effects.runtime,
+            volumes: backend.effects.volumes, log: backend.log)
         async let own = here(disk)
-        let answers = try await calls.askOthers(call, deadline: Self.measuringDeadline)
-        let (others, silent) = NodeCalls.gathered(answers, from: nodes.filter { $0.id != identity.id }, part)
+        let answers = try await backend.calls.askOthers(call, deadline: Self.measuringDeadline)
+        let (others, silent) = NodeCalls.gathered(answers, from: nodes.filter { $0.id != backend.identity.id }, part)
         do { return NodesList(items: [try await own] + others, index: index, silent: silent) } catch {
-            throw problem(for: error)
+            throw backend.problem(for: error)
         }
     }
 }

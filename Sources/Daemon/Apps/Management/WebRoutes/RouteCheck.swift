@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+internal import DaemonSupport
+internal import Findings
+internal import FoundationEssentials
+internal import HTTPClient
+package import Model
+internal import Orchestrator
+internal import Replication
+internal import Store
+internal import WebRouting
+
+/// Tests each step between a browser and an app, for `hivemind route check`.
+package struct RouteCheck: Sendable {
+    private let backend: NodeBackend
+    private let routes: WebRoutes
+    private let diagnoses: Diagnoses
+
+    package init(_ backend: NodeBackend, routes: WebRoutes, diagnoses: Diagnoses) {
+        self.backend = backend
+        self.routes = routes
+        self.diagnoses = diagnoses
+    }
+
+    /// Tries what a browser would.
+    package func checkWebRoute(_ address: WebAddress, namespace: String) async throws -> WebRouteCheckView {
+        let route = try await routes.webRoute(address, namespace: namespace)
+        typealias Step = WebRouteCheckView.Step
+        // It comes first, so that the findings include it.
+        let request: Step = await tryRequest(route)
+        let apps: [ObjectKey] = Set(route.spec.goals.map(\.app)).sorted().map {
+            ObjectKey(namespace: namespace, name: $0)
+        }
+        let object: Finding.Object = Finding.Object("route", namespace: namespace, name: address.domain)
+        let faults: [Finding] = try await diagnoses.findings(in: FindingScope(apps: apps, visibleNamespace: namespace))
+            .findings
+            .filter { $0.object.kind == "app" && $0.severity == .error && $0.affects.contains(object) && !$0.guess }
+        var steps: [Step] = [Self.appStep(route, fault: faults.first, obstacles: routes.webObstacles.all.map(\.reason))]
+        for (node, answer) in try await backend.calls.askAll(WebCall.webState, deadline: .seconds(3)) {
+            let isOut = node.labels[WebPlan.label] == "no"
+            do {
+                let reasons = (try answer.get().web ?? []).filter { $0.domain == nil || $0.domain == address.domain }
+                    .map(\.reason)
+                steps.append(
+                    Step(
+                        "node \(node.name)", passed: reasons.isEmpty,
+                        isOut
+                            ? "excluded from serving routes by a node label"
+                            : reasons.first?.message ?? "serves the route",
+                        hint: reasons.first?.hint))
+            } catch {
+                steps.append(Step("node \(node.name)", passed: false, "not responding: \(failureText(error))"))
+            }
+        }
+        steps.append(request)
+        steps += try await tryName(address)
+        if route.spec.https != .off {
+            let refusal: Reason? = try await backend.state.read { view -> Reason? in
+                guard let row = try view.webRoute(address) else { return nil }
+                return try RouteLook(view, []).certificateRefusal(of: row)
+            }
+            steps.append(Self.certificateStep(route, refusal: refusal))
+        }
+        return WebRouteCheckView(route: route, steps: steps)
+    }
+
+    /// Only the request shows that the app answers, so this step does not claim it.
+    /// - Parameter obstacles: of this node's proxy, which have a step of their own.
+    static func appStep(_ route: WebRouteView, fault: Finding?, obstacles: [Reason]) -> WebRouteCheckView.Step {
+        typealias Step = WebRouteCheckView.Step
+        if route.spec.redirect != nil || route.spec.maintenance == true {
+            return Step("app", passed: true, "is not needed: the proxy responds itself")
+        }
+        if let fault { return Step("app", passed: false, fault.message, hint: fault.advice) }
+        if route.state != .ready, let reason = route.reason, !obstacles.contains(reason) {
+            return Step("app", passed: false, reason.message, hint: reason.hint)
+        }
+        return Step("app", passed: true, "no fault found")
+    }
+
+    /// - Parameter refusal: by the authority. The route's own reason may be another one, as that its app sleeps.
+    static func certificateStep(_ route: WebRouteView, refusal: Reason?) -> WebRouteCheckView.Step {
+        guard let source = route.certificateSource else {
+            return WebRouteCheckView.Step("certificate", passed: false, "being issued")
+        }
+        var detail: String = source
+        var passed: Bool = refusal == nil
+        if let end = route.certificateEndsAt {
+            let hasEnded = end <= Clock.now()
+            detail += hasEnded ? ", expired at \(end)" : ", valid until \(end)"
+            if hasEnded { passed = false }
+        }
+        var hint: String?
+        if let refusal {
+            detail += ": \(refusal.message)"
+            hint = "the request to the certificate authority is retried automatically"
+        } else if let reason = route.certificateReason {
+            detail += ": \(reason.message)"
+            hint = reason.hint
+        } else if source == "local" {
+            hint =
+                "add the CA certificate from `hivemind route acme` to your browser, or use a public CA: "
+                + "`hivemind route acme --email you@\(route.domain)`"
+        }
+        return WebRouteCheckView.Step("certificate", passed: passed, detail, hint: hint)
+    }
+
+    /// As a browser sends it, through the proxy of this node.
+    private func tryRequest(_ route: WebRouteView) async -> WebRouteCheckView.Step {
+        guard route.spec.maintenance != true else {
+            return WebRouteCheckView.Step(
+                "request", passed: false,
+                "the route is in maintenance mode: requests get the maintenance page with status 503",
+                hint: "hivemind route create \(route.address) --no-maintenance")
+        }
+        let (port, domain) = (routes.webObstacles.ports.http, route.domain.replacing("*", with: "any"))
+        var request = HTTPRequest(
+            url: "http://127.0.0.1:\(port)\(route.path)", headers: ["Host": domain],
+            limits: HTTPLimits(total: .seconds(10)))
+        for (name, value) in route.address.match?.sample ?? [:] where name != "host" { request.headers[name] = value }
+        request.followsRedirects = false
+        // A kept connection would still get the proxy's previous configuration.
+        request.headers["Connection"] = "close"
+        // A client of its own would leave an idle thread behind for each check.
+        enum Shared { static let client: HTTPClient = HTTPClient(transfersMax: 64) }
+        do throws(HTTPError) {
+            // The app decides the size of the body, so it is not read.
+            let status = try await Shared.client.stream(request).status
+            let isBad = status >= 500 || (status == 404 && route.path == "/")
+            return WebRouteCheckView.Step(
+                "request", passed: !isBad, "GET http://\(domain)\(route.path) on this node returned status \(status)",
+                hint: isBad
+                    ? "to find the cause, run: hivemind why app \(route.spec.app)\(ObjectKey(namespace: route.namespace, name: route.spec.app).namespaceFlag)"
+                    : nil)
+        } catch {
+            return WebRouteCheckView.Step(
+                "request", passed: false, "no response on port \(port) of this node: \(error.message)")
+        }
+    }
+
+    /// Whether the domain leads to a node of the cluster, as far as this node's name servers know.
+    package func checkDomain(_ address: WebAddress) async throws -> DomainCheckView {
+        let nodes: [String] = try await backend.state.read { try $0.nodes() }.map { "\($0.address)" }
+        let found: [String] =
+            address.isWildcard ? [] : await Thread.value { HostAddresses.addresses(of: address.domain).map { "\($0)" } }
+        return DomainCheckView(
+            addresses: found, reachesNode: found.contains(where: nodes.contains), nodeAddresses: Array(nodes.prefix(3)))
+    }
+
+    private func tryName(_ address: WebAddress) async throws -> [WebRouteCheckView.Step] {
+        guard !address.isWildcard else { return [] }
+        let check: DomainCheckView = try await checkDomain(address)
+        let found: [String] = check.addresses
+        guard !found.isEmpty else {
+            return [
+                WebRouteCheckView.Step(
+                    "name", passed: false, "`\(address.domain)` does not resolve to an address",
+                    hint: "create a DNS record that points to a node: \(check.nodeAddresses.joined(separator: ", "))"
+                )
+            ]
+        }
+        return [
+            WebRouteCheckView.Step(
+                "name", passed: true,
+                "`\(address.domain)` resolves to \(found.joined(separator: ", "))"
+                    + (!check.reachesNode
+                        ? ", which is not a node address: a load balancer or router must forward the requests" : ""))
+        ]
+    }
+}

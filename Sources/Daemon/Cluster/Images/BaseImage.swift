@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+internal import Backend
+package import HTTPAPI
+package import Model
+internal import Replication
+internal import Store
+
+/// An image that a Dockerfile uses, ready to be sent to a builder.
+package struct BaseImage: Sendable {
+    /// As the Dockerfile writes it.
+    package var name: String
+    package var digest: String
+    package var archive: ImageArchiveStream
+}
+
+extension ImageLibrary {
+    /// Fetches an image to this node. A caller that is bound to a namespace gets what its deploy would run. Any other
+    /// caller gets the cluster's image, because a tenant chooses what the names of its namespace mean.
+    package func baseImage(_ name: String, for caller: Caller, pull: PullPolicy) async throws -> BaseImage {
+        try Validation.image(name)
+        let choice = ImageChoice(backend)
+        var stored: String = name
+        if let namespace = caller.namespace {
+            let act: Act = Act(by: caller, what: "build", kind: .image, namespace: namespace, name: name)
+            stored = try await RequestContext(caller: caller, act: act, isAudited: false).perform {
+                try await choice.withImageOwners([ServiceSpec(name: "base", image: name)], in: namespace) { _ in pull }[
+                    0]
+            }.storedImage
+        }
+        var digest: String? = pull == .always ? nil : try await choice.storedImage(stored)?.digest
+        if digest == nil, pull != .never { digest = try await choice.resolve(stored).digest }
+        guard let digest else { throw ImageChoice.neverPulled(name) }
+        do { try await backend.effects.runtime.pull(image: stored, digest: digest) } catch {
+            throw backend.problem(for: error)
+        }
+        return BaseImage(name: name, digest: digest, archive: try await archive(of: [stored]))
+    }
+}
+
+extension ImageArchiveStream {
+    package func forEachPiece(_ take: ([UInt8]) async throws -> Void) async throws {
+        for part in parts {
+            switch part {
+            case .bytes(let bytes): try await take(bytes)
+            case .blob(let digest, let size):
+                for offset in stride(from: 0, to: size, by: 256 << 10) {
+                    let count: Int = Int(min(256 << 10, size - offset))
+                    guard let bytes = try await read(digest, offset, count), bytes.count == count else {
+                        throw Problem(.notFound, "the image was removed while it was being read")
+                    }
+                    try await take(bytes)
+                }
+            }
+        }
+    }
+}
+
+extension ContainerSession {
+    /// Waits until the program has taken all of the bytes.
+    package func write(all bytes: [UInt8]) async throws {
+        var rest: [UInt8] = bytes
+        while !rest.isEmpty {
+            try Task.checkCancellation()
+            rest.removeFirst(try await write(rest, within: .seconds(1)))
+        }
+    }
+}

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+package import APIModel
+package import Backend
+internal import DaemonSupport
+internal import FoundationEssentials
+internal import Model
+package import NodeAgent
+internal import Orchestrator
+internal import Raft
+internal import Replication
+internal import Store
+package import WebRouting
+
+/// The status of this node, with the conditions that need attention.
+package struct NodeStatus: Sendable {
+    private struct Counts: Sendable {
+        var apps: Int
+        var tasks: Int
+        var index: UInt64
+    }
+
+    private let backend: NodeBackend
+    private let publisher: Publisher
+    private let webObstacles: WebObstacles
+    private let startedAt: ContinuousClock.Instant = .now
+    /// By the applied index.
+    private let sharedCounts: SharedAnswers<UInt64, Counts> = SharedAnswers(countMax: 64, kept: .seconds(60))
+
+    package init(_ backend: NodeBackend, publisher: Publisher, webObstacles: WebObstacles) {
+        self.backend = backend
+        self.publisher = publisher
+        self.webObstacles = webObstacles
+    }
+
+    /// - Parameter namespace: the only one that the caller may read; nil for all.
+    package func status(visibleIn namespace: String?) async throws -> StatusView {
+        let info = await backend.effects.runtime.info()
+        let status = backend.core.status
+        let counts = try await sharedCounts.answer(to: try await backend.stateIndex()) {
+            try await backend.state.read { state -> Counts in
+                let silent = NodeRow.silent(try state.nodes())
+                return Counts(
+                    apps: try state.apps().count - (try state.jobKeys().count { try state.app($0) != nil }),
+                    tasks: try state.taskTotals().filter { silent[$0.node] == nil }.map(\.ready).reduce(0, +),
+                    index: try state.meta().appliedIndex)
+            }
+        }
+        let (apps, tasks, index) = (counts.apps, counts.tasks, counts.index)
+        var conditions = info.conditions
+        if !info.isReady {
+            conditions.insert("the container runtime at \(info.address) is not responding", at: 0)
+        }
+        let faults = try await trafficFaults(visibleIn: namespace)
+        conditions += faults.ports.map(\.message)
+        let obstacles = backend.networkRepair.obstacles
+        conditions += (obstacles + faults.routes).map(\.message)
+        if let condition = status.condition { conditions.insert(condition, at: 0) }
+        let noLeader = "no leader: changes are rejected until a majority of the voters is reachable"
+        if backend.membership.isRemoved() {
+            conditions.insert(
+                "the cluster removed this node permanently: run `hivemind cluster leave --yes` to reset it so that "
+                    + "it can join again", at: 0)
+        } else if status.consensus.leader == nil {
+            conditions.insert(noLeader, at: 0)
+        }
+        if let condition = backend.core.scheduledSnapshots.condition { conditions.append(condition) }
+        // A missing address is among the obstacles, with what helps.
+        if let condition = backend.membership.overlayCondition(), backend.networkRepair.missingAddress == nil {
+            conditions.append(condition)
+        }
+        if let host = backend.membership.listen?.host, HostAddresses.lacks(host) {
+            conditions.append(
+                "this machine does not have the --listen address \(host): the API starts listening when the "
+                    + "address appears")
+        }
+        if let halted = status.state.halted {
+            conditions.insert("this node has stopped applying changes: \(halted)", at: 0)
+        }
+        var told: Set<String> = []
+        conditions.removeAll { !told.insert($0).inserted }
+        let cluster = ClusterInfo(backend)
+        var view = StatusView(
+            node: backend.identity.name, role: cluster.role(of: backend.core.member, status), term: status.term,
+            appliedIndex: index,
+            commitIndex: status.commitIndex, leader: cluster.leaderName(status), version: BuildInfo.version,
+            runtime: info,
+            apps: apps, tasksRunning: tasks,
+            uptimeSeconds: Int((ContinuousClock.now - startedAt).components.seconds),
+            log: LogStatusView(
+                firstIndex: status.consensus.baseIndex + 1, lastIndex: status.consensus.lastIndex,
+                bytes: await logBytes()),
+            fsync: backend.core.fsync.view(now: Clock.monotonic()),
+            snapshot: backend.core.snapshots.store.newest.map {
+                SnapshotView($0, .log, in: backend.core.snapshots.store)
+            },
+            conditions: conditions, obstacles: obstacles.isEmpty ? nil : obstacles)
+        if backend.membership.isRemoved() { view.removed = true }
+        if conditions.contains(noLeader) { view.leaderCondition = noLeader }
+        if let condition = backend.membership.overlayCondition() {
+            let own: NodeRow? = try await backend.state.read { try $0.nodes() }.first { $0.id == backend.identity.id }
+            if own?.address.hasPrefix("127.") == true { view.loopbackCondition = condition }
+        }
+        return view
+    }
+
+    /// Size of the log's files. Read on a thread of its own, as the file system may block.
+    private func logBytes() async -> Int64 {
+        let path = backend.core.logDirectory
+        return await withCheckedContinuation { continuation in
+            Thread.spawn { continuation.resume(returning: NodeDirectory.bytes(at: path)) }
+        }
+    }
+
+    /// - Parameter namespace: the only one that the caller may read; nil for all.
+    package func trafficFaults(visibleIn namespace: String?) async throws -> TrafficFaults {
+        let obstacles = webObstacles.all
+        let refused = publisher.refusedPorts
+        guard let namespace, !obstacles.isEmpty || !refused.isEmpty else { return TrafficFaults(obstacles, refused) }
+        return try await backend.state.read { try TrafficFaults(obstacles, refused, in: namespace, $0) }
+    }
+}
