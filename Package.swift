@@ -76,8 +76,7 @@ let targets: [Target] = [
     module("Control", "Daemon/Core/Control", [.loose], uses: "HTTPClient Replication"),
     module("ClusterMembership", "Daemon/Core/Membership", [.loose], uses: "Control"),
     module("Secrets", "Daemon/Core/Secrets", [.loose], uses: "Replication"),
-    module(
-        "Backend", "Daemon/Core/Backend", [.loose], uses: "Admission Findings HTTPAPI Images Logs NodeAgent Sessions"),
+    module("Backend", "Daemon/Core/Backend", [.loose], uses: "Admission HTTPAPI Images NodeAgent Sessions"),
 
     // Nodes, tokens, quotas, images and network policies.
     module("ClusterAdmin", "Daemon/Cluster", [.loose], uses: "Backend Images WebRouting"),
@@ -99,7 +98,7 @@ let targets: [Target] = [
     module(
         "HTTPAPI", "Daemon/Server/HTTP", [.optimized, .loose],
         uses: "AcceptedConnections HTTPClient Replication HTTPTypes HummingbirdCore NIOHTTP1 NIOWebSocket"),
-    module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "Backend"),
+    module("DockerReading", "Daemon/Server/Docker/Reading", [.loose], uses: "AppManagement"),
     module("OIDCLogin", "Daemon/Server/OIDC/Login", [.loose], uses: "ClusterAdmin OIDCPlan JWTKit"),
     module("Routes", "Daemon/Server/Routes", [.loose], uses: "Alerts AppManagement OfflineTools PageFiles Telemetry"),
     module(
@@ -108,7 +107,7 @@ let targets: [Target] = [
     module("Gateways", "Daemon/Server/Gateways", [.loose], uses: "FleetLink"),
 
     // Features that deploy and scale apps.
-    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ClusterAdmin ModelWeights"),
+    module("AppManagement", "Daemon/Apps/Management", [.loose], uses: "ClusterAdmin Findings ModelWeights"),
     module("ResourcePlan", "Daemon/Apps/Resources/Plan", uses: "ResourceAPI Store"),
     module("SizingPlan", "Daemon/Apps/Scaling/Plan", uses: "FeatureAPI"),
     module("SourcePlan", "Daemon/Apps/GitSources/Plan", uses: "FeatureAPI Store"),
@@ -143,7 +142,7 @@ let targets: [Target] = [
     // Monitoring.
     module("NodeMetrics", "Daemon/Monitoring/Metrics", [.optimized, .loose], uses: "DaemonSupport"),
     module("Findings", "Daemon/Monitoring/Findings", uses: "APIModel Orchestrator TaskInspection"),
-    module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "Backend Findings"),
+    module("Alerts", "Daemon/Monitoring/Alerts", [.loose], uses: "Backend Findings WebRouting"),
     module("Logs", "Daemon/Monitoring/Logs", [.optimized, .loose], uses: "WebRouting"),
     module("Telemetry", "Daemon/Monitoring/Telemetry", [.loose], uses: "Logs VolumeData"),
     module("Compliance", "Daemon/Monitoring/Compliance", [.loose], uses: "AppManagement FeatureAPI Telemetry"),

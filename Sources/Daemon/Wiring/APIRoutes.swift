@@ -30,11 +30,13 @@ extension RouteTable {
         -> RouteTable
     {
         let groups: [[Route]] = [
-            SourceReports.extending(AppRoutes.routes(backend), backend),
+            SourceReports.extending(
+                AppRoutes.routes(backend, logs: features.logs, operations: features.operations), backend),
             SourceRoutes.routes(backend, builder: builder),
             SizingRoutes.routes(backend, history: features.history),
-            TaskRoutes.routes(backend),
-            VolumeRoutes.routes(backend, volumes: features.volumes, transfers: features.transfers),
+            TaskRoutes.routes(backend, logs: features.logs),
+            VolumeRoutes.routes(
+                backend, volumes: features.volumes, transfers: features.transfers, sessions: features.sessions),
             StandbyRoutes.routes(backend),
             RiskRoutes.routes(backend, standbys: features.standbyReports),
             ImageRoutes.routes(backend),
@@ -43,18 +45,19 @@ extension RouteTable {
             ConfigRoutes.routes(backend),
             SecretRoutes.routes(backend),
             SecretSourceRoutes.routes(backend),
-            JobRoutes.routes(backend),
+            JobRoutes.routes(backend, reports: features.jobs),
             TimelineRoutes.routes(backend),
             AlertRoutes.routes(backend, targets: features.notifyTargets),
             CheckupRoutes.routes(
-                backend,
+                backend, checkup: features.checkup,
                 checks: [
                     ("the fleet link", FleetRoutes.check(backend)),
                     ("backups", RiskRoutes.check(backend, standbys: features.standbyReports)),
                 ]),
             DomainRoutes.routes(
                 backend, web: features.webRoutes,
-                check: RouteCheck(backend, routes: features.webRoutes, diagnoses: features.diagnoses)),
+                check: RouteCheck(backend, routes: features.webRoutes, diagnoses: features.diagnoses),
+                logs: features.logs),
             PolicyRoutes.routes(backend),
             QuotaRoutes.routes(backend),
             ResourceRoutes.routes(backend),
@@ -66,7 +69,7 @@ extension RouteTable {
             ExternalServiceRoutes.routes(backend),
             PageRoutes.routes(backend, listener: features.pageListener),
             MetricsRoutes.routes(backend, history: features.history),
-            NodeRoutes.routes(backend, status: features.status),
+            NodeRoutes.routes(backend, status: features.status, why: features.why),
             ProfileRoutes.routes(backend),
             ClusterRoutes.routes(backend),
             ClusterRestoreRoutes.routes(backend),
@@ -80,16 +83,17 @@ extension RouteTable {
             NetworkRoutes.routes(backend),
             RealtimeRoutes.extending(
                 EventRoutes.routes(
-                    backend, status: features.status, volumes: features.volumes, history: features.history), backend,
+                    backend, status: features.status, volumes: features.volumes, history: features.history,
+                    jobs: features.jobs), backend,
                 status: features.status,
                 history: features.history, gauges: features.gauges),
             TokenRoutes.routes(backend),
             GrantRoutes.routes(backend),
             OIDCRoutes.routes(backend),
             RegistryRoutes.routes(backend),
-            SessionRoutes.routes(backend, transfers: features.transfers),
-            MonitorRoutes.routes(backend, status: features.status, gauges: features.gauges),
-            KubernetesRoutes.routes(backend),
+            SessionRoutes.routes(backend, transfers: features.transfers, sessions: features.sessions),
+            MonitorRoutes.routes(backend, status: features.status, gauges: features.gauges, logs: features.logs),
+            KubernetesRoutes.routes(backend, logs: features.logs),
             ComposeRoutes.routes(backend),
             ProjectRoutes.routes(backend, builder: builder),
             TemplateRoutes.routes(backend, builder: builder),
@@ -97,7 +101,7 @@ extension RouteTable {
             OpenAIRoutes.routes(backend),
             ModelRoutes.routes(backend),
             ManagerRoutes.routes(backend, refresher: features.hubRefresher),
-            ManagerJobRoutes.routes(backend),
+            ManagerJobRoutes.routes(backend, reports: features.jobs),
             GraphQLRoutes.routes(),
             SystemRoutes.routes(backend, gauges: features.gauges, version: version),
         ]

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AppManagement
 internal import Backend
 internal import Builds
 internal import DaemonSupport
@@ -18,12 +19,14 @@ struct DockerWiring: Sendable {
         sockets = TaskSockets(dataDirectory: configuration.dataDirectory)
     }
 
-    func services(_ backend: NodeBackend, _ table: RouteTable, _ metrics: APIMetrics, _ builder: Builder) throws
+    func services(
+        _ backend: NodeBackend, _ table: RouteTable, _ metrics: APIMetrics, _ builder: Builder, _ logs: AppLogs
+    ) throws
         -> [any Service]
     {
         let catalog: ContainerCatalog = ContainerCatalog(backend: backend)
         let routes: [DockerRoute] =
-            ReadingRoutes.routes(catalog)
+            ReadingRoutes.routes(catalog, logs: logs)
             + StorageRoutes.routes(catalog, logins: logins, builder: builder, configuration)
             + WritingRoutes.routes(catalog, socketPath: configuration.dockerSocketPath)
         let server: DockerServer = DockerServer(

@@ -4,6 +4,7 @@ internal import AppManagement
 internal import ClusterAdmin
 internal import HTTPAPI
 internal import ModelWeights
+internal import Routes
 internal import Telemetry
 internal import VolumeData
 
@@ -19,5 +20,12 @@ struct Features: Sendable {
     let notifyTargets: NotifyTargets
     let status: NodeStatus
     let webRoutes: WebRoutes
+    let logs: AppLogs
+    let jobs: JobReports
+    let operations: Operations
+    let diagnoses: Diagnoses
+    let why: Why
+    let checkup: ClusterCheckup
+    let sessions: OpenSessions = OpenSessions()
     let pageListener: PageListener
 }

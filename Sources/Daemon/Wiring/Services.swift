@@ -15,6 +15,7 @@ internal import CustomResources
 internal import DaemonSupport
 internal import Databases
 internal import FeatureAPI
+internal import Findings
 internal import FleetLink
 internal import GitSources
 internal import HTTPAPI
@@ -178,13 +179,20 @@ struct Services {
         let pageListener = PageListener(
             dataDirectory: configuration.dataDirectory, metrics: metrics, log: log)
         let backend = NodeBackend(
-            state: state, core: core, effects: effects, publisher: publisher, networkRepair: networkRepair,
+            state: state, core: core, effects: effects, networkRepair: networkRepair,
             identity: identity, members: Members(cluster, peers?.transport), membership: membership(peers, lone),
-            webObstacles: webObstacles, calls: calls, logs: logs, jobProgress: jobProgress,
-            seal: seal, acts: acts,
-            readers: readers, grants: .withIssuers(), minHealthy: configuration.minHealthy,
-            log: log)
+            webPorts: configuration.webPorts, calls: calls, seal: seal, acts: acts,
+            readers: readers, grants: .withIssuers(), listDirectory: calls.listDirectory, log: log)
         let standbyReports = StandbyReports()
+        let status = NodeStatus(backend, publisher: publisher, webObstacles: webObstacles)
+        let webRoutes = WebRoutes(backend, obstacles: webObstacles)
+        let appLogs = AppLogs(backend, local: logs)
+        let diagnoses = Diagnoses(
+            backend, webRoutes: webRoutes,
+            features: [
+                .databases, .restores, .failovers, SourceReports.findings, DeclarationRoutes.findings,
+                standbyReports.findings, .sharedWrites,
+            ])
         let features = Features(
             volumes: ClusterVolumes(backend, local: volumes, standbys: standbyReports),
             transfers: VolumeTransfers(backend, local: volumes),
@@ -194,8 +202,17 @@ struct Services {
             gauges: NodeGauges(backend, history: history, standbys: standbyReports),
             logTargets: LogTargets(backend, desk: logTargetDesk),
             notifyTargets: NotifyTargets(backend, notifier: notifier),
-            status: NodeStatus(backend, publisher: publisher, webObstacles: webObstacles),
-            webRoutes: WebRoutes(backend, obstacles: webObstacles),
+            status: status,
+            webRoutes: webRoutes,
+            logs: appLogs,
+            jobs: JobReports(backend, logs: appLogs, local: jobProgress),
+            operations: Operations(
+                backend, webRoutes: webRoutes, diagnoses: diagnoses, minHealthy: configuration.minHealthy),
+            diagnoses: diagnoses,
+            why: Why(
+                backend, diagnoses: diagnoses,
+                sources: [WhySubject.databases, WhySubject.resources, WhySubject.gitSources]),
+            checkup: ClusterCheckup(backend, diagnoses: diagnoses, status: status),
             pageListener: pageListener)
         let builder = Builder(backend: backend, configuration: configuration)
         let routes = RouteTable.all(backend, features, version: Self.version, builder: builder)
@@ -219,12 +236,8 @@ struct Services {
         VolumeCall.register(with: calls, local: volumes, sessions: sessions)
         ModelCall.register(with: calls, volumes: effects.volumes, desk: weights, sessions: sessions)
         WebCall.register(with: calls, networking: effects.networking, obstacles: webObstacles)
-        backend.registerReleaseCalls()
-        backend.registerObservationCall()
-        backend.register([
-            .databases, .restores, .failovers, .resources, SourceReports.findings, DeclarationRoutes.findings,
-            standbyReports.findings,
-        ])
+        ReleaseCall.register(with: backend, publisher: publisher, web: webObstacles)
+        NodeObserver(backend, requests: requests, publisher: publisher, webObstacles: webObstacles).register()
         MetricsCall.register(with: calls, store: history)
         ProfileRoutes.register(backend)
         ClusterRestoreRoutes.register(backend)
@@ -246,13 +259,13 @@ struct Services {
         // Only the leader runs these.
         var controllers: [any Controller] = [
             LevelRaiser(core: core, state: state, log: log),
-            CanaryWatcher(backend: backend, log: log),
+            CanaryWatcher(backend: backend, logs: appLogs, log: log),
             SecretRefresher(backend: backend),
             VerticalAutoscaler(backend: backend, history: features.history),
             CertificateKeeper(core: core, state: state, seal: seal, log: log),
             AlertWatcher(
                 node: identity.id, core: core, state: state, duties: peers?.duties, notifier: notifier,
-                calls: calls, examine: { try await backend.findings(forAlertsOf: $0, in: $1) },
+                calls: calls, examine: { try await diagnoses.findings(forAlertsOf: $0, in: $1) },
                 sources: [
                     { _, _ in try await databases.alerts() },
                     { try await fleet.alerts(known: $0, now: $1) },
@@ -262,7 +275,7 @@ struct Services {
                     { [state] _, now in try await SecretRefresher.alerts(state, now: now) },
                     { [state] _, now in try await SourceReports.alerts(state, now: now) },
                     { _, now in try await ScanSchedule.alerts(backend, now: now) },
-                    AlertWatcher.paced { _, _ in try await backend.grantAlerts() },
+                    AlertWatcher.paced { _, _ in try await GrantReports(backend).grantAlerts() },
                 ]),
             JobMessenger(core: core, state: state, notifier: notifier),
             ResourceCollector(backend: backend),
@@ -330,7 +343,7 @@ struct Services {
         if let keeper = LimitKeeper(backend: backend) { services.append(keeper) }
         services.append(standbys)
         services += try containerServices(routes, backend, metrics, identities)
-        services += try docker.services(backend, routes, metrics, builder)
+        services += try docker.services(backend, routes, metrics, builder, appLogs)
         if let runtime = effects.runtime as? any DeviceFinding {
             services.append(DeviceWatcher(node: identity.id, core: core, state: state, runtime: runtime, log: log))
         }
@@ -345,6 +358,7 @@ struct Services {
         }
         let sources = SourceController(
             backend: backend, routes: routes, metrics: metrics, builder: builder,
+            rollout: CommitRollout(backend, operations: features.operations, logs: appLogs),
             dataDirectory: configuration.dataDirectory)
         controllers.append(sources)
         services.append(SourceCleaner(controller: sources, disk: disk))

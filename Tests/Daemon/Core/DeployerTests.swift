@@ -5,6 +5,7 @@ import Model
 import Store
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 @Suite struct DeployerTests {
@@ -140,7 +141,7 @@ import Testing
             await #expect(throws: Problem.self) {
                 try await Deployer(backend).apply(request(65), for: Self.shop, Deployer.Options(condition: .version(1)))
             }
-            #expect(try await backend.secrets(namespace: nil).items.isEmpty)
+            #expect(try await SecretStore(backend).secrets(namespace: nil).items.isEmpty)
             for byte: UInt8 in [65, 66] {
                 let written = try await Deployer(backend).apply(request(byte), for: Self.shop)
                 #expect(try await backend.state.read { try $0.newestSecret(keys)?.version } == written.index)

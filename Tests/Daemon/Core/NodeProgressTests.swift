@@ -3,6 +3,7 @@ import Model
 import Store
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 /// When the operation of a deploy may end.

@@ -3,6 +3,7 @@ import Model
 import Store
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 /// The id of a plan.

@@ -7,6 +7,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 @testable import HTTPAPI
 @testable import SimulatedEffects

@@ -11,6 +11,7 @@ import TestSupport
 import Testing
 import VolumeData
 
+@testable import AppManagement
 @testable import Automation
 @testable import Backend
 @testable import ClusterBackups

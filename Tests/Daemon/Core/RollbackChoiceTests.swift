@@ -3,6 +3,7 @@ import Model
 import Store
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 /// Which release people mean when they name none.

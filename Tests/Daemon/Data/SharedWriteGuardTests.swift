@@ -7,6 +7,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 @testable import ClusterAdmin
 
@@ -47,7 +48,7 @@ import Testing
     }
 
     private func findings(_ server: TestServer) async throws -> [String] {
-        try await server.node.backend.findings(in: FindingScope(visibleNamespace: nil)).findings.map(\.code)
+        try await server.node.features.diagnoses.findings(in: FindingScope(visibleNamespace: nil)).findings.map(\.code)
     }
 
     @Test func `shared files get a warning, and a database among them needs a confirmation`() async throws {
@@ -63,7 +64,7 @@ import Testing
             let refusal = try await scale("db", to: 3, server)
             #expect(refusal.status == 409)
             #expect(refusal.problem?.cause == .sharedWrites)
-            #expect(try await server.node.backend.app(ObjectKey(name: "db")).replicas.desired == 2)
+            #expect(try await Apps(server.node.backend).app(ObjectKey(name: "db")).replicas.desired == 2)
             #expect(try await scale("db", to: 3, server, headers: Self.confirmed).status < 300)
 
             var updated = service("db", at: "/srv", replicas: 3)

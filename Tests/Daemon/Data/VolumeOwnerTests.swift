@@ -4,6 +4,7 @@ import Model
 import Store
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 @Suite struct VolumeOwnerTests {
@@ -88,8 +89,8 @@ import Testing
 
             var project = service("shop", mounting: "shop-b-a-data")
             project.name = "web"
-            _ = try await backend.putApp(
-                AppSpec(key: ObjectKey(name: "shop"), services: [project]), .none, canary: nil, pull: [:])
+            _ = try await Deployer(backend).putApp(
+                AppSpec(key: ObjectKey(name: "shop"), services: [project]))
             let refusal = await #expect(throws: Problem.self) { try await deploy("shop-b") }
             #expect(refusal?.detail.contains("belongs to Compose project `shop`") == true)
         }

@@ -5,6 +5,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 @testable import DaemonSupport
 @testable import FeatureAPI
@@ -75,7 +76,7 @@ import Testing
             #expect(try await scene.grant("autoscale", "web").state == .paused)
             try await scene.deploy(WorkScene.web(), by: scene.admin)
             try await eventually("the rule is removed") {
-                try await scene.backend.grantViews(namespace: "team").items.isEmpty
+                try await GrantReports(scene.backend).grantViews(namespace: "team").items.isEmpty
             }
             let later = Clock.now() + 3_600_000
             #expect(
@@ -136,7 +137,7 @@ import Testing
         try await WorkScene.run { scene in
             try await scene.server.node.putVolumeWithBackup(WorkScene.key("old"))
             #expect(try await scene.grant("backup", "old").state == .unlimited)
-            #expect(try await scene.backend.grantAlerts().isEmpty)
+            #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
 
             let body = #"{"schedule":"@yearly","spec":{"service":{"name":"report","image":"x"}}}"#
             try await scene.send(scene.team, "PUT", "/v1/crons/report", body)
@@ -201,7 +202,7 @@ import Testing
             try await scene.deploy(service, by: scene.admin)
             service.mounts = []
             let spec = AppSpec(key: WorkScene.key("web"), services: [service])
-            _ = try await scene.backend.putApp(spec, .none, canary: "1", pull: [:])
+            _ = try await Deployer(scene.backend).putApp(spec, canary: "1")
             #expect(try await scene.team.send("POST", "/v1/apps/web/rollout", #"{"step":"abort"}"#).status == 403)
         }
     }

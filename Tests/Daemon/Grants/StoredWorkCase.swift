@@ -157,12 +157,15 @@ struct WorkScene: Sendable {
 
     func settle(_ app: String) async throws {
         try await eventually("the rollout of \(app) has ended") {
-            try await backend.app(Self.key(app)).rollout?.endedAt != nil
+            try await Apps(backend).app(Self.key(app)).rollout?.endedAt != nil
         }
     }
 
     func grant(_ kind: String, _ name: String) async throws -> GrantView {
-        try #require(try await backend.grantViews(namespace: "team").items.first { $0.kind == kind && $0.name == name })
+        try #require(
+            try await GrantReports(backend).grantViews(namespace: "team").items.first {
+                $0.kind == kind && $0.name == name
+            })
     }
 
     func takeOver(_ kind: String, _ name: String, by client: TokenClient) async throws -> Int {
@@ -176,7 +179,7 @@ struct WorkScene: Sendable {
 
     func runsAutoscalingCommand(of app: String) async throws -> Bool {
         let task = try await eventually("a task of \(app) is ready") { () -> TaskID? in
-            try await backend.tasks(namespace: "team", app: app, all: false).items.first { $0.ready }?.id
+            try await Tasks(backend).tasks(namespace: "team", app: app, all: false).items.first { $0.ready }?.id
         }
         let reading = await QueueReader(backend: backend).read(["exit", "0"], in: task, of: app, Self.key(app))
         if case .fault(let reason) = reading { return reason.code != .stopped }

@@ -122,7 +122,7 @@ extension StoredWorkCase {
         },
         raise: nil,
         runs: { scene in
-            let link = try #require(try await scene.backend.storedLink()).value
+            let link = try #require(try await StoredLink.read(scene.backend)).value
             return try await scene.backend.state.read { view in
                 (try? HubGrants.caller(of: link, scene.backend.grants, in: view))?.without.isEmpty == true
             }
@@ -316,9 +316,9 @@ extension WorkScene {
         try await WorkScene.run { scene in
             try await scene.createDatabase(backedUpBy: try await scene.teamGrant().grant)
             try await scene.revokeTeam()
-            #expect(try await scene.backend.grantAlerts().map(\.name) == ["database/db"])
+            #expect(try await GrantReports(scene.backend).grantAlerts().map(\.name) == ["database/db"])
             try await scene.deleteDatabase()
-            #expect(try await scene.backend.grantAlerts().isEmpty)
+            #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
             #expect(try await scene.takeOver("database", "db", by: scene.admin) == 200)
         }
     }
@@ -362,7 +362,7 @@ extension WorkScene {
                 let wanted = GrantTakeRequest(kind: "source", name: "web")
                 let problem = await #expect(throws: Problem.self) {
                     try await Authority.duty("tests").perform {
-                        try await scene.backend.takeOver(wanted, in: "team", by: caller)
+                        try await GrantReports(scene.backend).takeOver(wanted, in: "team", by: caller)
                     }
                 }
                 #expect(problem?.detail.contains("may not take over") == true)

@@ -62,7 +62,7 @@ import Testing
                 #expect(try await work.runs(scene))
                 try await raise(scene)
                 #expect(try await scene.grant(work.kind, work.name).state == .paused)
-                let hints = try await scene.backend.grantAlerts().compactMap(\.hint)
+                let hints = try await GrantReports(scene.backend).grantAlerts().compactMap(\.hint)
                 #expect(hints.contains { $0.contains("auth grant take \(work.kind)/\(work.name)") }, "\(hints)")
                 #expect(try await scene.takeOver(work.kind, work.name, by: scene.team) == 403)
             }
@@ -70,7 +70,7 @@ import Testing
             #expect(try await scene.takeOver(work.kind, work.name, by: scene.admin) == 200)
             // The team can still push to a source, so that keeps its limits.
             #expect(try await work.runs(scene) == (work.kind != "source"))
-            #expect(try await scene.backend.grantAlerts().isEmpty)
+            #expect(try await GrantReports(scene.backend).grantAlerts().isEmpty)
         }
     }
 
@@ -82,7 +82,7 @@ import Testing
             try await work.store(scene)
             try await scene.revokeTeam()
             #expect(try await scene.grant(work.kind, work.name).state == (work.ending == .pauses ? .paused : .ended))
-            let names = try await scene.backend.grantAlerts().map(\.name)
+            let names = try await GrantReports(scene.backend).grantAlerts().map(\.name)
             #expect(names.contains("\(work.kind)/\(work.name)") == (work.ending != .continuesSilently))
             // The stored limits still apply.
             #expect(try await work.runs(scene) == (work.ending != .pauses && work.raise != nil))

@@ -5,7 +5,9 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
+@testable import ClusterAdmin
 @testable import ClusterMembership
 @testable import DaemonSupport
 @testable import Logs
@@ -281,13 +283,13 @@ import Testing
             id: "n1", name: "alpha", member: 1, address: "192.0.2.1", peerAddress: "192.0.2.1:4484", apiAddress: "",
             subnet: AddressRanges.standard.containers, cpuMillis: 1, memoryBytes: 1, version: "1")
         let wrong = PreflightQuestion(name: "alpha", version: "0.0.0", now: Clock.now().milliseconds - 600_000)
-        let found = NodeBackend.objections(to: wrong, [other], .level5)
+        let found = JoinRequests.objections(to: wrong, [other], .level5)
         #expect(found.map(\.check) == [.version, .clock, .name])
         #expect(found.allSatisfy { $0.hint != nil } && found[1].message.contains("behind"))
         let right = PreflightQuestion(name: "beta", version: BuildInfo.version, now: Clock.now().milliseconds)
-        #expect(NodeBackend.objections(to: right, [other], .newest).isEmpty)
+        #expect(JoinRequests.objections(to: right, [other], .newest).isEmpty)
         #expect(
-            NodeBackend.objections(
+            JoinRequests.objections(
                 to: PreflightQuestion(name: "a b", version: BuildInfo.version, now: Clock.now().milliseconds), [],
                 .newest
             ).map(\.check) == [.name])

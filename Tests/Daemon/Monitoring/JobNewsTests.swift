@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Alerts
+@testable import AppManagement
 @testable import Backend
 @testable import DaemonSupport
 @testable import Logs
@@ -145,7 +146,7 @@ import Testing
         let state = ground.state
         func listed(_ wanted: JobState?) throws -> [JobView] {
             try state.read { view in
-                try NodeBackend.listedJobs(
+                try Jobs.listedJobs(
                     view, namespace: nil, name: nil, wanted: wanted, limit: 1, reasons: PlacementReasons(found: nil),
                     said: [:])
             }
@@ -162,7 +163,7 @@ import Testing
         let filter = LogFilter(service: nil, task: nil, tail: nil, since: nil, follow: false)
         let selection = LogSelection(key, filter, isJob: true)
         let (tasks, problem) = try await ground.state.read { view in
-            (try view.tasks(app: key), try NodeBackend.unknownApp(ObjectKey(name: "ex"), in: view))
+            (try view.tasks(app: key), try Apps.unknownApp(ObjectKey(name: "ex"), in: view))
         }
         #expect(problem.hint?.contains(key.name) == true)
         let sources = LocalLogs.sources(selection.choices(among: tasks), selection) { _ in

@@ -5,6 +5,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 @testable import Databases
 
@@ -52,8 +53,8 @@ import Testing
             try await node.deploy("fits", [ServiceSpec(name: "web", image: Self.image(for: Self.foreign))])
 
             // Older clients must be able to send the spec back, and no client chooses the value.
-            var sent = try #require(try await backend.app(ObjectKey(name: "fits")).services.first).spec
-            let view = try await backend.app(ObjectKey(name: "fits"))
+            var sent = try #require(try await Apps(backend).app(ObjectKey(name: "fits")).services.first).spec
+            let view = try await Apps(backend).app(ObjectKey(name: "fits"))
             #expect(!String(decoding: try JSON.encode(view), as: UTF8.self).contains("image_architectures"))
             (sent.replicas, sent.imageArchitectures) = (2, [Self.own])
             try await node.deploy("fits", [sent])
@@ -62,15 +63,15 @@ import Testing
             var service = ServiceSpec(name: "web", image: "web:1")
             service.add(ServiceSpec(name: "proxy", image: Self.image(for: Self.own)), as: .sidecar)
             let app = AppSpec(key: ObjectKey(name: "waits"), services: [service])
-            _ = try await backend.putApp(app, .none, canary: nil, pull: [:])
+            _ = try await Deployer(backend).putApp(app)
             try await eventually("the service has its reason") {
-                try await backend.app(app.key).services.first?.reason?.message.contains("run only on \(Self.own)")
+                try await Apps(backend).app(app.key).services.first?.reason?.message.contains("run only on \(Self.own)")
                     == true
             }
 
             let job = JobSpec(service: ServiceSpec(name: "work", image: Self.image(for: Self.own), restart: .no))
             let request = JobRequest(name: "work", spec: job)
-            let queued = try await backend.runJob(request, namespace: "default", idempotencyKey: nil).value
+            let queued = try await Jobs(backend).runJob(request, namespace: "default", idempotencyKey: nil).value
             #expect(queued.spec.service.imageArchitectures == [Self.own])
         }
     }

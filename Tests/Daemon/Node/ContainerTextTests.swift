@@ -5,6 +5,7 @@ import Orchestrator
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 
 /// The texts of containers that reach the API, on a simulated node.
@@ -68,7 +69,8 @@ import Testing
             web.health = HealthCheck(.command(["check"]), intervalMilliseconds: 100, startPeriodMilliseconds: 0)
             try #require(try await admin.deploy(web).status == 202)
             let lines = try await eventually("a finding quotes the log") { () -> [String]? in
-                let report = try await server.node.backend.checkup(namespace: "default", visibleNamespace: "default")
+                let report = try await server.node.features.checkup.checkup(
+                    namespace: "default", visibleNamespace: "default")
                 return report.findings.map(\.log).first { !$0.isEmpty }
             }
             #expect(lines.allSatisfy { $0.hasSuffix("ailing <redacted>") }, "\(lines)")

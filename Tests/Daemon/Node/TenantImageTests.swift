@@ -14,7 +14,7 @@ import Testing
 
     private func owner(of app: String, in namespace: String, _ server: TestServer) async throws -> String? {
         try await eventually("the task of \(app) is ready") {
-            try await server.node.backend.tasks(namespace: namespace, app: app, all: false).items.contains(
+            try await Tasks(server.node.backend).tasks(namespace: namespace, app: app, all: false).items.contains(
                 where: \.ready)
         }
         return try await server.node.backend.state.read { try $0.services(namespace: namespace, app: app) }.first?.spec

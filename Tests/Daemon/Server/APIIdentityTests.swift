@@ -12,6 +12,8 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import AppManagement
+@testable import Backend
 @testable import DaemonSupport
 @testable import HTTPAPI
 @testable import Replication
@@ -267,7 +269,7 @@ import Testing
             #expect(
                 deploy.status == 403 && deploy.problem?.detail.contains("an operator or an admin") == true, "\(deploy)")
             #expect(deploy.problem?.hint?.contains("--role operator") == true)
-            #expect(try await listener.node.backend.apps(namespace: nil).items.isEmpty, "nothing changed")
+            #expect(try await Apps(listener.node.backend).apps(namespace: nil).items.isEmpty, "nothing changed")
             #expect(try await listener.request("PUT", "/v1/apps/web", token: worker.text, body: spec).status == 202)
             for (method, target) in [
                 ("GET", "/v1/tokens"), ("DELETE", "/v1/nodes/n1"), ("POST", "/v1/snapshots"), ("POST", "/v1/backup"),
@@ -299,7 +301,7 @@ import Testing
             }
             // Without a namespace its own is meant.
             #expect(try await ask("PUT", "/v1/apps/web", spec).status == 202)
-            #expect(try await listener.node.backend.apps(namespace: nil).items.map(\.namespace) == ["shop"])
+            #expect(try await Apps(listener.node.backend).apps(namespace: nil).items.map(\.namespace) == ["shop"])
             #expect(try await ask("GET", "/v1/apps?namespace=shop").status == 200)
             for (method, target, body) in [
                 ("GET", "/v1/apps?namespace=default", nil), ("PUT", "/v1/apps/web?namespace=default", spec),
@@ -319,7 +321,7 @@ import Testing
             // Nodes, and the apps and operations of another namespace, are as if they were not there.
             let other = AppSpec(key: ObjectKey(name: "other"), services: [ServiceSpec(name: "other", image: "nginx")])
             let operation = try #require(
-                try await listener.node.backend.putApp(other, .none, canary: nil, pull: [:]).operation)
+                try await Deployer(listener.node.backend).putApp(other).operation)
             let range = "/v1/metrics/range?name=cpu_percent&target="
             #expect(try await ask("GET", "\(range)web").status == 200)
             for target in ["\(range)n1", "\(range)other", "/v1/operations/\(operation)"] {

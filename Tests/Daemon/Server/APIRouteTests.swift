@@ -6,6 +6,7 @@ import Model
 import TestSupport
 import Testing
 
+@testable import Backend
 @testable import ClusterAdmin
 
 @Suite struct APIRouteTests {
@@ -42,10 +43,11 @@ import Testing
             let location = try #require(answer.headers["location"])
             #expect(location == "/v1/operations/deploy-\(index)")
             #expect(try await server.request("GET", location).status == 200)
-            #expect(try await server.node.backend.service(key, app: "web").spec.capabilitiesAdd == ["CAP_NET_ADMIN"])
+            #expect(
+                try await Tasks(server.node.backend).service(key, app: "web").spec.capabilitiesAdd == ["CAP_NET_ADMIN"])
 
             try await eventually("the rollout has ended") {
-                try await server.node.backend.app(key).rollout?.endedAt != nil
+                try await Apps(server.node.backend).app(key).rollout?.endedAt != nil
             }
             let tag = try #require(try await server.request("GET", path).headers["etag"])
             #expect(try await server.request("PUT", path, headers: ["If-Match": "\"1\""], body: body).status == 412)
@@ -101,10 +103,10 @@ import Testing
             let key = ObjectKey(name: "db_password")
             // Writing the value that a secret has already changes nothing.
             func holds(_ bytes: [UInt8]) async throws -> Bool {
-                try await server.node.backend.putSecret(key, SecretBytes(bytes)).value.unchanged == true
+                try await SecretStore(server.node.backend).putSecret(key, SecretBytes(bytes)).value.unchanged == true
             }
             let made = try await server.request("PUT", "/v1/secrets/db_password", body: #"{"data":"sesame\n"}"#)
-            let version = try await server.node.backend.secret(key).version
+            let version = try await SecretStore(server.node.backend).secret(key).version
             #expect(made.status == 201 && made.headers["etag"] == "\"\(version)\"")
             #expect(try await holds(Array("sesame\n".utf8)))
             let bytes = #"{"data":"AP8K","encoding":"base64"}"#

@@ -70,7 +70,7 @@ import Testing
             }
             #expect(recorded.map(\.what) == ["exec"])
             var task = try #require(
-                try await server.node.backend.tasks(namespace: nil, app: "web", all: false).items.first)
+                try await Tasks(server.node.backend).tasks(namespace: nil, app: "web", all: false).items.first)
             (task.namespace, task.app, task.service, task.replica) = ("team", "shop", "shop", 2)
             let purposes: [SessionPurpose] = [.run(ProgramSpec(command: ["sh"])), .join, .port(80), .readFiles("/srv")]
             let acts = purposes.map { Authorization.entering(task, by: .root, for: $0) }

@@ -5,6 +5,7 @@ import Store
 import TestSupport
 import Testing
 
+@testable import Backend
 @testable import VolumeData
 
 /// Each operation answers with its status. The requests of a test run in order on one node.
@@ -219,7 +220,7 @@ import Testing
             #expect(files.status == 409 && files.problem?.detail == "a simulated node cannot copy files")
             // A restore that fails leaves no app stopped.
             #expect(try await server.request("POST", "/v1/volumes/data/files?to=write&stop=true").status == 409)
-            #expect(try await server.node.backend.app(ObjectKey(name: "web")).status != .stopped)
+            #expect(try await Apps(server.node.backend).app(ObjectKey(name: "web")).status != .stopped)
         }
     }
 
@@ -232,7 +233,7 @@ import Testing
                 ("POST", "/v1/volumes/data/files?to=write&stop=true", "", 403),
                 ("POST", "/v1/volumes/data/restore", #"{"from":"latest","stop":true}"#, 403),
             ])
-            #expect(try await server.node.backend.app(ObjectKey(name: "web")).status != .stopped)
+            #expect(try await Apps(server.node.backend).app(ObjectKey(name: "web")).status != .stopped)
         }
     }
 

@@ -50,10 +50,10 @@ import Testing
                 try await Task.detached { try await backend.write(Self.replaceScript).index }.value
             }
             let guardAlone = await #expect(throws: Problem.self) {
-                try await Authority.withhold { try await backend.permit(toChangeSecret: Self.script) }
+                try await Authority.withhold { try await SecretStore(backend).permit(toChangeSecret: Self.script) }
             }
             #expect([withheld?.code, detached?.code, guardAlone?.code] == [.internal, .internal, .internal])
-            await #expect(throws: Problem.self) { try await backend.config(Self.script) }
+            await #expect(throws: Problem.self) { try await Configs(backend).config(Self.script) }
         }
     }
 
@@ -65,7 +65,7 @@ import Testing
             try await node.withServer(handler: handler) { try await $0.expect([("GET", "/v1/configs", "", 500)]) }
             let api = try localAPI(of: node, replacing: handler)
             #expect(await api.call(LocalCall("GET", "/v1/configs"), as: .root).status == 500)
-            await #expect(throws: Problem.self) { try await node.backend.config(Self.script) }
+            await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
         }
     }
 
@@ -83,7 +83,7 @@ import Testing
                 }
                 #expect(problem?.code == .internal, "\(claim)")
             }
-            await #expect(throws: Problem.self) { try await node.backend.config(Self.script) }
+            await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
             // A duty may still do bookkeeping for the request.
             _ = try await request.perform {
                 try await core.propose(.compareState, as: .duty("test"), deadline: .seconds(20))
@@ -97,7 +97,7 @@ import Testing
             let call = LocalCall("PUT", "/v1/configs/script?namespace=team", body: Array(#"{"data":"new"}"#.utf8))
             let late = await Authority.leader(term: term - 1).perform { await api.call(call, as: Self.caller) }
             #expect(late.status == CoreOwner.noLeader.status)
-            await #expect(throws: Problem.self) { try await node.backend.config(Self.script) }
+            await #expect(throws: Problem.self) { try await Configs(node.backend).config(Self.script) }
             #expect(await Authority.leader(term: term).perform { await api.call(call, as: Self.caller) }.isSuccess)
         }
     }
@@ -129,7 +129,7 @@ import Testing
             #expect(audited.status == 403 && audited.text.contains(Self.denial), "\(audited.text)")
             #expect(bare.status == 500, "\(bare.text)")
 
-            #expect(try await node.backend.config(Self.script).data == "old")
+            #expect(try await Configs(node.backend).config(Self.script).data == "old")
         }
     }
 

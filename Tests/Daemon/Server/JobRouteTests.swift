@@ -4,6 +4,7 @@ import Model
 import TestSupport
 import Testing
 
+@testable import AppManagement
 @testable import Backend
 @testable import Logs
 @testable import ModelWeights
@@ -173,10 +174,10 @@ import Testing
                 ("POST", "/v1/crons/night/trigger", "", 201),
             ])
             let key = ObjectKey(namespace: "default", name: "night")
-            let before: CronView = try await server.node.backend.cron(key)
+            let before: CronView = try await Crons(server.node.backend).cron(key)
             let due: Timestamp = try #require(before.nextAt)
             _ = try await server.node.write(.fireCron(FireCron(cron: key, due: due, at: due, next: nil, isLate: true)))
-            let after: CronView = try await server.node.backend.cron(key)
+            let after: CronView = try await Crons(server.node.backend).cron(key)
             #expect(after.nextAt == nil, "the run came due")
             #expect(after.lastAt == before.lastAt && after.lastJob == before.lastJob)
         }
@@ -192,11 +193,11 @@ import Testing
                 ("POST", "/v1/crons/night/trigger", "", 201),
             ])
             let backend: NodeBackend = server.node.backend
-            let cron: CronView = try await backend.cron(ObjectKey(namespace: "default", name: "night"))
+            let cron: CronView = try await Crons(backend).cron(ObjectKey(namespace: "default", name: "night"))
             try await eventually("another app is warned") {
-                try await backend.sharedVolumes(ObjectKey(name: "blog"), [cron.spec.service]).count == 1
+                try await Deployer(backend).sharedVolumes(ObjectKey(name: "blog"), [cron.spec.service]).count == 1
             }
-            let own: [Reason] = try await backend.sharedVolumes(ObjectKey(name: "shop"), [cron.spec.service])
+            let own: [Reason] = try await Deployer(backend).sharedVolumes(ObjectKey(name: "shop"), [cron.spec.service])
             #expect(own.isEmpty, "\(own)")
         }
     }

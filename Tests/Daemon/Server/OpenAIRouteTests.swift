@@ -5,6 +5,8 @@ import Model
 import Synchronization
 import Testing
 
+@testable import AppManagement
+@testable import Backend
 @testable import Routes
 
 /// Served models behind the one address of OpenAI's API.
@@ -28,8 +30,8 @@ import Testing
         try await serve("code", namespace: "blue", on: api)
         var broken = try service("web", port: 1)
         broken.command = ["missing"]
-        _ = try await api.node.backend.putApp(
-            AppSpec(key: ObjectKey(name: "web"), services: [broken]), .none, canary: nil, pull: [:])
+        _ = try await Deployer(api.node.backend).putApp(
+            AppSpec(key: ObjectKey(name: "web"), services: [broken]))
     }
 
     @Test func `a request goes to the model it names, in the words of its runtime, and the answer comes back`()
@@ -90,7 +92,7 @@ import Testing
         try await withServer { server async throws in
             try await Self.serveThreeModels(on: server)
             let list = try await server.request("GET", "/openai/v1/models").json(OpenAIModelList.self)
-            let created = try await server.node.backend.app(ObjectKey(name: "chat")).createdAt.milliseconds / 1000
+            let created = try await Apps(server.node.backend).app(ObjectKey(name: "chat")).createdAt.milliseconds / 1000
             #expect(list.data.map(\.id) == ["blue/code", "chat"] && list.data.last?.created == created)
             func ask(_ body: String) async throws -> (Int, OpenAIFailure.Details) {
                 let answer = try await server.request("POST", "/openai/v1/embeddings", body: body)

@@ -64,7 +64,7 @@ import Testing
             #expect(then["overview.app"]?.contains(#""ready":1"#) == true)
             #expect(then["overview.alerts"]?.contains("app_short") == true)
 
-            _ = try await server.node.backend.deleteApp(ObjectKey(name: "web"), .none)
+            _ = try await Apps(server.node.backend).deleteApp(ObjectKey(name: "web"), .none)
             let gone = #"{"name":"web","namespace":"default"}"#
             let last = try await told(by: connection) { $0["overview.app"] == gone && $0["overview.cluster"] != nil }
             #expect(last["overview.app"] == gone)
@@ -93,7 +93,7 @@ import Testing
         try await withSimulatedNode { node in
             try await node.raiseAlerts([("ours", "shop"), ("theirs", "default"), ("machine", "")])
             let start = EventPosition(index: try await node.putConfig("a") - 1)
-            let events = Events(node.backend, volumes: node.features.volumes)
+            let events = Events(node.backend, volumes: node.features.volumes, jobs: node.features.jobs)
             let news = OverviewNews(events: events, node: node.features.status, history: node.features.history)
             func step(_ namespace: String?) async throws -> OverviewNews.Step {
                 let filter = EventFilter(kinds: nil, namespace: namespace)

@@ -63,7 +63,9 @@ import Testing
                 let answer = try await client.send(method, target, body)
                 #expect(answer.status == 403, "\(method) \(target) \(body ?? ""): \(answer.text)")
             }
-            #expect(try await server.node.backend.config(ObjectKey(namespace: "team", name: "script")).data == "now")
+            #expect(
+                try await Configs(server.node.backend).config(ObjectKey(namespace: "team", name: "script")).data
+                    == "now")
 
             #expect(try await client.send("PUT", "/v1/configs/other", #"{"data":"x"}"#).status == 200)
             #expect(try await client.deploy(ServiceSpec(name: "web", image: "nginx")).status == 202)

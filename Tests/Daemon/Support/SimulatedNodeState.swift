@@ -3,6 +3,8 @@ import APIModel
 import Model
 import TestSupport
 
+@testable import AppManagement
+@testable import Backend
 @testable import DaemonSupport
 @testable import HTTPAPI
 @testable import SimulatedEffects
@@ -36,10 +38,11 @@ extension SimulatedNode {
         let spec = AppSpec(
             key: ObjectKey(namespace: namespace, name: name),
             services: services ?? [ServiceSpec(name: name, image: "nginx")])
-        _ = try await backend.putApp(spec, .none, canary: nil, pull: [:])
+        _ = try await Deployer(backend).putApp(spec)
         let count = spec.services.reduce(0) { $0 + $1.replicas }
         return try await eventually("the tasks of \(name) are ready") { () -> [TaskView]? in
-            let tasks = try await backend.tasks(namespace: namespace, app: name, all: false).items.filter(\.ready)
+            let tasks = try await Tasks(backend).tasks(namespace: namespace, app: name, all: false).items.filter(
+                \.ready)
             return tasks.count == count ? tasks : nil
         }
     }
@@ -61,7 +64,7 @@ extension SimulatedNode {
 
     func waitForRollout(of name: String) async throws {
         try await eventually("the rollout of \(name) has ended") {
-            try await backend.app(ObjectKey(name: name)).rollout?.endedAt != nil
+            try await Apps(backend).app(ObjectKey(name: name)).rollout?.endedAt != nil
         }
     }
 
@@ -71,9 +74,9 @@ extension SimulatedNode {
     ) {
         let request = JobRequest(
             name: name, spec: JobSpec(service: ServiceSpec(name: name, image: "work:1", restart: .no)))
-        let id = try await backend.runJob(request, namespace: namespace, idempotencyKey: nil).value.id
+        let id = try await Jobs(backend).runJob(request, namespace: namespace, idempotencyKey: nil).value.id
         let container = try await eventually("job \(id) runs") { () -> ObservedContainer? in
-            let task = try await backend.tasks(namespace: namespace, app: id, all: false).items.first {
+            let task = try await Tasks(backend).tasks(namespace: namespace, app: id, all: false).items.first {
                 $0.state == "running"
             }
             return try await runtime.containers().first { $0.task == task?.id }
@@ -126,5 +129,14 @@ extension SimulatedNode {
             try db.execute(
                 sql: "DELETE FROM events WHERE log_index <= \(index); UPDATE meta SET events_compacted = \(index)")
         }
+    }
+}
+
+extension Deployer {
+    /// Deploys a whole app without files.
+    func putApp(_ spec: AppSpec, canary: String? = nil) async throws -> Written<AppView> {
+        var request = PutAppRequest(services: spec.services, canary: canary)
+        request.pull = [:]
+        return try await apply(request, for: spec.key)
     }
 }

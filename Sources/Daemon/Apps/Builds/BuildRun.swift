@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AppManagement
 internal import Backend
 internal import ContainerRuntime
 internal import DaemonSupport
@@ -39,7 +40,7 @@ struct BuildRun: Sendable {
         }
         // A task of its own is not cancelled with the build, so the job is known and can be ended.
         let key: ObjectKey = try await Task { [spec] in
-            try await backend.runOwnJob(spec, named: BuildJob.name, in: request.namespace)
+            try await Jobs(backend).runOwnJob(spec, named: BuildJob.name, in: request.namespace)
         }.value
         var steps: BuildSteps?
         do {
@@ -118,7 +119,7 @@ struct BuildRun: Sendable {
             unplacedSince = row.state == .running && tasks.isEmpty ? unplacedSince ?? Clock.monotonic() : nil
             if isPinned, let unplacedSince, Clock.monotonic() - unplacedSince > Self.patienceMilliseconds { return nil }
             polls += 1
-            if polls % 30 == 0, let reason = try await backend.job(key).reason?.message, reason != shown {
+            if polls % 30 == 0, let reason = try await Jobs(backend).job(key).reason?.message, reason != shown {
                 shown = reason
                 try await log("job \(key.name) has not started yet: \(reason)\n")
             }
@@ -160,7 +161,7 @@ struct BuildRun: Sendable {
                 if row?.state.isEnded != false { return row }
                 try await Task.sleep(for: .milliseconds(100))
             }
-            _ = try await backend.cancelJob(key)
+            _ = try await Jobs(backend).cancelJob(key)
         } catch {
             // The job ends without heartbeats.
             backend.log.debug("cannot cancel a build", metadata: ["job": "\(key)", "error": "\(failureText(error))"])

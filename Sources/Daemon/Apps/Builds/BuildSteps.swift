@@ -74,7 +74,7 @@ struct BuildSteps: Sendable {
     private func execute(
         _ program: ProgramSpec, _ input: Input?, log: BuildLog, output: ([UInt8]) throws -> Void
     ) async throws -> Ended {
-        let session: any ContainerSession = try await backend.openSession(.run(program), in: task)
+        let session: any ContainerSession = try await Tasks(backend).openSession(.run(program), in: task)
         let result: Result<Ended, any Error>
         do {
             result = .success(

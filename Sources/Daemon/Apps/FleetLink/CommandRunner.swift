@@ -116,7 +116,7 @@ struct CommandRunner: Sendable {
 
     /// No command may start with the rights of a link that an admin has just replaced or deleted.
     private func withCurrentGrant(_ body: (CommandWork) async throws -> CommandResult) async throws -> CommandResult {
-        guard let link: StoredLink = try await backend.storedLink()?.value, link.key == hub.link.key else {
+        guard let link: StoredLink = try await StoredLink.read(backend)?.value, link.key == hub.link.key else {
             throw CancellationError()
         }
         var current: CommandWork = work

@@ -41,7 +41,7 @@ package struct FleetRoutes: Sendable {
             Route(FleetAPI.delete) { request in
                 request.audit(action: "disconnect")
                 try await backend.readBarrier(.linearizable)
-                guard let link = try await backend.storedLink()?.value else { return APIReply(.noContent) }
+                guard let link = try await StoredLink.read(backend)?.value else { return APIReply(.noContent) }
                 request.audit(name: link.name)
                 return APIReply(.noContent, index: try await fleet.disconnect(link))
             },
@@ -49,7 +49,7 @@ package struct FleetRoutes: Sendable {
     }
 
     private func view() async throws -> FleetView {
-        guard let link = try await backend.storedLink()?.value else { return FleetView(.disconnected) }
+        guard let link = try await StoredLink.read(backend)?.value else { return FleetView(.disconnected) }
         var view = FleetView(.connecting)
         do { view = try await state(of: link) ?? view } catch {
             view.error = "cannot get the link's state from the leader: \(failureText(error))"
@@ -65,7 +65,7 @@ package struct FleetRoutes: Sendable {
         var link: StoredLink = try StoredLink(request, agentId: backend.identity.clusterID)
         try await backend.core.require(.level6)
         try await backend.readBarrier(.linearizable)
-        if let old = try await backend.storedLink()?.value, old.url == link.url { link.agentId = old.agentId }
+        if let old = try await StoredLink.read(backend)?.value, old.url == link.url { link.agentId = old.agentId }
         let sealed: String = try await backend.seal.seal(request.token)
         let answer: FleetCall.Answer
         do {

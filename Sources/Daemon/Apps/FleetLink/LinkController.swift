@@ -67,7 +67,7 @@ package final class LinkController: Controller {
     }
 
     package func reconcile(_: WholeCluster, _: inout Void, as leader: Authority) async throws -> NextRun {
-        guard let record = try await backend.storedLink() else {
+        guard let record = try await StoredLink.read(backend) else {
             running.withLock { $0 = nil }
             return .done
         }
@@ -84,7 +84,7 @@ package final class LinkController: Controller {
 
     /// The alert `fleet_silent`. A new leader keeps it until the link works.
     package func alerts(known: [AlertRow], now: Timestamp) async throws -> [Alert] {
-        guard let link = try await backend.storedLink()?.value else { return [] }
+        guard let link = try await StoredLink.read(backend)?.value else { return [] }
         let state: Running? = running.withLock { $0?.key == link.key ? $0 : nil }
         if state?.isHealthy == true { return [] }
         let alert = Alert(
@@ -115,7 +115,7 @@ package final class LinkController: Controller {
             note(plan.failure?.problem, isHealthy: plan.isHealthy, hub: hub)
         }
         try Task.checkCancellation()
-        if try await backend.storedLink()?.value.url != link.url { await signOff(hub) }
+        if try await StoredLink.read(backend)?.value.url != link.url { await signOff(hub) }
     }
 
     /// Without this, the hub shows the cluster as connected until it has missed three heartbeats.

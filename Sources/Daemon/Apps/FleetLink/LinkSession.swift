@@ -96,7 +96,7 @@ final class LinkSession: Sendable {
         while !Task.isCancelled {
             let index: UInt64 = backend.core.proposals.appliedIndex
             if index != seen {
-                guard try await backend.storedLink()?.value.key == hub.link.key else { return }
+                guard try await StoredLink.read(backend)?.value.key == hub.link.key else { return }
                 seen = index
                 changed()
                 try await Task.sleep(for: .milliseconds(100))
@@ -143,7 +143,7 @@ final class LinkSession: Sendable {
 
     /// A hub that has lost its data may assign a new id. The next leader needs it.
     private func storeAgentId() async throws {
-        guard let stored = try await backend.storedLink(), stored.value.key == hub.link.key,
+        guard let stored = try await StoredLink.read(backend), stored.value.key == hub.link.key,
             stored.value.agentId != hub.agentId
         else { return }
         var link = stored.value

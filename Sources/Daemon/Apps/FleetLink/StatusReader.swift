@@ -61,8 +61,8 @@ struct StatusReader: Sendable {
     /// The status without the fields that change all the time. `completed` adds them.
     func objects() async throws -> ClusterStatus {
         let nodes: [NodeView] = try await Nodes(backend).nodes().items
-        let apps: [AppView] = try await backend.apps(namespace: namespace).items
-        let tasks: [TaskView] = try await backend.tasks(namespace: namespace, app: nil, all: false).items
+        let apps: [AppView] = try await Apps(backend).apps(namespace: namespace).items
+        let tasks: [TaskView] = try await Tasks(backend).tasks(namespace: namespace, app: nil, all: false).items
         var (status, metrics) = (ClusterStatus(), ClusterStatus.Metrics())
         var namespaces: Set<String> = [namespace ?? ObjectKey.defaultNamespace]
         namespaces.formUnion(apps.map(\.namespace) + tasks.map(\.namespace))

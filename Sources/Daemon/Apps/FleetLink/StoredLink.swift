@@ -47,12 +47,9 @@ struct StoredLink: Codable, Sendable {
             + "; to replace a lost token, run `hivemind-fleet token revoke` and `hivemind-fleet token create`"
     }
 
+    static func read(_ backend: NodeBackend) async throws -> StoredRecord<NoKey, StoredLink>? {
+        try await backend.state.read { try $0.get(record) }
+    }
 }
 
 func jsonText(_ value: some Encodable) throws -> String { String(decoding: try JSON.encodeExact(value), as: UTF8.self) }
-
-extension NodeBackend {
-    func storedLink() async throws -> StoredRecord<NoKey, StoredLink>? {
-        try await state.read { try $0.get(StoredLink.record) }
-    }
-}

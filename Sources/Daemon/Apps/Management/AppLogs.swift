@@ -1,14 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Backend
 package import Logs
 package import Model
 internal import Orchestrator
 internal import Store
 
 /// What tasks print, on whichever node they run.
-extension NodeBackend {
+package struct AppLogs: Sendable {
+    private let backend: NodeBackend
+    private let clusterLogs: ClusterLogs
+
+    package init(_ backend: NodeBackend, local: LocalLogs) {
+        self.backend = backend
+        clusterLogs = ClusterLogs(own: backend.identity.id, state: backend.state, local: local, calls: backend.calls)
+    }
+
     /// - Throws: `notFound` for an unknown app, service or task before the first line.
-    package func logs(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
-        guard let picture = try await state.read({ try AppPicture($0, key) }) else { throw Self.unknownApp(key) }
+    package func read(_ key: ObjectKey, _ filter: LogFilter) async throws -> LogLines {
+        guard let picture = try await backend.state.read({ try AppPicture($0, key) }) else {
+            throw Apps.unknownApp(key)
+        }
         if let service = filter.service {
             guard picture.services.contains(where: { $0.name == service || $0.spec.containerNames.contains(service) })
             else {
@@ -30,9 +41,9 @@ extension NodeBackend {
     }
 
     /// - Throws: `notFound` for a target that does not exist, before the first line.
-    package func logs(_ selection: LogSelection) async throws -> LogLines {
+    package func read(_ selection: LogSelection) async throws -> LogLines {
         if let address = selection.requests?.address { try await requireRoute(address, namespace: selection.namespace) }
-        let unknown = try await state.read { view in
+        let unknown = try await backend.state.read { view in
             try selection.targets.first { try !$0.isThere(in: view, namespace: selection.namespace) }
         }
         if let unknown {
@@ -45,15 +56,9 @@ extension NodeBackend {
 
     /// Whoever asks about a domain that nobody serves has most often misspelt it.
     private func requireRoute(_ address: WebAddress, namespace: String?) async throws {
-        let domains = Set(try await state.read { try $0.webRoutes(namespace: namespace) }.map(\.address.domain))
+        let domains = Set(try await backend.state.read { try $0.webRoutes(namespace: namespace) }.map(\.address.domain))
         let above = "*." + (address.domain.split(separator: ".", maxSplits: 1).last ?? "")
         guard !domains.contains(address.domain), !domains.contains(above) else { return }
         throw Problem(.notFound, "no route `\(address)`", hint: "run `hivemind route ls` to list the routes")
-    }
-
-    private var clusterLogs: ClusterLogs {
-        ClusterLogs(
-            own: identity.id, state: state,
-            local: localLogs, calls: calls)
     }
 }

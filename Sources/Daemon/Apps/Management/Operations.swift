@@ -1,61 +1,48 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
 internal import Findings
 internal import HTTPAPI
 package import Model
-internal import NodeAgent
+package import NodeAgent
 internal import Orchestrator
-internal import Replication
+package import Replication
 internal import Store
 internal import Synchronization
-internal import WebRouting
-
-/// How far one part of a release is in effect after its rollout.
-package struct ReleaseStatus: Hashable, Sendable {
-    /// Completes "waiting for"; nil once the part is in effect or has failed.
-    package var waitsFor: String?
-    /// Each message completes "the app is deployed, but".
-    package var failures: [Reason]
-    package var warnings: [Reason] = []
-    package var notes: [String] = []
-
-    package init(waitsFor: String? = nil, failures: [Reason] = []) {
-        self.waitsFor = waitsFor
-        self.failures = failures
-    }
-}
-
-/// This node's state for checking whether releases are in effect.
-final class ReleaseChecks: Sendable {
-    let features = Mutex<[@Sendable (ObjectKey) async throws -> ReleaseStatus]>([])
-    /// By operation. Only below feature level 7.
-    let lateRoutes = Mutex<[String: ReleaseStatus]>([:])
-    let openPorts = Mutex<Set<TaskPort>>([])
-    private static let indexesMax: Int = 256
-    /// By the index of an app's last change.
-    private let serving = Mutex<[UInt64: Set<NodeID>]>([:])
-
-    /// A node never returns to an older state. Polls therefore ask only the other nodes, and an operation that has
-    /// ended does not run again when a node fails afterwards.
-    /// - Returns: all nodes that have confirmed the index.
-    @discardableResult
-    func confirm(_ index: UInt64, by nodes: [NodeID] = []) -> Set<NodeID> {
-        serving.withLock { all in
-            if all[index] == nil, all.count >= Self.indexesMax, let oldest = all.keys.min() { all[oldest] = nil }
-            all[index, default: []].formUnion(nodes)
-            return all[index] ?? []
-        }
-    }
-}
+package import WebRouting
 
 /// Asks a node whether a release is in effect there. Nodes before 0.4.0 reject these calls.
-enum ReleaseCall: NodeCall {
+package enum ReleaseCall: NodeCall {
     /// Whether its names, balancing rules and web proxy follow the state up to this index.
     case servesState(UInt64)
 
-    struct Answer: Codable, Sendable {
+    package struct Answer: Codable, Sendable {
         var isServing: Bool?
+    }
+
+    package static func register(with backend: NodeBackend, publisher: Publisher, web: WebObstacles) {
+        backend.calls.register(Self.self) { call, _ in
+            switch call {
+            case .servesState(let index):
+                // Most nodes need a few milliseconds, and the client's next poll would take longer.
+                let end: ContinuousClock.Instant = .now + .milliseconds(500)
+                while min(publisher.indexInForce, web.index) < index {
+                    guard ContinuousClock.now < end else { return Answer(isServing: false) }
+                    try await Task.sleep(for: .milliseconds(max(10, backend.core.consensus.size.pauseMilliseconds / 2)))
+                }
+                return Answer(isServing: true)
+            }
+        }
+    }
+
+    /// The name of a ready node whose names, balancing rules or web proxy do not have the last change of these apps.
+    package static func nodeBehind(_ apps: [ObjectKey], _ backend: NodeBackend) async throws -> String? {
+        let (nodes, index): ([NodeRow], UInt64) = try await backend.state.read {
+            (try $0.nodes().filter { $0.liveness == .ready }, try apps.map($0.lastChange).max() ?? 0)
+        }
+        let answers = await backend.calls.answers(to: ReleaseCall.servesState(index), of: nodes, deadline: .seconds(2))
+        return answers.first { (try? $0.answer.get())?.isServing != true }?.node.name
     }
 }
 
@@ -102,45 +89,32 @@ struct NodeProgress: Hashable, Sendable {
     }
 }
 
-// The operation of a deploy. It runs until the whole release is in effect, which is later than the end of its rollout.
-extension NodeBackend {
+/// The operation of a deploy. It runs until the whole release is in effect, which is later than the end of its rollout.
+package final class Operations: Sendable {
+    private static let indexesMax: Int = 256
     /// Nodes are not asked about an older rollout.
     private static let nodeCheckMilliseconds: Int64 = 600_000
     /// How long a deploy waits for an app that is ready to open the port of a route.
     private static let listenMilliseconds: Int64 = 10_000
 
-    /// Lets a feature report on the objects that it writes after an app's rollout.
-    package func registerReleaseCheck(_ check: @escaping @Sendable (ObjectKey) async throws -> ReleaseStatus) {
-        releaseChecks.features.withLock { $0.append(check) }
-    }
+    private let backend: NodeBackend
+    private let webRoutes: WebRoutes
+    private let diagnoses: Diagnoses
+    /// How long the tasks of a new release must stay healthy, as configured on this node.
+    private let minHealthy: Duration
+    /// By the index of an app's last change.
+    private let serving = Mutex<[UInt64: Set<NodeID>]>([:])
 
-    package func registerReleaseCalls() {
-        calls.register(ReleaseCall.self) { [self] call, _ in
-            switch call {
-            case .servesState(let index):
-                // Most nodes need a few milliseconds, and the client's next poll would take longer.
-                let end: ContinuousClock.Instant = .now + .milliseconds(500)
-                while min(publisher.indexInForce, webObstacles.index) < index {
-                    guard ContinuousClock.now < end else { return ReleaseCall.Answer(isServing: false) }
-                    try await Task.sleep(for: .milliseconds(max(10, core.consensus.size.pauseMilliseconds / 2)))
-                }
-                return ReleaseCall.Answer(isServing: true)
-            }
-        }
-    }
-
-    /// The name of a ready node whose names, balancing rules or web proxy do not have the last change of these apps.
-    package func nodeBehind(_ apps: [ObjectKey]) async throws -> String? {
-        let (nodes, index): ([NodeRow], UInt64) = try await state.read {
-            (try $0.nodes().filter { $0.liveness == .ready }, try apps.map($0.lastChange).max() ?? 0)
-        }
-        let answers = await calls.answers(to: ReleaseCall.servesState(index), of: nodes, deadline: .seconds(2))
-        return answers.first { (try? $0.answer.get())?.isServing != true }?.node.name
+    package init(_ backend: NodeBackend, webRoutes: WebRoutes, diagnoses: Diagnoses, minHealthy: Duration) {
+        self.backend = backend
+        self.webRoutes = webRoutes
+        self.diagnoses = diagnoses
+        self.minHealthy = minHealthy
     }
 
     package func operation(_ id: String) async throws -> OperationView {
         let minHealthy = Int64(minHealthy / .milliseconds(1))
-        let found = try await state.read { state -> (view: OperationView, current: RolloutRow?)? in
+        let found = try await backend.state.read { state -> (view: OperationView, current: RolloutRow?)? in
             guard let rollout = try state.rollout(id: id), var picture = try AppPicture(state, rollout.app) else {
                 return nil
             }
@@ -161,8 +135,7 @@ extension NodeBackend {
         guard let rollout = found?.current, rollout.state == .succeeded || rollout.state == .rolledBack else {
             return view
         }
-        var parts: [ReleaseStatus] = [releaseChecks.lateRoutes.withLock { $0[id] } ?? ReleaseStatus()]
-        for check in releaseChecks.features.withLock({ $0 }) { parts.append(try await check(rollout.app)) }
+        var parts = try await backend.releaseChecks.statuses(of: rollout.app, operation: id)
         parts.append(try await nodeStatus(after: rollout))
         if parts.allSatisfy({ $0.waitsFor == nil }) { parts.insert(try await routeStatus(after: rollout), at: 0) }
         if let open = parts.compactMap(\.waitsFor).first {
@@ -185,11 +158,23 @@ extension NodeBackend {
         }
     }
 
+    /// A node never returns to an older state. Polls therefore ask only the other nodes, and an operation that has
+    /// ended does not run again when a node fails afterwards.
+    /// - Returns: all nodes that have confirmed the index.
+    @discardableResult
+    private func confirm(_ index: UInt64, by nodes: [NodeID] = []) -> Set<NodeID> {
+        serving.withLock { all in
+            if all[index] == nil, all.count >= Self.indexesMax, let oldest = all.keys.min() { all[oldest] = nil }
+            all[index, default: []].formUnion(nodes)
+            return all[index] ?? []
+        }
+    }
+
     private func nodeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {
         let elapsed: Int64 = Clock.now() - (rollout.endedAt ?? rollout.startedAt)
         guard elapsed < Self.nodeCheckMilliseconds else { return ReleaseStatus() }
         let app: ObjectKey = rollout.app
-        let (nodes, index, homes): ([NodeRow], UInt64, Set<NodeID>) = try await state.read { view in
+        let (nodes, index, homes): ([NodeRow], UInt64, Set<NodeID>) = try await backend.state.read { view in
             let present: [ServiceRow] = try view.services(of: app).filter { !$0.removed }
             let isRouted: Bool = try !view.webRoutes(to: app).isEmpty
             let old: [TaskRow] = try view.tasks(app: app).filter { task in
@@ -200,9 +185,13 @@ extension NodeBackend {
             return (try view.nodes(), try view.lastChange(of: app), Set(old.map(\.node)))
         }
         var replies: [NodeID: NodeProgress.Reply] = [:]
-        for id in releaseChecks.confirm(index) { replies[id] = .current }
-        let open: [NodeRow] = nodes.filter { replies[$0.id] == nil && ($0.liveness != .down || $0.id == identity.id) }
-        for (node, answer) in await calls.answers(to: ReleaseCall.servesState(index), of: open, deadline: .seconds(2)) {
+        for id in confirm(index) { replies[id] = .current }
+        let open: [NodeRow] = nodes.filter {
+            replies[$0.id] == nil && ($0.liveness != .down || $0.id == backend.identity.id)
+        }
+        for (node, answer) in await backend.calls.answers(
+            to: ReleaseCall.servesState(index), of: open, deadline: .seconds(2))
+        {
             switch answer {
             case .success(let answer): replies[node.id] = answer.isServing == true ? .current : .behind
             // An older node does not know the call. The end of its old tasks shows that it has followed.
@@ -211,7 +200,7 @@ extension NodeBackend {
             case .failure: break
             }
         }
-        releaseChecks.confirm(index, by: replies.filter { $0.value == .current }.map(\.key))
+        confirm(index, by: replies.filter { $0.value == .current }.map(\.key))
         let progress: [NodeProgress] = nodes.map {
             NodeProgress(
                 name: $0.name, liveness: $0.liveness, reply: replies[$0.id] ?? .silent,
@@ -223,7 +212,7 @@ extension NodeBackend {
     private func routeStatus(after rollout: RolloutRow) async throws -> ReleaseStatus {
         let app: ObjectKey = rollout.app
         let own: @Sendable (StateView) throws -> [WebRouteRow] = { try Self.routes(of: rollout, $0) }
-        var status: ReleaseStatus = try await state.read { view in
+        var status: ReleaseStatus = try await backend.state.read { view in
             var status: ReleaseStatus = ReleaseStatus()
             for address in try view.ownedRoutes(of: app, onlyPending: true) {
                 let problem: Problem? = try view.refusal(ofRouting: address, to: app)
@@ -247,7 +236,7 @@ extension NodeBackend {
             }
             return status
         }
-        let views: [WebRouteView] = try await webRoutes(checksPorts: false, own).items
+        let views: [WebRouteView] = try await webRoutes.webRoutes(checksPorts: false, own).items
         status.notes = views.map { "\($0.url) routes to \($0.spec.targetText)" } + status.notes
         for route in views where route.state == .failing {
             guard let reason = route.reason else { continue }
@@ -255,12 +244,14 @@ extension NodeBackend {
                 Reason(reason.code, "route `\(route.address)`: \(reason.message)", hint: reason.hint))
         }
         // This check is cheap, so a release whose routes answer is not inspected.
-        let closed: [ServicePort: String] = try await closedPorts { try $0.webRoutes(to: app) }.filter {
+        let closed: [ServicePort: String] = try await webRoutes.closedPorts { try $0.webRoutes(to: app) }.filter {
             $0.key.app == app
         }
         guard let first = closed.min(by: { $0.key.port < $1.key.port }) else { return status }
-        let found: [Finding] = try await findings(in: FindingScope(apps: [app], visibleNamespace: app.namespace))
-            .findings.filter { $0.code == "route_port_unreachable" && $0.concerns(.app(app)) }
+        let found: [Finding] = try await diagnoses.findings(
+            in: FindingScope(apps: [app], visibleNamespace: app.namespace)
+        )
+        .findings.filter { $0.code == "route_port_unreachable" && $0.concerns(.app(app)) }
         let elapsed: Int64 = Clock.now() - (rollout.endedAt ?? rollout.startedAt)
         if rollout.state == .succeeded, elapsed < Self.listenMilliseconds, found.allSatisfy(\.guess) {
             status.waitsFor = "service `\(first.key.service)` to listen on port \(first.key.port)"

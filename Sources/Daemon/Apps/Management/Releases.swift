@@ -1,55 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
-internal import Findings
 internal import HTTPAPI
 internal import Logs
 package import Model
 internal import Orchestrator
 internal import Store
 
-/// Stopping and starting apps, their releases, and going back to one.
-extension NodeBackend {
-    /// Its tasks end; all else stays for `startApp`.
-    package func stopApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
-        let (index, _) = try await write(.stopApp(AppChange(app: key)), idempotencyKey: idempotencyKey)
-        return Written(value: try await app(key), created: false, index: index, operation: nil)
-    }
+/// Lists the releases of an app, and rolls back to one.
+package struct Releases: Sendable {
+    private let backend: NodeBackend
 
-    /// With an operation where its release has yet to show that it works.
-    package func startApp(_ key: ObjectKey, idempotencyKey: String?) async throws -> Written<AppView> {
-        let (index, effect) = try await write(.startApp(AppChange(app: key)), idempotencyKey: idempotencyKey)
-        return try await written(key, index, effect)
-    }
-
-    /// One service of it; the others go on.
-    package func changeService(
-        _ name: String, of key: ObjectKey, _ action: ServiceAction, idempotencyKey: String?
-    ) async throws -> Written<AppView> {
-        let (index, effect) = try await write(
-            .changeService(ChangeService(app: key, service: name, action: action)), idempotencyKey: idempotencyKey)
-        return try await written(key, index, effect)
-    }
-
-    /// Its tasks run on.
-    /// - Throws: `conflict` where that name is taken, or a release is coming in.
-    package func renameApp(_ key: ObjectKey, to name: String, idempotencyKey: String?) async throws -> Written<AppView>
-    {
-        let (index, _) = try await write(.renameApp(RenameApp(app: key, name: name)), idempotencyKey: idempotencyKey)
-        let view = try await app(ObjectKey(namespace: key.namespace, name: name))
-        return Written(value: view, created: false, index: index, operation: nil)
-    }
+    package init(_ backend: NodeBackend) { self.backend = backend }
 
     /// Each log is a call to a node.
     private static let failureLogsMax = 3
 
     /// The newest first.
     /// - Parameter isLimited: for a token of one namespace, which gets at most 10 MiB of specs.
-    package func releases(_ key: ObjectKey, withSpecs: Bool, isLimited: Bool = false) async throws -> ItemList<
-        ReleaseView
-    > {
-        let (found, failedTasks, index) = try await state.read { state in
-            guard try state.app(key) != nil else { throw Self.unknownApp(key) }
+    /// - Parameter logs: adds the last log lines to failed releases.
+    package func releases(_ key: ObjectKey, withSpecs: Bool, isLimited: Bool = false, logs: AppLogs? = nil)
+        async throws -> ItemList<ReleaseView>
+    {
+        let (found, failedTasks, index) = try await backend.state.read { state in
+            guard try state.app(key) != nil else { throw Apps.unknownApp(key) }
             if withSpecs, isLimited, try state.specMemory(ofReleasesOf: key) > 10 << 20 {
                 throw Problem(
                     .conflict,
@@ -76,23 +51,25 @@ extension NodeBackend {
             if let oldest = newer { try add(oldest, after: nil) }
             return (views, failedTasks, try state.meta().appliedIndex)
         }
+        guard let logs else { return ItemList(items: found, index: index) }
         var views = found
         for (place, task) in failedTasks.prefix(Self.failureLogsMax) {
-            let lines = await lastLines(of: task, key)
+            let lines = await lastLines(of: task, key, logs)
             if !lines.isEmpty { views[place].log = lines }
         }
         return ItemList(items: views, index: index)
     }
 
     /// The end of a task's log, each line cut to a length that fits a report.
-    private func lastLines(of task: TaskID, _ key: ObjectKey) async -> [String] {
+    private func lastLines(of task: TaskID, _ key: ObjectKey, _ logs: AppLogs) async -> [String] {
         var said: [String] = []
         do {
-            let stream: LogLines = try await logs(
+            let stream: LogLines = try await logs.read(
                 key, LogFilter(service: nil, task: task.raw, tail: 3, since: nil, follow: false))
             for try await lines in stream { said += lines.filter { $0.notice == nil }.map(\.text) }
         } catch {
-            log.debug("cannot read the last log lines of a task", metadata: ["task": "\(task)", "error": "\(error)"])
+            backend.log.debug(
+                "cannot read the last log lines of a task", metadata: ["task": "\(task)", "error": "\(error)"])
         }
         return said.suffix(3).map { String($0.suffix(400)) }
     }
@@ -104,29 +81,29 @@ extension NodeBackend {
         _ key: ObjectKey, to release: Int?, idempotencyKey: String?,
         judge: @Sendable (AppSpec) throws -> Void
     ) async throws -> Written<AppView> {
-        let (releases, own) = try await state.read { state in
-            guard try state.app(key) != nil else { throw Self.unknownApp(key) }
+        let (releases, own) = try await backend.state.read { state in
+            guard try state.app(key) != nil else { throw Apps.unknownApp(key) }
             return (try state.releases(of: key), try state.ownFiles(of: key))
         }
         let target = try RollbackChoice.choose(release, among: releases, of: key, own: own)
         try judge(AppSpec(key: key, services: target.services))
-        let tasks: [TaskRow] = try await state.read { try $0.tasks(app: key) }
+        let tasks: [TaskRow] = try await backend.state.read { try $0.tasks(app: key) }
         try RollbackChoice.refuseUnprepared(target, among: releases, tasks: tasks, of: key)
-        try await refuseTakenPorts(of: target.services)
-        let present: [ServiceSpec] = try await state.read {
+        try await PortConflicts(backend).refuseTakenPorts(of: target.services)
+        let present: [ServiceSpec] = try await backend.state.read {
             try $0.services(of: key).filter { !$0.removed }.map(\.spec)
         }
         // A rollback keeps the number of replicas.
-        let losses: [DeployLoss] = try await Deployer(self).losses(of: key, from: present, to: target.services)
+        let losses: [DeployLoss] = try await Deployer(backend).losses(of: key, from: present, to: target.services)
             .filter { $0.kind != .replicas }
         // Clients print these warnings before the changes of a dry run.
         for loss in losses where loss.isGrave && DryRun.current != nil { RequestContext.current?.warn(loss.message) }
-        try await checkRoutes(restoring: AppSpec(key: key, services: target.services))
+        try await DeployRoutes(backend).checkRoutes(restoring: AppSpec(key: key, services: target.services))
         let change: Change = .rollBackApp(RollBackApp(app: key, release: target.number))
         var result: Written<AppView>
         do {
-            let (index, effect) = try await write(change, idempotencyKey: idempotencyKey)
-            result = try await written(key, index, effect)
+            let (index, effect) = try await backend.write(change, idempotencyKey: idempotencyKey)
+            result = try await Apps(backend).written(key, index, effect)
         } catch var ended as DryRun.Ended {
             let (changes, warnings) = try await preview(change, to: target, among: releases, of: key)
             ended.rollback = DryRun.RollbackPreview(
@@ -134,7 +111,9 @@ extension NodeBackend {
             throw ended
         }
         result.value.losses = losses
-        let gaps: [Reason] = try await state.read { try RollbackGaps.all(target, among: releases, of: key, in: $0) }
+        let gaps: [Reason] = try await backend.state.read {
+            try RollbackGaps.all(target, among: releases, of: key, in: $0)
+        }
         if !gaps.isEmpty { result.value.warnings = (result.value.warnings ?? []) + gaps }
         return result
     }
@@ -143,7 +122,7 @@ extension NodeBackend {
     private func preview(_ rollback: Change, to target: ReleaseRow, among releases: [ReleaseRow], of key: ObjectKey)
         async throws -> (changes: [SpecChange], warnings: [Reason])
     {
-        let result: Result<([SpecChange], [Reason]), any Error> = await CPUShare.value { [state = state] in
+        let result: Result<([SpecChange], [Reason]), any Error> = await CPUShare.value { [state = backend.state] in
             Result {
                 func services(_ view: StateView) throws -> [ServiceSpec] {
                     try view.services(of: key).filter { !$0.removed }.map(\.deployed)
@@ -156,21 +135,6 @@ extension NodeBackend {
             }
         }
         return try result.get()
-    }
-
-    /// With an operation where something goes on.
-    package func guideRollout(
-        _ key: ObjectKey, _ step: RolloutRequest.Step, idempotencyKey: String?
-    ) async throws -> Written<AppView> {
-        let (index, effect) = try await write(
-            .guideRollout(GuideRollout(app: key, step: .take(step))), idempotencyKey: idempotencyKey)
-        return try await written(key, index, effect)
-    }
-
-    private func written(_ key: ObjectKey, _ index: UInt64, _ effect: Applied.Effect) async throws -> Written<AppView> {
-        var operation: String?
-        if case .rollout(let id, _) = effect { operation = id }
-        return Written(value: try await app(key), created: false, index: index, operation: operation)
     }
 
     private static func view(

@@ -20,8 +20,19 @@ enum ProjectCall: NodeCall {
 }
 
 /// Reads the projects that deploys have left with their releases.
-struct KeptProjects: Sendable {
+package struct KeptProjects: Sendable {
     let backend: NodeBackend
+
+    package init(backend: NodeBackend) { self.backend = backend }
+
+    /// The directory from which an app's Compose project was deployed; nil if the cluster has not kept the project.
+    package func projectDirectory(of app: ObjectKey) async throws -> String? {
+        do { return try await read(app).view.project.directory } catch let problem as Problem
+            where problem.code == .notFound
+        {
+            return nil
+        }
+    }
 
     /// - Returns: also the limits of the caller who deployed the files; nil if it had none.
     func read(_ app: ObjectKey) async throws -> (view: ProjectView, limits: CallerLimits?) {
@@ -53,7 +64,7 @@ struct KeptProjects: Sendable {
         }
         var json: Data = Data(text.text.utf8)
         var limits: CallerLimits?
-        // See `NodeBackend.sealed`. The JSON itself has no line break.
+        // See `Deployer.sealed`. The JSON itself has no line break.
         if let end: Int = json.firstIndex(of: UInt8(ascii: "\n")) {
             limits = try CallerLimits(parsing: String(decoding: json[..<end], as: UTF8.self))
             json = Data(json[(end + 1)...])
@@ -82,17 +93,5 @@ struct KeptProjects: Sendable {
             throw Problem(.conflict, "this node does not have the cluster key")
         }
         return Secret(try key.open(sealed))
-    }
-}
-
-extension NodeBackend {
-    /// The directory from which an app's Compose project was deployed; nil if the cluster has not kept the project.
-    package func projectDirectory(of app: ObjectKey) async throws -> String? {
-        do { return try await KeptProjects(backend: self).read(app).view.project.directory } catch let problem
-            as Problem
-            where problem.code == .notFound
-        {
-            return nil
-        }
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import AppManagement
 package import Backend
 package import Builds
 internal import ClusterAdmin
@@ -90,7 +91,7 @@ package struct ProjectDeploy: Sendable {
         var review: ProjectReview = ProjectReview(inputs: project.inputs ?? ProjectInputs())
         review.problem = project.problem
         guard project.problem == nil else { return review }
-        review.inputs.missingSecrets = try await backend.missingSecrets(of: project.request, app: job.app)
+        review.inputs.missingSecrets = try await Deployer(backend).missingSecrets(of: project.request, app: job.app)
         for name in review.inputs.missingSecrets {
             let assumed: AppFile = AppFile(kind: .secret, name: name, data: SecretBytes([0x78]), shared: true)
             project.request.files = (project.request.files ?? []) + [assumed]

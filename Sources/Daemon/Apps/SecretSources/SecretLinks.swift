@@ -29,7 +29,7 @@ struct SecretLinks: Sendable {
     /// - Returns: the secret, and whether it is new.
     func link(_ key: ObjectKey, to source: SecretSource) async throws -> (secret: SecretView, isNew: Bool) {
         try await backend.core.require(.level6)
-        try await backend.permit(toChangeSecret: key)
+        try await SecretStore(backend).permit(toChangeSecret: key)
         let value: SecretBytes = try await StoreClient(source: source, key: key).read()
         let sealed: String = try await backend.seal.seal(
             Secret(String(decoding: try JSON.encode(source), as: UTF8.self)))
@@ -38,12 +38,12 @@ struct SecretLinks: Sendable {
             record.items.append(try SecretLinkGrants.records.put(key, grant))
         }
         try await backend.readBarrier(.linearizable)
-        guard try await backend.secret(key, has: value) else {
-            let written: Written<SecretView> = try await backend.writeSecret(key, value, source: record)
+        guard try await SecretStore(backend).secret(key, has: value) else {
+            let written: Written<SecretView> = try await SecretStore(backend).writeSecret(key, value, source: record)
             return (written.value, written.created)
         }
         try await backend.write(.changeRecords(record))
-        var secret: SecretView = try await backend.secret(key)
+        var secret: SecretView = try await SecretStore(backend).secret(key)
         secret.unchanged = true
         return (secret, false)
     }
@@ -51,7 +51,7 @@ struct SecretLinks: Sendable {
     /// Refreshes a secret from any node.
     func requestRefresh(_ key: ObjectKey) async throws -> SecretView {
         try await backend.readBarrier(.linearizable)
-        guard try await backend.secret(key).source != nil else { throw Self.notLinked(key) }
+        guard try await SecretStore(backend).secret(key).source != nil else { throw Self.notLinked(key) }
         let isChanged: Bool
         let member: MemberID? = backend.core.consensus.status.leader
         if member == backend.core.member {
@@ -69,7 +69,7 @@ struct SecretLinks: Sendable {
             }
             try await backend.readBarrier(.linearizable)
         }
-        var secret: SecretView = try await backend.secret(key)
+        var secret: SecretView = try await SecretStore(backend).secret(key)
         if !isChanged { secret.unchanged = true }
         return secret
     }
@@ -110,13 +110,13 @@ struct SecretLinks: Sendable {
             }
             if let owner { try source.limit(to: owner) }
             let value: SecretBytes = try await StoreClient(source: source, key: key).read()
-            if try await !backend.secret(key, has: value) {
+            if try await !SecretStore(backend).secret(key, has: value) {
                 let update: ChangeRecords = ChangeRecords([try record.replaced(by: after)])
                 let act = Act(
                     at: Clock.now(), actor: "secret store", what: "refresh", kind: "secret", namespace: key.namespace,
                     name: key.name)
                 try await RequestContext(caller: owner ?? source.caller, act: act).perform {
-                    _ = try await backend.writeSecret(key, value, source: update)
+                    _ = try await SecretStore(backend).writeSecret(key, value, source: update)
                 }
                 return true
             }

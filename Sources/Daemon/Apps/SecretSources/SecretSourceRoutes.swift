@@ -21,7 +21,7 @@ package enum SecretSourceRoutes {
             },
             Route(SecretSourceAPI.unlink) { request in
                 request.audit(action: "unlink")
-                try await backend.unlinkSecret(try request.secretKey())
+                try await SecretStore(backend).unlinkSecret(try request.secretKey())
                 return APIReply(.noContent)
             },
             Route(SecretSourceAPI.refresh) { request in

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 package import Model
-internal import Synchronization
 
 /// A feature that takes part in every deploy and every plan, whichever front end sends it.
 package protocol DeployHook: Sendable {
@@ -9,10 +8,4 @@ package protocol DeployHook: Sendable {
     func admit(_ spec: AppSpec, files: [FileKey], _ backend: NodeBackend) async throws -> AppSpec
     /// Runs after an accepted deploy, also one that changed nothing.
     func deployed(_ app: ObjectKey, _ backend: NodeBackend) async
-}
-
-extension NodeBackend {
-    package func register(_ hook: any DeployHook) { deployHooks.withLock { $0.append(hook) } }
-
-    var hooks: [any DeployHook] { deployHooks.withLock { $0 } }
 }

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-package import Findings
 package import Model
-package import Store
-internal import Synchronization
 
 /// The objects to examine, and the caller's rights.
 package struct FindingScope: Sendable {
@@ -17,7 +14,7 @@ package struct FindingScope: Sendable {
     package var wholeCluster: Bool = false
     /// The node or task that the question is about.
     package var node: NodeID?
-    var task: TaskID?
+    package var task: TaskID?
 
     package init(apps: [ObjectKey]? = nil, namespace: String? = nil, visibleNamespace: String?) {
         self.apps = apps
@@ -32,7 +29,7 @@ package struct FindingScope: Sendable {
     }
 }
 
-/// The findings and objects of a feature that the core does not import.
+/// A feature's findings for `why`, `doctor` and the alerts.
 package struct FindingFeature: Sendable {
     package struct Report: Sendable {
         package var findings: [Finding]
@@ -44,21 +41,12 @@ package struct FindingFeature: Sendable {
     }
 
     /// The kind of object that it checks, as a plural.
-    let name: String
-    let subjects: @Sendable (_ namespace: String, StateView) throws -> [WhySubject]
+    package let name: String
     /// Runs beside the calls to the nodes, with the same deadline.
-    let report: @Sendable (FindingScope, NodeBackend) async throws -> Report
+    package let report: @Sendable (FindingScope, NodeBackend) async throws -> Report
 
-    package init(
-        _ name: String, subjects: @escaping @Sendable (String, StateView) throws -> [WhySubject] = { _, _ in [] },
-        report: @escaping @Sendable (FindingScope, NodeBackend) async throws -> Report = { _, _ in Report() }
-    ) {
+    package init(_ name: String, report: @escaping @Sendable (FindingScope, NodeBackend) async throws -> Report) {
         self.name = name
-        self.subjects = subjects
         self.report = report
     }
-}
-
-extension NodeBackend {
-    package func register(_ features: [FindingFeature]) { findingFeatures.withLock { $0 += features } }
 }

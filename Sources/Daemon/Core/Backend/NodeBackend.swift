@@ -7,7 +7,6 @@ package import DaemonSupport
 internal import FoundationEssentials
 package import HTTPAPI
 package import Logging
-package import Logs
 package import Model
 package import NodeAgent
 internal import Orchestrator
@@ -16,10 +15,9 @@ package import Replication
 package import Secrets
 package import Store
 internal import Synchronization
-package import WebRouting
 
-/// What the API's routes do, one file for each noun: reads go to this node's state, writes through the log, images and logs to
-/// the runtime.
+/// The write path with its guards, the reads, and the parts of a node that any feature needs. A feature is a type of its own
+/// that holds the backend.
 ///
 /// Every refusal is thrown as a `Problem`; any other error becomes `internal` and is logged.
 package final class NodeBackend: Sendable {
@@ -27,65 +25,63 @@ package final class NodeBackend: Sendable {
     package let core: CoreOwner
     package let controllers: ControllerRunner
     package let effects: Effects
-    let publisher: Publisher
-    let networkRepair: NetworkRepair
+    package let networkRepair: NetworkRepair
     package let identity: NodeIdentity
     package let members: Members
     package let membership: NodeMembership
-    let webObstacles: WebObstacles
+    /// Where this node's web proxy listens.
+    package let webPorts: WebPorts
     package let calls: NodeCalls
-    let localLogs: LocalLogs
     package let seal: ClusterSeal
     let acts: ActRecorder
     package let page = PageSessions()
     package let callerInput: CallerInput
-    let jobProgress: JobProgressBoard
-    package let sessions = OpenSessions()
     let sharedReads = SharedReads()
-    let releaseChecks = ReleaseChecks()
+    package let releaseChecks = ReleaseChecks()
     let operators = Mutex<[any ServiceOperator]>([])
-    let deployHooks = Mutex<[any DeployHook]>([])
-    let findingFeatures = Mutex<[FindingFeature]>([])
+    private let deployHooks = Mutex<[any DeployHook]>([])
+    let listDirectory: DirectoryListing
     package let grants: Grants
     package let log: Logger
     /// For reads of a few rows.
     package let reader: StateReader
-    /// How long the tasks of a new release must stay healthy, as configured on this node.
-    let minHealthy: Duration
 
     /// A write that is not agreed by then is answered with "in doubt".
     package static let writeDeadline = Duration.seconds(15)
     /// The idempotency key for a call inside the process. Set it only around a request that writes once.
     @TaskLocal package static var writeKey: String?
+    /// Exempts the jobs of the scanner and the builder from admission policies. The cluster chooses their images and
+    /// privileges, and a policy could otherwise demand a scan of the scanner.
+    @TaskLocal package static var isStartingOwnJob: Bool = false
 
     package init(
-        state: StateMachine, core: CoreOwner, effects: Effects, publisher: Publisher, networkRepair: NetworkRepair,
+        state: StateMachine, core: CoreOwner, effects: Effects, networkRepair: NetworkRepair,
         identity: NodeIdentity, members: Members, membership: NodeMembership,
-        webObstacles: WebObstacles, calls: NodeCalls, logs: LocalLogs, jobProgress: LocalJobProgress,
-        seal: ClusterSeal, acts: ActRecorder,
-        readers: FileReaders, grants: Grants, minHealthy: Duration, log: Logger
+        webPorts: WebPorts, calls: NodeCalls, seal: ClusterSeal, acts: ActRecorder,
+        readers: FileReaders, grants: Grants, listDirectory: @escaping DirectoryListing, log: Logger
     ) {
-        self.minHealthy = minHealthy
         self.grants = grants
         self.state = state
         reader = StateReader(state)
         self.core = core
         controllers = ControllerRunner(core: core, log: log)
         self.effects = effects
-        self.publisher = publisher
         self.networkRepair = networkRepair
         self.identity = identity
         self.members = members
         self.membership = membership
-        self.webObstacles = webObstacles
+        self.webPorts = webPorts
         self.calls = calls
-        localLogs = logs
         self.seal = seal
         self.acts = acts
         callerInput = CallerInput(readers)
-        self.jobProgress = JobProgressBoard(calls: calls, local: jobProgress, log: log)
+        self.listDirectory = listDirectory
         self.log = log
     }
+
+    package func register(_ hook: any DeployHook) { deployHooks.withLock { $0.append(hook) } }
+
+    package var hooks: [any DeployHook] { deployHooks.withLock { $0 } }
 
     // MARK: - Reading and writing
 
@@ -130,7 +126,7 @@ package final class NodeBackend: Sendable {
     /// The checks of every write. A plan calls them too, so that it rejects what the write rejects.
     /// - Parameter judgesScans: false before the digests of the images are known.
     /// - Returns: the grants to store before the change.
-    func admit(_ change: Change, judgesScans: Bool = true) async throws -> [ChangeRecords.Item] {
+    package func admit(_ change: Change, judgesScans: Bool = true) async throws -> [ChangeRecords.Item] {
         try await permit(change)
         try await enforcePolicies(on: change, judgesScans: judgesScans)
         if let operation = change.impact.operation {
@@ -185,6 +181,15 @@ package final class NodeBackend: Sendable {
         guard core.status.isCaughtUp, core.status.isAdopted else { return false }
         // Until a new node has registered itself, it rejects `cluster init` and whatever needs a feature level.
         return (try? await state.read { try $0.nodes().isEmpty }) == false
+    }
+
+    /// Of the state itself, which others hear of a moment later: what is shared under it is as new as a read would be.
+    package func stateIndex() async throws -> UInt64 { try await reader.read { try $0.meta().appliedIndex } }
+
+    /// Waits if the level is about to rise, as in a node's first second.
+    package func hasLevel7() async throws -> Bool {
+        do { try await core.require(.level7) } catch is Problem { return false }
+        return true
     }
 
     /// For the `Hivemind-Index` header.

@@ -19,7 +19,7 @@ package protocol ServiceOperator: Sendable {
 extension NodeBackend {
     package func register(_ serviceOperator: any ServiceOperator) { operators.withLock { $0.append(serviceOperator) } }
 
-    var serviceOperators: [any ServiceOperator] { operators.withLock { $0 } }
+    package var serviceOperators: [any ServiceOperator] { operators.withLock { $0 } }
 
     /// Checks that no operator depends on the files of a volume that is about to get other content.
     package func permit(toOverwrite volume: ObjectKey) async throws {

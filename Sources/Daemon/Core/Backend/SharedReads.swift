@@ -3,7 +3,6 @@ internal import APIModel
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
-internal import Store
 
 /// Reads that many requests make at the same time, as all open pages do after a change.
 struct SharedReads: Sendable {
@@ -29,9 +28,4 @@ struct SharedReads: Sendable {
     let imageCopies = GatheredLookups<Image, ImageSupply.Copy>()
     let storedImages = GatheredLookups<Image, ResolvedImage?>()
     let apps = SharedAnswers<At<App>, AppView?>(countMax: 64)
-}
-
-extension NodeBackend {
-    /// Of the state itself, which others hear of a moment later: what is shared under it is as new as a read would be.
-    package func stateIndex() async throws -> UInt64 { try await reader.read { try $0.meta().appliedIndex } }
 }

@@ -40,3 +40,20 @@ package enum ZoneFile {
             hint: "use a name such as Europe/Berlin (see `ls \(directory)`), or omit the time zone to use UTC")
     }
 }
+
+extension Schedule {
+    /// Checks the fields `schedule` and `zone` of a request.
+    package static func checked(_ text: String, zone: String) throws -> (Schedule, ZoneRule, next: Timestamp) {
+        do throws(Problem) { _ = try Validation.cronExpression(text) } catch {
+            throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
+        }
+        let (schedule, rule) = (try Schedule(text), try Problem.at("zone", ZoneFile.rule(of: zone)))
+        guard let next = schedule.next(after: Clock.now(), in: rule) else {
+            throw Problem(
+                .badRequest, "the schedule \(Validation.shown(text)) never matches a date",
+                hint: "use a day that exists in the selected months"
+            ).at("schedule")
+        }
+        return (schedule, rule, next)
+    }
+}

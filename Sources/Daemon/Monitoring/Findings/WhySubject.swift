@@ -7,6 +7,9 @@ package import Store
 
 /// An object that `hivemind why` can find by its name.
 package struct WhySubject: Sendable {
+    /// Lists the objects that a feature has in a namespace.
+    package typealias Source = @Sendable (_ namespace: String, StateView) throws -> [WhySubject]
+
     package var object: Finding.Object
     /// Its state in one sentence.
     package var summary: String

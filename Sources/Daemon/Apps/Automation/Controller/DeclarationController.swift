@@ -118,7 +118,7 @@ package final class DeclarationController: Controller {
 
     /// Keeps the operation of a deploy running until the app's declarations are written or have failed.
     package static func registerReleaseCheck(with backend: NodeBackend) {
-        backend.registerReleaseCheck { [state = backend.state, grants = backend.grants] app in
+        backend.releaseChecks.register { [state = backend.state, grants = backend.grants] app in
             try await state.read { view in
                 guard try AutomationPlan.mayDeclare(app, view) else { return ReleaseStatus() }
                 let status = try DeclarationStatus(view, namespace: app.namespace, now: Clock.now())

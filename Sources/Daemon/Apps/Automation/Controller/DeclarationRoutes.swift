@@ -99,7 +99,7 @@ package enum DeclarationRoutes {
         guard !declared.isEmpty else { return }
         var part: String?
         if kind == .backup, let given { part = try VolumeBackupOrder.place(given, nil) }
-        if kind == .autoscale { part = try await backend.scaledService(of: key, named: given).name }
+        if kind == .autoscale { part = try await Autoscaling(backend).scaledService(of: key, named: given).name }
         guard let found = declared.first(where: { part == nil || $0.id.part == part }) else { return }
         let pause: String = kind == .schedule ? "; to suspend it, run `hivemind cron pause \(key.name)`" : ""
         throw Problem(

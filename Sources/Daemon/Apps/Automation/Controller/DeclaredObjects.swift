@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import AutomationPlan
 internal import Backend
 internal import DaemonSupport
@@ -13,14 +14,14 @@ internal import VolumeData
 enum DeclaredObjects {
     static func perform(_ step: AutomationPlan.Step, on id: DeclarationID, _ backend: NodeBackend) async throws {
         switch (step, id.kind) {
-        case (.pause(let isPaused), _): _ = try await backend.pauseCron(id.key, isPaused)
+        case (.pause(let isPaused), _): _ = try await Crons(backend).pauseCron(id.key, isPaused)
         case (.put(.schedule(let cron)), _): try await backend.write(try change(cron, named: id.key))
         case (.put(.backup(let rule)), _):
             _ = try await VolumeBackups(backend).putVolumeBackups(id.key, rule, isFirstNow: false)
         case (.put(.standby(let rule)), _): try await Standbys(backend).put(id.key, rule)
         case (.put(.autoscale(let rule)), _):
             try await backend.write(.putAutoscaler(PutAutoscaler(app: id.key, service: id.part ?? "", rule: rule)))
-        case (.remove, .schedule): _ = try await backend.deleteCron(id.key)
+        case (.remove, .schedule): _ = try await Crons(backend).deleteCron(id.key)
         case (.remove, .backup):
             _ = try await VolumeBackups(backend).endVolumeBackups(id.key, to: id.part, forgets: false)
         case (.remove, .standby): try await Standbys(backend).delete(id.key)
@@ -29,7 +30,7 @@ enum DeclaredObjects {
         }
     }
 
-    /// Unlike `NodeBackend.putCron`, this asks no registry: the job has the image of the release.
+    /// Unlike `Crons.putCron`, this asks no registry: the job has the image of the release.
     static func change(_ cron: CronRequest, named key: ObjectKey) throws -> Change {
         let zone: ZoneRule = try ZoneFile.rule(named: cron.zone)
         return .putCron(

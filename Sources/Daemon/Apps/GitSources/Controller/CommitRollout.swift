@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-internal import Backend
+package import AppManagement
+package import Backend
 internal import DaemonSupport
 internal import FeatureAPI
 internal import Logs
@@ -8,29 +9,36 @@ internal import Model
 internal import Secrets
 
 /// Follows the operation of a commit's deploy to its end.
-struct CommitRollout: Sendable {
-    let backend: NodeBackend
-    let app: ObjectKey
+package struct CommitRollout: Sendable {
+    private let backend: NodeBackend
+    private let operations: Operations
+    private let logs: AppLogs
+
+    package init(_ backend: NodeBackend, operations: Operations, logs: AppLogs) {
+        self.backend = backend
+        self.operations = operations
+        self.logs = logs
+    }
 
     /// - Parameter deadline: on the monotonic clock.
     /// - Returns: the operation's failures, then its warnings.
     /// - Throws: a permanent `SourceFailure` unless the release runs.
-    func follow(_ written: Written<AppView>, until deadline: Int64) async throws -> [String] {
+    func follow(_ written: Written<AppView>, of app: ObjectKey, until deadline: Int64) async throws -> [String] {
         // A deploy that changed nothing ends with the rollout that is under way.
         let running: String? = written.value.rollout.flatMap { $0.state == .running && $0.rest == nil ? $0.id : nil }
         guard let id: String = written.operation ?? running else { return [] }
-        var operation: OperationView = try await backend.operation(id)
+        var operation: OperationView = try await operations.operation(id)
         while operation.rollout.state == .running, operation.rollout.rest == nil {
             guard Clock.monotonic() < deadline else { throw Problem(.timeout, "the rollout did not finish in time") }
             try await Task.sleep(for: .milliseconds(250))
-            operation = try await backend.operation(id)
+            operation = try await operations.operation(id)
         }
         if let outcome: String = Self.fault(of: operation.rollout) {
             var failure: SourceFailure = SourceFailure(
                 "the deploy of `\(app.name)` \(outcome)",
                 hint: operation.rollout.reason?.hint ?? "run `hivemind app info \(app.name)` for details",
                 permanent: true)
-            if let task: TaskID = operation.rollout.failedTask { failure.log = try? await log(of: task) }
+            if let task: TaskID = operation.rollout.failedTask { failure.log = try? await log(of: task, in: app) }
             throw failure
         }
         // The commit's release runs, and the cluster retries the rest. A failed source would stay failed afterwards.
@@ -50,12 +58,12 @@ struct CommitRollout: Sendable {
     }
 
     /// The task's node may not answer, so the wait is short.
-    private func log(of task: TaskID) async throws -> [String] {
+    private func log(of task: TaskID, in app: ObjectKey) async throws -> [String] {
         try await withThrowingTaskGroup(of: [String].self) { group in
             defer { group.cancelAll() }
             group.addTask {
                 var lines: [String] = []
-                for try await batch in try await backend.logs(app, LogFilter(task: task.raw, tail: 20, follow: false)) {
+                for try await batch in try await logs.read(app, LogFilter(task: task.raw, tail: 20, follow: false)) {
                     lines += batch.map(\.text)
                 }
                 let filter = await backend.seal.filter(for: task)

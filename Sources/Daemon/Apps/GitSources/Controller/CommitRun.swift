@@ -17,6 +17,7 @@ struct CommitRun: Sendable {
     let store: SourceStore
     let workspace: Workspace
     let builder: Builder
+    let rollout: CommitRollout
     let source: Source
     let deployment: Deployment
     /// The app was already stopped or deleted when a user requested this attempt.
@@ -88,7 +89,7 @@ struct CommitRun: Sendable {
         for copy in isPreview ? source.settings.previewCopies : [] {
             let value: SecretBytes = try await store.secret(copy.source, of: source)
             _ = try await backend.perform(as: SourceGrants.work(of: source)) {
-                try await backend.putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
+                try await SecretStore(backend).putSecret(ObjectKey(namespace: app.namespace, name: copy.name), value)
             }
         }
         let secrets: [Secret] = passwords(in: job.env)
@@ -139,8 +140,7 @@ struct CommitRun: Sendable {
             throw caller.namespace.map { problem.hidingNames(outside: $0) } ?? problem
         }
         let view: AppView = outcome.written.value
-        let later: [String] = try await CommitRollout(backend: backend, app: app).follow(
-            outcome.written, until: deadline)
+        let later: [String] = try await rollout.follow(outcome.written, of: app, until: deadline)
         // The operation's failures come first, so that the limit does not drop them.
         let warnings: [String] = later + context.warnings + (view.warnings ?? []).map(\.message)
         var seen: Set<String> = []

@@ -45,15 +45,19 @@ package final class SourceController: Controller {
     private let store: SourceStore
     private let api: LocalAPI
     private let builder: Builder
+    private let rollout: CommitRollout
     private let clock: MedianClock = MedianClock()
     private let state: Mutex<State> = Mutex(State())
 
     var backend: NodeBackend { store.backend }
 
     /// Also makes the node accept the webhooks that other nodes forward. The node must also run a `SourceCleaner`.
-    package init(backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, builder: Builder, dataDirectory: String)
-    {
+    package init(
+        backend: NodeBackend, routes: RouteTable, metrics: APIMetrics, builder: Builder, rollout: CommitRollout,
+        dataDirectory: String
+    ) {
         self.builder = builder
+        self.rollout = rollout
         store = SourceStore(backend: backend)
         api = LocalAPI(routes: routes, node: backend, metrics: metrics, logger: backend.log)
         workspace = Workspace(dataDirectory: dataDirectory)
@@ -216,7 +220,7 @@ package final class SourceController: Controller {
         } else {
             let isPaused: Bool = try await backend.state.read { try $0.pause(of: deployment) != nil }
             try await CommitRun(
-                store: store, workspace: workspace, builder: builder, source: work.source,
+                store: store, workspace: workspace, builder: builder, rollout: rollout, source: work.source,
                 deployment: deployment,
                 resumes: isPaused && deployment.revision != work.source.revision, leader: leader
             ).perform()

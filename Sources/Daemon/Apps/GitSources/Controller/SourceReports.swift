@@ -2,7 +2,7 @@
 internal import APIModel
 package import Backend
 internal import FeatureAPI
-internal import Findings
+package import Findings
 package import HTTPAPI
 package import Model
 internal import SourcePlan
@@ -68,17 +68,6 @@ package enum SourceReports {
 
     package static let findings = FindingFeature(
         "git sources",
-        subjects: { namespace, state in
-            try state.sources(namespace: namespace).map { (source: Source) -> WhySubject in
-                var subject = WhySubject("source", source.key, "", apps: [source.key.name])
-                subject.app = source.key
-                guard try state.app(source.key) == nil else { return subject }
-                subject.summary =
-                    "app `\(source.key.name)` is not deployed; the state of its git source is "
-                    + (try state.view(of: source).state.rawValue)
-                return subject
-            }
-        },
         report: { scope, backend in
             let views: [SourceView] = try await backend.state.read { state in
                 try state.sources(namespace: scope.namespace).filter { scope.covers($0.key) }.map(state.view)
@@ -125,5 +114,19 @@ package enum SourceReports {
         return Reason(
             .replaced, "drift from commit \(commit.prefix(12)): \(view.drift.joined(separator: "; ").prefix(500))",
             hint: "commit the change, or undo it with `hivemind app source sync \(view.app)\(scope)`")
+    }
+}
+
+extension WhySubject {
+    package static let gitSources: WhySubject.Source = { namespace, state in
+        try state.sources(namespace: namespace).map { source -> WhySubject in
+            var subject = WhySubject("source", source.key, "", apps: [source.key.name])
+            subject.app = source.key
+            guard try state.app(source.key) == nil else { return subject }
+            subject.summary =
+                "app `\(source.key.name)` is not deployed; the state of its git source is "
+                + (try state.view(of: source).state.rawValue)
+            return subject
+        }
     }
 }

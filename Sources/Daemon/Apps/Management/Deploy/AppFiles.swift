@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Backend
 internal import FoundationEssentials
 internal import HTTPAPI
 package import Model
@@ -18,14 +19,14 @@ extension PutAppRequest {
 }
 
 /// Secrets and configs that are part of a release.
-extension NodeBackend {
+extension Deployer {
     /// Seals the secrets of a deploy, and leaves out content that the cluster has already.
     /// - Parameter isPlan: nothing is sealed, because sealing may create the cluster's key. Below feature level 6 a plan has no
     ///   files: the client then writes them one by one.
     func deployFiles(of request: PutAppRequest, app: ObjectKey, isPlan: Bool) async throws -> [ReleaseFile]? {
         guard let files = request.files, !files.isEmpty else { return nil }
-        do { try await core.require(.level6) } catch is Problem where isPlan { return nil }
-        try await catchUp()
+        do { try await backend.core.require(.level6) } catch is Problem where isPlan { return nil }
+        try await backend.catchUp()
         var stored: [ReleaseFile] = []
         let separate: Set<FileKey> = request.backupSecrets
         for file in files {
@@ -37,7 +38,7 @@ extension NodeBackend {
                         hint: "send their content with the deploy, or use a secret from `hivemind secret set`")
                 }
                 // Level 6 can only create it with the release. `Deployer` updates an existing one afterwards.
-                (entry.shared, entry.detached) = try await hasLevel7() ? (nil, true) : (true, nil)
+                (entry.shared, entry.detached) = try await backend.hasLevel7() ? (nil, true) : (true, nil)
             }
             if let data = file.data {
                 entry.data = try await newData(data, of: file.key, app: app, isPlan: isPlan)
@@ -62,7 +63,7 @@ extension NodeBackend {
                 continue
             }
             let key: ObjectKey = ObjectKey(namespace: deploy.spec.key.namespace, name: file.name)
-            let staged: UInt64 = try await writePrerequisite(
+            let staged: UInt64 = try await backend.writePrerequisite(
                 .stageFile(StageFile(kind: file.kind, file: key, data: data)))
             deploy.files?[index].staged = staged
             deploy.files?[index].data = nil
@@ -72,7 +73,7 @@ extension NodeBackend {
     /// A line with the limits of a limited caller comes before the JSON. An edit of the files stays within them.
     /// - Returns: nil below feature level 7, where a deploy works without keeping its project.
     func sealed(_ project: KeptProject?) async throws -> SealedProject? {
-        guard let project, try await hasLevel7() else { return nil }
+        guard let project, try await backend.hasLevel7() else { return nil }
         let json: Data = try JSON.encodeExact(project)
         // Escapes can make the JSON much larger than the text.
         guard !project.files.isEmpty, !project.isTooLarge, json.count <= 2 * KeptProject.bytesMax else {
@@ -82,7 +83,7 @@ extension NodeBackend {
         if let caller: Caller = try RequestContext.required()?.caller, caller.isRestricted {
             text = "\(caller.limits.text)\n\(text)"
         }
-        return SealedProject(sealed: try await seal.seal(Secret(text)))
+        return SealedProject(sealed: try await backend.seal.seal(Secret(text)))
     }
 
     /// The secrets that the services of a request use, and that neither the request nor the cluster provides.
@@ -90,9 +91,11 @@ extension NodeBackend {
         let used: Set<FileKey> = Set(request.services.flatMap(\.fileKeys))
         let names: [String] = used.subtracting((request.files ?? []).map(\.key)).filter { $0.kind == .secret }.map(
             \.name)
-        return try await state.read { [serviceOperators] view in
+        return try await backend.state.read { view in
             let spec: AppSpec = AppSpec(key: app, services: request.services)
-            let provided: [ObjectKey] = try serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
+            let provided: [ObjectKey] = try backend.serviceOperators.flatMap {
+                try $0.providedSecrets(for: spec, in: view)
+            }
             return try names.sorted().filter { name in
                 let key: ObjectKey = ObjectKey(namespace: app.namespace, name: name)
                 return try !provided.contains(key) && view.newestSecret(key) == nil
@@ -106,34 +109,35 @@ extension NodeBackend {
 
     package func stageFile(_ file: AppFile, for app: ObjectKey) async throws -> StagedFileView {
         guard let content = file.data else { throw Problem(.badRequest, "`data` is missing") }
-        try await core.require(.level6)
-        try await catchUp()
+        try await backend.core.require(.level6)
+        try await backend.catchUp()
         guard let data = try await newData(content, of: file.key, app: app, isPlan: false) else {
             return StagedFileView(staged: nil)
         }
         let key = ObjectKey(namespace: app.namespace, name: file.name)
         return StagedFileView(
-            staged: try await write(.stageFile(StageFile(kind: file.kind, file: key, data: data))).index)
+            staged: try await backend.write(.stageFile(StageFile(kind: file.kind, file: key, data: data))).index)
     }
 
     /// - Returns: nil if the newest version has this content.
     private func newData(_ data: SecretBytes, of file: FileKey, app: ObjectKey, isPlan: Bool) async throws -> String? {
         let key = ObjectKey(namespace: app.namespace, name: file.name)
         if file.kind == .config {
-            let newest = try await state.read { try $0.config(key)?.data }
+            let newest = try await backend.state.read { try $0.config(key)?.data }
             // `SecretBytes` compares in optimized code.
             return newest.map { SecretBytes(Array($0.utf8)) } == data
                 ? nil : String(decoding: data.bytes, as: UTF8.self)
         }
-        let (newest, current) = try await state.read { view in
+        let (newest, current) = try await backend.state.read { view in
             let version = try view.services(of: app).compactMap { $0.removed ? nil : $0.spec.version(of: file) }.max()
             return (try view.newestSecret(key), try version.flatMap { try view.secret(key, version: $0) })
         }
         // The state compares ciphertexts, so the one that the app runs with is used again: its tasks then stay.
-        if let current, try await isContent(data, of: current) {
+        if let current, try await SecretStore(backend).isContent(data, of: current) {
             return current.sealedData == newest?.sealedData ? nil : current.sealedData
         }
-        if let newest, newest != current, try await isContent(data, of: newest) { return nil }
-        return isPlan ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await seal.seal(data.base64)
+        if let newest, newest != current, try await SecretStore(backend).isContent(data, of: newest) { return nil }
+        return isPlan
+            ? String(repeating: "x", count: data.bytes.count * 16 / 9 + 40) : try await backend.seal.seal(data.base64)
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import Backend
 package import Model
 internal import Orchestrator
 internal import Store
@@ -16,8 +17,8 @@ extension Deployer {
         // An image without a digest is not built yet, or the plan reports why it was not found.
         try await backend.enforceScans(
             of: services.flatMap(\.containers).filter { $0.imageDigest != nil }, in: app.namespace)
-        let news: [String: String] = try await backend.news(among: given, in: app.namespace)
-        let outlook: Outlook = try await backend.outlook(of: deploy.command, news, then: deploy.routes.changes)
+        let news = try await self.news(among: given, in: app.namespace)
+        let outlook = try await self.outlook(of: deploy.command, news, then: deploy.routes.changes)
         let facts: PlanFacts = try facts(of: deploy, outlook)
         if let id = options.plan { try facts.check(id, of: app) }
 
@@ -26,7 +27,7 @@ extension Deployer {
         var view: AppPlanView = AppPlanView(
             id: facts.id, name: app.name, namespace: app.namespace, version: outlook.version,
             services: try PlannedServices(outlook).views(
-                try await backend.forecast(outlook.picture), images, built: built),
+                try await forecast(outlook.picture), images, built: built),
             warnings: deploy.warnings.isEmpty ? nil : deploy.warnings)
         if deploy.command.files != nil { view.acceptsFiles = true }
         if !outlook.changedFiles.isEmpty { view.changedFiles = outlook.changedFiles.map(\.description) }
@@ -120,7 +121,7 @@ extension Deployer {
         let held: [ImagePlanView] = deploy.command.spec.services.flatMap(\.containers).compactMap { container in
             images[container.image]?.digest.map { ImagePlanView(name: container.storedImage, digest: $0) }
         }
-        for (name, nodes) in try await backend.holders(of: Array(Set(held))) {
+        for (name, nodes) in try await holders(of: Array(Set(held))) {
             images[ScopedName(name).name]?.nodes = nodes
         }
         return images

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
@@ -16,7 +17,7 @@ struct PreparedDeploy: Sendable {
     var present: [ServiceSpec]
     /// The validated spec, before its images were chosen.
     var asked: AppSpec
-    var chosen: NodeBackend.ChosenApp
+    var chosen: ImageChoice.ChosenApp
     var command: PutApp
     /// For a plan: the images that were looked up, by name.
     var images: [String: ImagePlanView]
@@ -36,15 +37,6 @@ struct PreparedDeploy: Sendable {
     }
 }
 
-extension ServiceRow {
-    /// The spec with the current number of replicas.
-    var deployed: ServiceSpec {
-        var copy: ServiceSpec = spec
-        if !copy.isGlobal { copy.replicas = replicas }
-        return copy
-    }
-}
-
 extension Deployer {
     /// The steps that a plan and an apply share. None of them changes the app.
     /// - Parameter isPlan: secrets are not sealed, and images that are still to be built are not looked up.
@@ -54,7 +46,7 @@ extension Deployer {
         let caller: Caller? = try RequestContext.required()?.caller
         if let caller { try Authorization.judge(caller, .write, .app, namespace: key.namespace) }
         let (version, present): (UInt64?, [ServiceSpec]) = try await backend.reader.read { view in
-            if let delay = try NodeBackend.delayOfDeletion(of: key, in: view) {
+            if let delay = try Apps.delayOfDeletion(of: key, in: view) {
                 throw Problem(.conflict, "app `\(key)` is being deleted: \(delay.message)", hint: delay.hint)
             }
             return (try view.app(key)?.version, try view.services(of: key).filter { !$0.removed }.map(\.deployed))
@@ -73,7 +65,7 @@ extension Deployer {
 
         var command: PutApp = PutApp(spec: asked, condition: options.condition, canary: canary)
         command.recreate = try await recreated(by: request, among: present)
-        command.files = try await backend.deployFiles(of: request, app: key, isPlan: isPlan)
+        command.files = try await deployFiles(of: request, app: key, isPlan: isPlan)
         if command.files != nil { command.skipApps = request.skipApps }
         // Only where it matters, because the field needs feature level 6.
         if options.exactSize, try await !backend.state.read({ try $0.serviceSizes(of: key) }).isEmpty {
@@ -82,27 +74,64 @@ extension Deployer {
         // Before the images are looked up, so that a rejected request contacts no registry.
         try await backend.permit(.putApp(command))
         try await backend.enforcePolicies(on: .putApp(command), judgesScans: false)
-        try await backend.refuseTakenPorts(of: asked.services)
+        try await PortConflicts(backend).refuseTakenPorts(of: asked.services)
         for serviceOperator in backend.serviceOperators { try await serviceOperator.prepare(asked, backend) }
 
-        let (chosen, images): (NodeBackend.ChosenApp, [String: ImagePlanView]) =
+        let (chosen, images): (ImageChoice.ChosenApp, [String: ImagePlanView]) =
             options.choosesImages
-            ? try await chooseImages(of: asked, request, isPlan: isPlan) : (NodeBackend.ChosenApp(spec: asked), [:])
+            ? try await chooseImages(of: asked, request, isPlan: isPlan) : (ImageChoice.ChosenApp(spec: asked), [:])
         let unbuilt: [String] = asked.services.map(\.image).filter { isPlan && request.given?["image/\($0)"] != nil }
-        let routes: PreparedRoutes = try await backend.prepareRoutes(of: chosen.spec, request, unbuilt: Set(unbuilt))
+        let routes: PreparedRoutes = try await DeployRoutes(backend).prepareRoutes(
+            of: chosen.spec, request, unbuilt: Set(unbuilt))
         command.spec = routes.spec
         let newVolumes: Set<String> = try await VolumeOwners(backend).checkVolumeOwners(
             chosen.spec, imageVolumes: chosen.imageVolumes, request.volumes)
         if !isPlan || request.strict == true {
             let earlier: [String: String] =
-                isPlan ? try await backend.news(among: request.given ?? [:], in: key.namespace) : [:]
-            try await backend.refuseWithoutRoom(for: command, given: earlier)
+                isPlan ? try await news(among: request.given ?? [:], in: key.namespace) : [:]
+            try await refuseWithoutRoom(for: command, given: earlier)
         }
-        let shared: [Reason] = try await backend.sharedVolumes(key, chosen.spec.services)
-        let taken: [Reason] = try await backend.takenPorts(chosen.spec.services)
+        let shared: [Reason] = try await sharedVolumes(key, chosen.spec.services)
+        let taken: [Reason] = try await PortConflicts(backend).takenPorts(chosen.spec.services)
         return PreparedDeploy(
             request: request, version: version, present: present, asked: asked, chosen: chosen, command: command,
             images: images, newVolumes: newVolumes, routes: routes, warnings: chosen.doubts + shared + taken)
+    }
+
+    /// Warnings about volumes that another app writes as well.
+    func sharedVolumes(_ key: ObjectKey, _ services: [ServiceSpec]) async throws -> [Reason] {
+        @Sendable func written(_ spec: ServiceSpec, by replicas: Int) -> [String] {
+            var spec = spec
+            spec.mounts.removeAll(where: \.readOnly)
+            return spec.volumes(of: ReplicaVolumes.numbers(of: replicas))
+        }
+        let wanted = Set(services.flatMap { written($0, by: $0.replicas) })
+        guard !wanted.isEmpty else { return [] }
+        let others = try await backend.state.read { view in
+            let users: [String] = try wanted.flatMap {
+                try view.users(ofVolume: ObjectKey(namespace: key.namespace, name: $0))
+            }
+            let candidates: [ServiceRow] = try Set(users).sorted().flatMap {
+                try view.services(namespace: key.namespace, app: $0)
+            }
+            return try candidates.filter { other in
+                guard other.app != key, !other.removed, other.replicas > 0,
+                    written(other.spec, by: other.replicas).contains(where: wanted.contains)
+                else { return false }
+                guard let job: JobRow = try view.job(other.app) else { return true }
+                // A job is kept when it has ended. The app's own jobs are meant to use its volumes.
+                return job.endedAt == nil && RunOf(job.spec.service)?.app != key.name
+            }
+        }
+        return others.flatMap { other in
+            written(other.spec, by: other.replicas).filter(wanted.contains).sorted().prefix(5).map { name in
+                Reason(
+                    .volumeFailed,
+                    "app `\(other.app.name)` also writes to volume `\(name)`: a database can lose data if two apps "
+                        + "write to its files",
+                    hint: "use a separate volume for each app, or mount it read-only: --volume \(name):/path:ro")
+            }
+        }
     }
 
     /// A deploy may write only files that its services use, and only with the rights that writing them directly takes.
@@ -146,15 +175,17 @@ extension Deployer {
 
     /// A plan that is not strict reports a missing image instead of failing.
     private func chooseImages(of spec: AppSpec, _ request: PutAppRequest, isPlan: Bool) async throws
-        -> (NodeBackend.ChosenApp, [String: ImagePlanView])
+        -> (ImageChoice.ChosenApp, [String: ImagePlanView])
     {
         let given: [String: String] = isPlan ? request.given ?? [:] : [:],
             pull: [String: PullPolicy] = request.pull ?? [:]
-        let owned: AppSpec = try await backend.withImageOwners(spec, pull: pull)
+        let owned: AppSpec = try await ImageChoice(backend).withImageOwners(spec, pull: pull)
         let built: Set<String> = Set(spec.services.filter { given["image/\($0.image)"] != nil }.map(\.name))
         let isLenient: Bool = isPlan && request.strict != true
         let views = Mutex<[String: ImagePlanView]>([:])
-        let chosen = try await backend.chooseImages(of: owned, pull: pull.filter { !built.contains($0.key) }) {
+        let chosen = try await ImageChoice(backend).chooseImages(
+            of: owned, pull: pull.filter { !built.contains($0.key) }
+        ) {
             stored in
             let name: String = ScopedName(stored).name
             guard given["image/\(name)"] == nil else { return nil }

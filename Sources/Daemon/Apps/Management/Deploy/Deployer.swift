@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import HTTPAPI
 package import Model
 package import Store
@@ -54,7 +55,7 @@ package struct Deployer: Sendable {
             if needsNewest { try await backend.catchUp() }
             var deploy: PreparedDeploy = try await prepare(request, for: app, options, isPlan: false)
             if let id = options.plan {
-                try facts(of: deploy, try await backend.outlook(of: deploy.command, deploy.given)).check(id, of: app)
+                try facts(of: deploy, try await outlook(of: deploy.command, deploy.given)).check(id, of: app)
             }
             let isOwnCondition: Bool =
                 options.condition == .none
@@ -75,11 +76,11 @@ package struct Deployer: Sendable {
         var command: PutApp = deploy.command
         // Routes outside the release must not be rejected once it is written.
         if !deploy.routes.changes.isEmpty {
-            _ = try await backend.outlook(of: command, [:], then: deploy.routes.changes)
+            _ = try await outlook(of: command, [:], then: deploy.routes.changes)
         }
         if DryRun.current == nil {
-            try await backend.stageLargeFiles(of: &command)
-            command.project = try await backend.sealed(deploy.request.project)
+            try await stageLargeFiles(of: &command)
+            command.project = try await sealed(deploy.request.project)
         }
         let (index, effect) = try await backend.write(.putApp(command), idempotencyKey: idempotencyKey)
         // The key belongs to the release alone.
@@ -94,14 +95,14 @@ package struct Deployer: Sendable {
             deploy.chosen.spec, imageVolumes: deploy.chosen.imageVolumes, deploy.request.volumes,
             created: deploy.newVolumes)
         for (name, data) in deploy.laterSecrets {
-            _ = try await backend.putSecret(ObjectKey(namespace: key.namespace, name: name), data)
+            _ = try await SecretStore(backend).putSecret(ObjectKey(namespace: key.namespace, name: name), data)
         }
         for hook in backend.hooks { await hook.deployed(key, backend) }
-        var written = Written(value: try await backend.app(key), created: false, index: index, operation: nil)
+        var written = Written(value: try await Apps(backend).app(key), created: false, index: index, operation: nil)
         if !deploy.warnings.isEmpty { written.value.warnings = (written.value.warnings ?? []) + deploy.warnings }
         if deploy.version != nil { written.value.losses = [] }
         if case .rollout(let id, let created) = effect { (written.operation, written.created) = (id, created) }
-        try await backend.applyRoutes(deploy.routes, after: written.operation)
+        try await DeployRoutes(backend).applyRoutes(deploy.routes, after: written.operation)
         guard let id = written.operation, !written.created else { return written }
         // The state adjusts a release, and the app may have a newer one by now.
         let release: [ServiceSpec]? = try await backend.state.read { view in

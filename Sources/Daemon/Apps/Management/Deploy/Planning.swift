@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import ContainerRuntime
 internal import DaemonSupport
 internal import Images
@@ -9,18 +10,20 @@ internal import Secrets
 internal import Store
 
 /// Looks ahead at the state after a deploy.
-extension NodeBackend {
+extension Deployer {
     /// Without secrets that say the same already: they get no new version. A node without the cluster's key cannot tell.
     func news(among given: [String: String], in namespace: String) async throws -> [String: String] {
         let prefix = "\(FileKind.secret.rawValue)/"
         let names = given.keys.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
         guard !names.isEmpty else { return given }
-        let known = try await state.read { view in
+        let known = try await backend.state.read { view in
             try names.compactMap { try view.newestSecret(ObjectKey(namespace: namespace, name: $0)) }
         }
         var news = given
         for row in known {
-            guard let content = try? SecretResponder(state: state, files: seal.files).open(row) else { continue }
+            guard let content = try? SecretResponder(state: backend.state, files: backend.seal.files).open(row) else {
+                continue
+            }
             let key = prefix + row.key.name
             if news[key] == PutAppRequest.mark(of: content.bytes) { news[key] = nil }
         }
@@ -31,16 +34,16 @@ extension NodeBackend {
     /// - Parameter later: changes that follow the deploy, and must be accepted too.
     func outlook(of deploy: PutApp, _ given: [String: String], then later: [Change] = []) async throws -> Outlook {
         let (spec, key): (AppSpec, ObjectKey) = (deploy.spec, deploy.spec.key)
-        let provided: [ObjectKey] = try await state.read { [serviceOperators] view in
-            try serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
+        let provided: [ObjectKey] = try await backend.state.read { view in
+            try backend.serviceOperators.flatMap { try $0.providedSecrets(for: spec, in: view) }
         }
         var earlier: [Change] = provided.map { .putSecret(PutSecret(secret: $0, sealedData: "")) }
         if deploy.files == nil { earlier += Self.made(given, for: spec) }
         let changes = earlier + [.putApp(deploy)] + later
-        if let level = changes.map(\.level).max(), level > .first { try await core.require(level) }
+        if let level = changes.map(\.level).max(), level > .first { try await backend.core.require(level) }
         let volumes = Set(
             spec.services.flatMap { $0.volumes(of: ReplicaVolumes.numbers(of: $0.replicas)) })
-        let result: Result<Outlook, any Error> = await CPUShare.value { [state = state, changes] in
+        let result: Result<Outlook, any Error> = await CPUShare.value { [state = backend.state, changes] in
             Result {
                 let read = try state.preview(changes, now: Clock.now()) { view in
                     let homes = try view.volumeHomes().filter { $0.key.namespace == key.namespace }
@@ -54,7 +57,7 @@ extension NodeBackend {
                 } after: { view in
                     try AppPicture(view, key)
                 }
-                guard let picture = read.after else { throw NodeBackend.unknownApp(key) }
+                guard let picture = read.after else { throw Apps.unknownApp(key) }
                 return Outlook(
                     index: read.before.index, version: read.before.version, before: read.before.services,
                     places: read.before.places,
@@ -82,7 +85,7 @@ extension NodeBackend {
         services: [DeployForecast.Service], names: [NodeID: String]
     ) {
         let now = Clock.now()
-        return try await state.read { view in
+        return try await backend.state.read { view in
             let nodes = try view.nodes()
             let scheduler = Scheduler(try ClusterPicture(view, nodes: nodes), now: now)
             let forecast = try DeployForecast(picture, scheduler) { try view.addresses(in: $0.subnet) }
@@ -112,11 +115,15 @@ extension NodeBackend {
         guard let reference = try? ImageReference(image.name).description else { return [] }
         func isWhole(_ held: HeldImage?) -> Bool { held?.digest == image.digest && held?.arrival == nil }
         var names: [String] = []
-        do { if isWhole(try await effects.runtime.held(image: reference)) { names.append(identity.name) } } catch {
-            throw problem(for: error)
+        do {
+            if isWhole(try await backend.effects.runtime.held(image: reference)) { names.append(backend.identity.name) }
+        } catch {
+            throw backend.problem(for: error)
         }
         // A node that does not answer in time is not worth fetching from.
-        for (node, answer) in try await calls.askOthers(ImageCall.image(reference), deadline: NodeImages.answerLimit) {
+        for (node, answer) in try await backend.calls.askOthers(
+            ImageCall.image(reference), deadline: NodeImages.answerLimit)
+        {
             if case .success(let answer) = answer, isWhole(answer.image) { names.append(node.name) }
         }
         return names.sorted()

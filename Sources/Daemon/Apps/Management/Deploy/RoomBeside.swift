@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import Model
 internal import Orchestrator
 internal import Store
 
-extension NodeBackend {
+extension Deployer {
     /// A release that is to run whole beside the one before needs room for both, and is refused before anything of it begins.
     func refuseWithoutRoom(for deploy: PutApp, given: [String: String]) async throws {
         let spec: AppSpec = deploy.spec

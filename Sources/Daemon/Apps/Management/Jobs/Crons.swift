@@ -1,18 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
 internal import HTTPAPI
 package import Model
 internal import Store
 
 /// Schedules, which make jobs.
-extension NodeBackend {
+package struct Crons: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func crons(namespace: String?) async throws -> ItemList<CronView> {
-        try await list { state in try state.crons(namespace: namespace).map { try Self.view($0, state) } }
+        try await backend.list { state in try state.crons(namespace: namespace).map { try Self.view($0, state) } }
     }
 
     package func cron(_ key: ObjectKey) async throws -> CronView {
-        guard let view = try await state.read({ state in try state.cron(key).map { try Self.view($0, state) } }) else {
+        guard let view = try await backend.state.read({ state in try state.cron(key).map { try Self.view($0, state) } })
+        else {
             throw Problem(.notFound, "no schedule `\(key)`", hint: "run `hivemind cron ls` to list the schedules")
         }
         return view
@@ -29,37 +35,23 @@ extension NodeBackend {
             lastState: last?.state, createdAt: row.createdAt, version: row.version, spec: row.spec)
     }
 
-    /// Checks the fields `schedule` and `zone` of a request.
-    static func schedule(_ text: String, zone: String) throws -> (Schedule, ZoneRule, next: Timestamp) {
-        do throws(Problem) { _ = try Validation.cronExpression(text) } catch {
-            throw Problem(.badRequest, error.detail, hint: error.hint).at("schedule")
-        }
-        let (schedule, rule) = (try Schedule(text), try Problem.at("zone", ZoneFile.rule(of: zone)))
-        guard let next = schedule.next(after: Clock.now(), in: rule) else {
-            throw Problem(
-                .badRequest, "the schedule \(Validation.shown(text)) never matches a date",
-                hint: "use a day that exists in the selected months"
-            ).at("schedule")
-        }
-        return (schedule, rule, next)
-    }
-
     package func putCron(_ key: ObjectKey, _ request: CronRequest) async throws -> Written<CronView> {
         let zone = request.zone ?? "UTC"
-        let (schedule, rule, next) = try Self.schedule(request.schedule, zone: zone)
+        let (schedule, rule, next) = try Schedule.checked(request.schedule, zone: zone)
         var spec = request.spec
         // Nothing would check that a digest from a tenant belongs to the name beside it.
         if RequestContext.current?.caller.namespace != nil { spec.service.forgetImageDigests() }
         // Before the images are looked up, so that a denied registry is not contacted.
-        try await enforcePolicies(
+        try await backend.enforcePolicies(
             on: .putJob(PutJob(namespace: key.namespace, name: key.name, spec: spec)), judgesScans: false)
-        spec.service = try await withImageOwners([spec.service], in: key.namespace) { _ in .always }[0]
+        spec.service = try await ImageChoice(backend).withImageOwners([spec.service], in: key.namespace) { _ in .always
+        }[0]
         // So that a wrong name is noticed now; each run takes what the tag means then.
-        let current: ServiceSpec = try await pinned(spec.service)
+        let current: ServiceSpec = try await Jobs(backend).pinned(spec.service)
         // Unless a policy judges scans: a tag that moves would bring in an image that it has not seen.
-        if try await enforcesScans(in: key.namespace) { spec.service = current }
-        spec.service = try await withArchitectures(spec.service)
-        let (index, effect) = try await write(
+        if try await backend.enforcesScans(in: key.namespace) { spec.service = current }
+        spec.service = try await ImageChoice(backend).withArchitectures(spec.service)
+        let (index, effect) = try await backend.write(
             .putCron(
                 PutCron(
                     cron: key, schedule: schedule.description, zone: zone, zoneRule: rule.description,
@@ -69,16 +61,18 @@ extension NodeBackend {
     }
 
     package func pauseCron(_ key: ObjectKey, _ paused: Bool) async throws -> Written<CronView> {
-        let row = try await state.read { try $0.cron(key) }
+        let row = try await backend.state.read { try $0.cron(key) }
         var next: Timestamp?
         if !paused, let row, let schedule = try? Schedule(row.schedule), let rule = ZoneRule(row.zoneRule) {
             next = schedule.next(after: Clock.now(), in: rule)
         }
-        let (index, _) = try await write(.setCron(SetCron(cron: key, paused: paused, nextAt: next)))
+        let (index, _) = try await backend.write(.setCron(SetCron(cron: key, paused: paused, nextAt: next)))
         if !paused,
-            let reason = try await state.read({ [grants] in
-                try grants.paused([key.name], in: key.namespace, $0).first { $0.kind == WorkKind.schedule.rawValue }?
-                    .reason
+            let reason = try await backend.state.read({
+                try backend.grants.paused([key.name], in: key.namespace, $0).first {
+                    $0.kind == WorkKind.schedule.rawValue
+                }?
+                .reason
             })
         {
             RequestContext.current?.warn("\(reason.message); \(reason.hint ?? "")")
@@ -89,15 +83,15 @@ extension NodeBackend {
     package func triggerCron(_ key: ObjectKey, idempotencyKey: String?, change: JobSpecChange) async throws -> Written<
         JobView
     > {
-        if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
+        if let made = try await Jobs(backend).job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let view = try await cron(key)
-        try await permit(running: CoreWork(key, .schedule(view.spec.service)))
-        return try await enqueue(
+        try await backend.permit(running: CoreWork(key, .schedule(view.spec.service)))
+        return try await Jobs(backend).enqueue(
             PutJob(namespace: key.namespace, name: key.name, spec: try change(view.spec), cron: key.name),
             idempotencyKey: idempotencyKey)
     }
 
     package func deleteCron(_ key: ObjectKey) async throws -> UInt64 {
-        try await write(.deleteCron(CronChange(cron: key))).index
+        try await backend.write(.deleteCron(CronChange(cron: key))).index
     }
 }

@@ -1,31 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-internal import Logs
+package import Backend
 package import Model
 internal import ModelWeights
 internal import Orchestrator
-package import Store
+internal import Store
 
 /// Jobs: what runs to its end.
-extension NodeBackend {
-    /// Newest first.
-    /// - Parameters:
-    ///   - name: of the job or its schedule.
-    ///   - limit: of them, at most.
-    package func jobs(namespace: String?, name: String?, state: JobState?, limit: Int) async throws -> ItemList<JobView>
-    {
-        let said = await jobProgress.current()
-        let reasons = PlacementReasons(core)
-        return try await list { view in
-            try Self.listedJobs(
-                view, namespace: namespace, name: name, wanted: state, limit: limit, reasons: reasons, said: said)
-        }
-    }
+package struct Jobs: Sendable {
+    let backend: NodeBackend
+    private var images: ImageChoice { ImageChoice(backend) }
 
-    /// By its id, or the newest of that name.
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
+    /// By its id, or the newest of that name. `JobReports` adds its progress.
     package func job(_ key: ObjectKey) async throws -> JobView {
-        let reasons = PlacementReasons(core)
-        let found = try await state.read { state -> JobView? in
+        let reasons = PlacementReasons(backend.core)
+        let found = try await backend.state.read { state -> JobView? in
             // By its id, else the newest of that name.
             guard let row = try state.job(key) ?? state.jobs(namespace: key.namespace, name: key.name, limit: 1).first
             else { return nil }
@@ -35,12 +26,8 @@ extension NodeBackend {
             var asked = reasons
             return view.waiting(for: try Self.lack(ofJob: row.key, state, &asked))
         }
-        guard var view = found else {
+        guard let view = found else {
             throw Problem(.notFound, "no job `\(key)`", hint: "run `hivemind job ls` to list the jobs")
-        }
-        if view.startedAt != nil, let said = await progress(of: view) {
-            if view.state != .completed { view.progress = said.percent }
-            view.progressText = said.text
         }
         return view
     }
@@ -48,8 +35,8 @@ extension NodeBackend {
     /// A job with the image, variables, secrets, volumes and networks of a service, as for a declared schedule.
     /// - Parameter service: nil for the only one, or the one with the app's name.
     package func jobSpec(of app: ObjectKey, service: String?) async throws -> JobSpec {
-        let rows: [ServiceRow] = try await state.read { try $0.services(of: app).filter { !$0.removed } }
-        guard !rows.isEmpty else { throw Self.unknownApp(app) }
+        let rows: [ServiceRow] = try await backend.state.read { try $0.services(of: app).filter { !$0.removed } }
+        guard !rows.isEmpty else { throw Apps.unknownApp(app) }
         guard let row = WebPlan.service(named: service, of: app.name, rows) else {
             throw Problem(
                 .badRequest,
@@ -67,7 +54,7 @@ extension NodeBackend {
         return job
     }
 
-    package static func view(_ row: JobRow, _ state: StateView) throws -> JobView {
+    static func view(_ row: JobRow, _ state: StateView) throws -> JobView {
         let tasks = row.startedAt == nil ? [] : try state.tasks(app: row.key)
         let wanted = tasks.filter { $0.goal == .run }
         return JobView(
@@ -124,59 +111,12 @@ extension NodeBackend {
         return quota.limits.refusal(in: namespace, before: use, after: use.adding(row.spec, id: row.key.name))
     }
 
-    private func progress(of job: JobView) async -> JobProgress? {
-        let key = ObjectKey(namespace: job.namespace, name: job.id)
-        // A file is there as long as its container runs.
-        if job.spec.progressFile != nil, job.state == .running, let said = await jobProgress.now()[key] { return said }
-        return await lastWord(of: key)
-    }
-
-    /// What the output of a job said of itself last: `::progress 42 words`.
-    private func lastWord(of key: ObjectKey) async -> JobProgress? {
-        guard let pattern = try? LinePattern("^::progress ") else { return nil }
-        var selection = LogSelection(namespace: key.namespace, targets: [.init(app: key.name)])
-        selection.showsEnded = true
-        selection.tail = 1
-        selection.pattern = pattern
-        var last: AppLogLine?
-        do {
-            for try await lines in try await logs(selection) {
-                for line in lines where line.notice == nil && line.at >= last?.at ?? line.at { last = line }
-            }
-        } catch {
-            log.debug("cannot read job progress", metadata: ["job": "\(key)", "error": "\(error)"])
-        }
-        return last.flatMap { JobProgress($0.text) }
-    }
-
-    package func results(ofJob key: ObjectKey) async throws -> JobResults {
-        let found = try await job(key)
-        let id = ObjectKey(namespace: found.namespace, name: found.id)
-        var results = JobResults(job: found.id, state: found.state, copies: found.copies.total, items: [])
-        guard found.startedAt != nil else { return results }
-        var last: [Int: JobResults.Copy] = [:]
-        let tasks = try await state.read { try $0.tasks(app: id) }
-        for task in tasks.sorted(by: { $0.sequence < $1.sequence }) {
-            let copy = task.replica ?? 1
-            last[copy] = JobResults.Copy(
-                copy: copy, task: task.id.raw, exitCode: task.status.exitCode)
-        }
-        results.items = last.values.sorted { $0.copy < $1.copy }
-        guard !last.isEmpty else { return results }
-        var selection = LogSelection(namespace: id.namespace, targets: [.init(app: id.name)])
-        selection.showsEnded = true
-        selection.tail = 1
-        selection.pattern = try LinePattern("^\(JobResults.mark)")
-        for try await lines in try await logs(selection) { results.take(lines) }
-        return results
-    }
-
     // MARK: - Writing
 
     /// What a request that is repeated made the first time. By now that job itself may stand in the way of another.
     /// - Parameter namespace: what others have made with the same key is theirs.
     package func job(madeBy idempotencyKey: String?, in namespace: String) async throws -> Written<JobView>? {
-        guard let idempotencyKey, let made = try await state.read({ try $0.job(madeBy: idempotencyKey) }),
+        guard let idempotencyKey, let made = try await backend.state.read({ try $0.job(madeBy: idempotencyKey) }),
             made.job.key.namespace == namespace
         else { return nil }
         return Written(value: try await job(made.job.key), created: true, index: made.index)
@@ -188,17 +128,18 @@ extension NodeBackend {
         if let made = try await job(madeBy: idempotencyKey, in: namespace) { return made }
         var spec = request.spec
         // Before the images are looked up, so that a denied registry is not contacted.
-        try await enforcePolicies(
+        try await backend.enforcePolicies(
             on: .putJob(PutJob(namespace: namespace, name: request.name, spec: spec)), judgesScans: false)
         spec.after = try await followed(spec.after ?? [], in: namespace)
-        try await refuseTakenPorts(of: [spec.service])
-        spec.service = try await withImageOwners([spec.service], in: namespace) { _ in request.pull ?? .missing }[0]
+        try await PortConflicts(backend).refuseTakenPorts(of: [spec.service])
+        spec.service = try await images.withImageOwners([spec.service], in: namespace) { _ in request.pull ?? .missing
+        }[0]
         spec.service.imageDigest = try await digest(of: spec.service.storedImage, request.pull ?? .missing)
-        spec.service = try await chooseOtherImages(
+        spec.service = try await images.chooseOtherImages(
             of: spec.service, in: ObjectKey(namespace: namespace, name: request.name), present: nil,
-            pull: request.pull ?? .missing, resolve
+            pull: request.pull ?? .missing, images.resolve
         ).service
-        spec.service = try await withArchitectures(spec.service)
+        spec.service = try await images.withArchitectures(spec.service)
         return try await enqueue(
             PutJob(namespace: namespace, name: request.name, spec: spec), idempotencyKey: idempotencyKey)
     }
@@ -206,7 +147,7 @@ extension NodeBackend {
     /// Without installations of models, which have to be complete; nil where no job is left.
     private func followed(_ ids: [String], in namespace: String) async throws -> [String]? {
         for name in ids.compactMap({ InstallationJob.model(of: $0) }) {
-            let model: WeightsView = try await InstalledModels(self).weights(
+            let model: WeightsView = try await InstalledModels(backend).weights(
                 ObjectKey(namespace: namespace, name: name))
             try Installations.checkFollowable(model)
         }
@@ -217,28 +158,55 @@ extension NodeBackend {
     /// As `docker run` does, a job takes the image that is there: short work does not wait for a registry each time.
     private func digest(of image: String, _ pull: PullPolicy) async throws -> String {
         if pull == .never {
-            guard let stored = try await storedImage(image) else { throw Self.neverPulled(ScopedName(image).name) }
+            guard let stored = try await images.storedImage(image) else {
+                throw ImageChoice.neverPulled(ScopedName(image).name)
+            }
             return stored.digest
         }
         if pull == .missing {
             do {
-                if let held = try await effects.runtime.held(image: image), held.arrival == nil { return held.digest }
+                if let held = try await backend.effects.runtime.held(image: image), held.arrival == nil {
+                    return held.digest
+                }
             } catch {
-                log.debug(
+                backend.log.debug(
                     "image lookup failed; trying another source", metadata: ["image": "\(image)", "reason": "\(error)"])
             }
         }
-        return try await resolve(image).digest
+        return try await images.resolve(image).digest
+    }
+
+    /// The service with the current digests of its images.
+    func pinned(_ service: ServiceSpec) async throws -> ServiceSpec {
+        var pinned: ServiceSpec = service
+        pinned.imageDigest = try await images.resolve(service.storedImage).digest
+        for (index, other) in service.otherContainers.enumerated() {
+            let digest: String = try await images.resolve(other.spec.storedImage).digest
+            pinned.pod?.containers?[index].spec.imageDigest = digest
+        }
+        return pinned
+    }
+
+    /// Queues a job whose spec the daemon wrote, with the image digest in that spec. The namespace's quota applies.
+    package func runOwnJob(_ spec: JobSpec, named name: String, in namespace: String) async throws -> ObjectKey {
+        var valid: JobSpec = try Validation.job(spec, named: name)
+        valid.service.imageDigest = spec.service.imageDigest
+        let job: JobView = try await NodeBackend.$isStartingOwnJob.withValue(true) {
+            try await enqueue(PutJob(namespace: namespace, name: name, spec: valid), idempotencyKey: nil).value
+        }
+        return ObjectKey(namespace: job.namespace, name: job.id)
     }
 
     func enqueue(_ job: PutJob, idempotencyKey: String?) async throws -> Written<JobView> {
         var job: PutJob = job
         // The spec of a schedule has no digests, and its tags could move between the check and the start.
         if job.spec.service.containers.contains(where: { $0.imageDigest == nil }) {
-            try await enforcePolicies(on: .putJob(job), judgesScans: false)
-            if try await enforcesScans(in: job.namespace) { job.spec.service = try await pinned(job.spec.service) }
+            try await backend.enforcePolicies(on: .putJob(job), judgesScans: false)
+            if try await backend.enforcesScans(in: job.namespace) {
+                job.spec.service = try await pinned(job.spec.service)
+            }
         }
-        let (index, _) = try await write(.putJob(job), idempotencyKey: idempotencyKey)
+        let (index, _) = try await backend.write(.putJob(job), idempotencyKey: idempotencyKey)
         let view = try await self.job(ObjectKey(namespace: job.namespace, name: "\(job.name)-\(index)"))
         return Written(value: view, created: true, index: index)
     }
@@ -246,7 +214,7 @@ extension NodeBackend {
     package func cancelJob(_ key: ObjectKey) async throws -> Written<JobView> {
         let id = try await id(of: key)
         let reason = Reason(.stopped, "the job was cancelled")
-        let (index, _) = try await write(.endJob(EndJob(job: id, state: .cancelled, reason: reason)))
+        let (index, _) = try await backend.write(.endJob(EndJob(job: id, state: .cancelled, reason: reason)))
         return Written(value: try await job(id), created: false, index: index)
     }
 
@@ -256,13 +224,13 @@ extension NodeBackend {
     > {
         if let made = try await job(madeBy: idempotencyKey, in: key.namespace) { return made }
         let id = try await id(of: key)
-        guard let row = try await state.read({ try $0.job(id) }) else {
+        guard let row = try await backend.state.read({ try $0.job(id) }) else {
             throw Problem(.notFound, "no job `\(id)`", hint: "run `hivemind job ls` to list the jobs")
         }
         guard row.state.isEnded else {
             throw Problem(.conflict, "job `\(id)` is \(row.state.rawValue)", hint: "hivemind job cancel \(id.name)")
         }
-        try await state.read { [grants] in try JobAuthor.permit(retrying: row, grants, in: $0) }
+        try await backend.state.read { try JobAuthor.permit(retrying: row, backend.grants, in: $0) }
         var spec = row.spec
         spec.after = nil
         return try await enqueue(
@@ -271,7 +239,7 @@ extension NodeBackend {
     }
 
     package func removeJob(_ key: ObjectKey) async throws -> UInt64 {
-        try await write(.removeJob(JobChange(job: try await id(of: key)))).index
+        try await backend.write(.removeJob(JobChange(job: try await id(of: key)))).index
     }
 
     private func id(of key: ObjectKey) async throws -> ObjectKey {

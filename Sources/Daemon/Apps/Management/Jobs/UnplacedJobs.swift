@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import Logs
 internal import Model
 internal import Orchestrator
 internal import Store
 
 /// A job whose turn has come runs as far as the state knows. For people it is queued as long as no node has ever taken a copy.
-extension NodeBackend {
+extension Jobs {
     /// Why no node takes it; nil when one has, or is about to.
     static func lack(ofJob key: ObjectKey, _ state: StateView, _ reasons: inout PlacementReasons) throws -> Reason? {
         guard reasons.mayLack(key), let picture = try AppPicture(state, key), picture.job?.state == .running,
@@ -31,7 +32,7 @@ extension NodeBackend {
             rows.sort { $0.createdAt > $1.createdAt }
         }
         return try rows.prefix(limit).map { row in
-            try view(row, state, saying: said[row.key]).waiting(for: lacks[row.key])
+            try JobReports.view(row, state, saying: said[row.key]).waiting(for: lacks[row.key])
         }
     }
 }

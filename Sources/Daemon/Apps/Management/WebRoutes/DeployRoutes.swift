@@ -8,7 +8,6 @@ internal import Model
 internal import Orchestrator
 internal import Replication
 internal import Store
-internal import Synchronization
 
 /// A deploy whose routes have passed the checks of `route create` that the state machine cannot make.
 struct PreparedRoutes: Sendable {
@@ -187,9 +186,7 @@ struct DeployRoutes: Sendable {
         for route in early { try await backend.writePrerequisite(.putWebRoute(route)) }
         guard let operation else { return }
         let late: [PutWebRoute] = prepared.outside.filter { !early.contains($0) }
-        backend.releaseChecks.lateRoutes.withLock {
-            $0[operation] = ReleaseStatus(waitsFor: "the routes to be written")
-        }
+        backend.releaseChecks.setLateRoutes(of: operation, to: ReleaseStatus(waitsFor: "the routes to be written"))
         Task {
             var status: ReleaseStatus?
             do { try await writeRoutes(late, after: operation, undoing: early) } catch {
@@ -199,7 +196,7 @@ struct DeployRoutes: Sendable {
                     Reason(.networkFailed, "its routes could not be written: \(text)", hint: "deploy again")
                 ])
             }
-            backend.releaseChecks.lateRoutes.withLock { [status] in $0[operation] = status }
+            backend.releaseChecks.setLateRoutes(of: operation, to: status)
         }
     }
 

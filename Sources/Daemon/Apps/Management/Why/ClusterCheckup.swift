@@ -1,23 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
+package import ClusterAdmin
 internal import DaemonSupport
 internal import Findings
-package import Model
+internal import Model
 internal import NodeAgent
 internal import Orchestrator
 internal import Replication
 internal import Store
 internal import WebRouting
 
-// The findings of the whole cluster, for `hivemind doctor`.
-extension NodeBackend {
+/// The findings of the whole cluster, for `hivemind doctor`.
+package struct ClusterCheckup: Sendable {
+    private let backend: NodeBackend
+    private let diagnoses: Diagnoses
+    private let node: NodeStatus
+
+    package init(_ backend: NodeBackend, diagnoses: Diagnoses, status: NodeStatus) {
+        self.backend = backend
+        self.diagnoses = diagnoses
+        node = status
+    }
+
     /// - Parameter namespace: whose apps are examined; nil for all.
     /// - Parameter visibleNamespace: the only namespace that the caller may read; nil for all.
     package func checkup(namespace: String?, visibleNamespace: String?) async throws -> FindingReport {
         let now: Timestamp = Clock.now()
         async let network: [Finding] = visibleNamespace == nil ? networkFindings() : []
         async let work: [Finding] = storedWorkFindings(in: namespace)
-        let (apps, schedules): ([ObjectKey], [AlertCauses.Question]) = try await state.read { view in
+        let (apps, schedules): ([ObjectKey], [AlertCauses.Question]) = try await backend.state.read { view in
             let open: [Alert] = try view.alerts().filter { $0.endedAt == nil }.map(\.alert)
             let routes: [WebRouteRow] = try view.webRoutes(namespace: namespace)
             let apps: [ObjectKey] = CheckupPlan.order(
@@ -33,7 +45,7 @@ extension NodeBackend {
         var scope = FindingScope(
             apps: schedules.compactMap(\.app) + apps, namespace: namespace, visibleNamespace: visibleNamespace)
         scope.wholeCluster = true
-        var report: FindingReport = try await findings(in: scope)
+        var report: FindingReport = try await diagnoses.findings(in: scope)
         let own: [Finding] = report.findings.filter {
             $0.object.namespace ?? namespace == namespace ?? $0.object.namespace
         }
@@ -42,15 +54,10 @@ extension NodeBackend {
         return report
     }
 
-    /// - Parameter namespace: nil for the findings of the nodes.
-    package func findings(forAlertsOf apps: [ObjectKey], in namespace: String?) async throws -> [Finding] {
-        try await findings(in: FindingScope(apps: apps, visibleNamespace: namespace)).findings
-    }
-
     /// The conditions that `hivemind status` reports for this node.
     private func conditions(besides found: [Finding], visibleIn namespace: String?) async throws -> [Finding] {
-        let status: StatusView = try await self.status(visibleIn: namespace)
-        let faults = try await trafficFaults(visibleIn: namespace)
+        let status: StatusView = try await node.status(visibleIn: namespace)
+        let faults = try await node.trafficFaults(visibleIn: namespace)
         var known: [Reason] = (status.obstacles ?? []) + faults.routes + faults.ports
         if let text: String = status.loopbackCondition {
             known.append(Reason(.waiting, text, hint: StatusView.loopbackHint))
@@ -75,11 +82,11 @@ extension NodeBackend {
 
     /// Sends test traffic on every node, and between all nodes.
     private func networkFindings() async throws -> [Finding] {
-        let view: NetworkDoctorView = try await diagnoseNetwork()
+        let view: NetworkDoctorView = try await Networks(backend).diagnoseNetwork()
         // A node that does not answer has a finding of its own, which explains the paths to it.
         let silent: Set<String> = Set(view.silent.map(\.node))
         let down: Set<String> = Set(
-            try await state.read { try $0.nodes() }.filter { $0.liveness != .ready }.map(\.name))
+            try await backend.state.read { try $0.nodes() }.filter { $0.liveness != .ready }.map(\.name))
         let own: [Finding] = (view.nodes ?? []).flatMap { node in
             node.findings.map { Finding($0, .node(node.node), code: "network_broken") }
         }
@@ -92,12 +99,13 @@ extension NodeBackend {
     }
 
     private func storedWorkFindings(in namespace: String?) async throws -> [Finding] {
-        try await grantViews(namespace: namespace).items.filter { $0.state == .unlimited }.compactMap { work in
-            work.reason.map {
-                Finding(
-                    $0, Finding.Object(work.kind, namespace: work.namespace, name: work.name),
-                    code: "full_permissions", severity: .note)
+        try await GrantReports(backend).grantViews(namespace: namespace).items.filter { $0.state == .unlimited }
+            .compactMap { work in
+                work.reason.map {
+                    Finding(
+                        $0, Finding.Object(work.kind, namespace: work.namespace, name: work.name),
+                        code: "full_permissions", severity: .note)
+                }
             }
-        }
     }
 }

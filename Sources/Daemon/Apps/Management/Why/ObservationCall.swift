@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+package import Backend
 internal import Control
 internal import DaemonSupport
 internal import Findings
 internal import Model
-internal import NodeAgent
+package import NodeAgent
 internal import Replication
 internal import Secrets
 internal import Store
+package import WebRouting
 
 /// The one call with which a node reports all that the rules need.
 enum ObservationCall: NodeCall {
@@ -38,9 +40,22 @@ enum ObservationCall: NodeCall {
     }
 }
 
-extension NodeBackend {
-    package func registerObservationCall() {
-        calls.register(ObservationCall.self) { [self] call, _ in
+/// Answers `ObservationCall` on this node.
+package struct NodeObserver: Sendable {
+    let backend: NodeBackend
+    let requests: RequestLog
+    private let publisher: Publisher
+    private let webObstacles: WebObstacles
+
+    package init(_ backend: NodeBackend, requests: RequestLog, publisher: Publisher, webObstacles: WebObstacles) {
+        self.backend = backend
+        self.requests = requests
+        self.publisher = publisher
+        self.webObstacles = webObstacles
+    }
+
+    package func register() {
+        backend.calls.register(ObservationCall.self) { call, _ in
             switch call {
             case .observe(let request): try await observe(request)
             }
@@ -48,25 +63,25 @@ extension NodeBackend {
     }
 
     private func observe(_ request: ObservationRequest) async throws -> NodeObservation {
-        let own: NodeID = identity.id
-        let (tasks, callees): ([TaskRow], [TaskRow]) = try await state.read { view in
+        let own: NodeID = backend.identity.id
+        let (tasks, callees): ([TaskRow], [TaskRow]) = try await backend.state.read { view in
             func rows(_ ids: [TaskID]) throws -> [TaskRow] { try ids.compactMap(view.task).filter { $0.node == own } }
             return (try rows(request.tasks), try rows(request.callees))
         }
         let limit: Duration = ObservationCall.partDeadline
-        async let network = result(within: limit) { [self] in
+        async let network = result(within: limit) {
             await observeNetwork(request, tasks: tasks, callees: callees)
         }
-        async let containers = result(within: limit) { [self] in await observeContainers(tasks) }
-        async let logs = result(within: limit) { [self] in await logEnds(of: tasks) }
+        async let containers = result(within: limit) { await observeContainers(tasks) }
+        async let logs = result(within: limit) { await logEnds(of: tasks) }
         var seen = NodeObservation()
         (seen.network, seen.containers, seen.logs) = await (network, containers, logs ?? [:])
-        seen.obstacles = networkRepair.obstacles
-        seen.lookups = effects.names.lookups()
+        seen.obstacles = backend.networkRepair.obstacles
+        seen.lookups = backend.effects.names.lookups()
         seen.takenPorts = publisher.refusedPorts
         seen.webObstacles = webObstacles.all
-        seen.diskCondition = core.status.condition
-        seen.disk = state.path.flatMap { DiskRoom(at: $0) }.map {
+        seen.diskCondition = backend.core.status.condition
+        seen.disk = backend.state.path.flatMap { DiskRoom(at: $0) }.map {
             NodeObservation.Disk(freeBytes: $0.freeBytes, totalBytes: $0.totalBytes)
         }
         return seen
@@ -80,10 +95,11 @@ extension NodeBackend {
             query.isEnding = task.status.state == .stopping && task.status.pid == nil
             var lines: [TaskLogLine] = []
             do {
-                let filter = await seal.filter(for: task.id)
-                lines = try await ObservationCall.shortLines(of: effects.runtime.logs(query), filter)
+                let filter = await backend.seal.filter(for: task.id)
+                lines = try await ObservationCall.shortLines(of: backend.effects.runtime.logs(query), filter)
             } catch {
-                log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
+                backend.log.debug(
+                    "cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
                 continue
             }
             var room: Int = ObservationCall.logBytesMax / tasks.count
@@ -96,22 +112,4 @@ extension NodeBackend {
         }
         return logs
     }
-}
-
-/// Returns nil at the deadline, even if the work ignores its cancellation.
-package func result<Value: Sendable>(within deadline: Duration, _ work: @escaping @Sendable () async -> Value) async
-    -> Value?
-{
-    let (results, continuation) = AsyncStream<Value>.makeStream()
-    let worker = Task { continuation.yield(await work()) }
-    let timer = Task {
-        try await Task.sleep(for: deadline)
-        continuation.finish()
-    }
-    defer {
-        worker.cancel()
-        timer.cancel()
-    }
-    for await value in results { return value }
-    return nil
 }

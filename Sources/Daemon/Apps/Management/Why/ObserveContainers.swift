@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import ClusterMembership
 internal import ContainerRuntime
 internal import Findings
@@ -9,9 +10,9 @@ internal import Store
 internal import TaskInspection
 internal import Volumes
 
-extension NodeBackend {
+extension NodeObserver {
     func observeContainers(_ tasks: [TaskRow]) async -> ContainerObservation {
-        guard let runtime = effects.runtime as? ContainerdRuntime else { return ContainerObservation() }
+        guard let runtime = backend.effects.runtime as? ContainerdRuntime else { return ContainerObservation() }
         return await withTaskGroup(of: (TaskID, InspectedTask?).self) { group in
             for task in tasks {
                 group.addTask { (task.id, await self.inspect(task, with: runtime)) }
@@ -31,12 +32,12 @@ extension NodeBackend {
             networkNamespace: nil, address: nil, nameServers: [], hostname: spec.name)
         var lines: [TaskLogLine] = []
         do {
-            let filter = await seal.filter(for: task.id)
+            let filter = await backend.seal.filter(for: task.id)
             lines = try await ObservationCall.shortLines(
                 of: runtime.logs(TaskLogQuery(task: task.id, tail: 40)), filter)
         } catch {
             // The counters and the mounts are as true without it.
-            log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
+            backend.log.debug("cannot read the log of a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
         }
         let names: (files: [String], programs: [String]) = LoggedError.names(in: lines)
         do {
@@ -45,7 +46,7 @@ extension NodeBackend {
                 files: names.files, programs: names.programs)
         } catch {
             // As while its image is being pulled.
-            log.debug("cannot inspect a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
+            backend.log.debug("cannot inspect a task", metadata: ["task": "\(task.id)", "error": "\(error)"])
             return nil
         }
     }
@@ -57,7 +58,7 @@ extension NodeBackend {
             case .bind(let path): path
             case .volume(let name):
                 // The node's driver tells the path only when it may also create the volume.
-                LocalVolumes(directory: "\(membership.dataDirectory)/volumes").dataPath(
+                LocalVolumes(directory: "\(backend.membership.dataDirectory)/volumes").dataPath(
                     ObjectKey(namespace: namespace, name: name))
             case .tmpfs, .nfs, .emptyDirectory: nil
             }

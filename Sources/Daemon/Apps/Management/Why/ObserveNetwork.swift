@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import Backend
 internal import ContainerRuntime
 internal import DaemonSupport
 package import Findings
 internal import Logging
-internal import Logs
 package import Model
 internal import Orchestrator
 internal import Store
@@ -21,7 +21,7 @@ package protocol LookupRecording: Sendable {
     func recordedMisses(now: Timestamp) -> [NetworkObservation.Miss]
 }
 
-extension NodeBackend {
+extension NodeObserver {
     private static let socketListsMax: Int = 200
     private static let callsOfTaskMax: Int = 16
     private static let pathLimit: Duration = .milliseconds(400)
@@ -35,7 +35,7 @@ extension NodeBackend {
         do {
             if !request.apps.isEmpty { (others, routed) = try await observeTraffic(of: request.apps, tasks, &seen) }
         } catch {
-            log.debug("cannot read the traffic of containers", metadata: ["error": "\(error)"])
+            backend.log.debug("cannot read the traffic of containers", metadata: ["error": "\(error)"])
         }
         seen.sockets = await sockets(of: tasks + (request.apps.isEmpty ? [] : callees) + others, routed: routed)
         return seen
@@ -45,8 +45,8 @@ extension NodeBackend {
     private func observeTraffic(of apps: [ObjectKey], _ tasks: [TaskRow], _ seen: inout NetworkObservation)
         async throws -> ([TaskRow], Set<ObjectKey>)
     {
-        let own: NodeID = identity.id
-        let (routes, local, remotes): ([WebRouteRow], [TaskRow], [RemoteNode]) = try await state.read { view in
+        let own: NodeID = backend.identity.id
+        let (routes, local, remotes): ([WebRouteRow], [TaskRow], [RemoteNode]) = try await backend.state.read { view in
             let ready: Set<NodeID> = Set(try view.nodes().filter { $0.liveness == .ready }.map(\.id))
             let asked: Set<ObjectKey> = Set(apps)
             let routes: [WebRouteRow] = try Set(apps.map(\.namespace)).flatMap { try view.webRoutes(namespace: $0) }
@@ -59,7 +59,7 @@ extension NodeBackend {
             )
         }
         for route in routes {
-            seen.requests[route.address] = localLogs.requests.recent.records(of: route.address, version: route.version)
+            seen.requests[route.address] = requests.recent.records(of: route.address, version: route.version)
                 .map { record in
                     NetworkObservation.Request(
                         at: record.request.endedAt, status: record.request.status, fault: record.request.fault,
@@ -68,14 +68,14 @@ extension NodeBackend {
                 }
         }
         let sources: Set<IPv4Address> = Set(tasks.map(\.address))
-        if let names = effects.names as? any LookupRecording {
+        if let names = backend.effects.names as? any LookupRecording {
             seen.misses = names.recordedMisses(now: Clock.now()).filter { sources.contains($0.source) }
         }
-        guard let network = effects.networking as? any CallRecording else { return ([], []) }
-        seen.refusedPorts = await effects.networking.portTraffic().filter { $0.refused > 0 }.map(\.port)
+        guard let network = backend.effects.networking as? any CallRecording else { return ([], []) }
+        seen.refusedPorts = await backend.effects.networking.portTraffic().filter { $0.refused > 0 }.map(\.port)
         if !remotes.isEmpty, !tasks.isEmpty || seen.requests.values.joined().contains(where: { $0.fault != nil }) {
             // A node without an overlay cannot probe, and has its own finding.
-            let paths: [PathDiagnosis]? = try? await effects.networking.probe(remotes, within: Self.pathLimit)
+            let paths: [PathDiagnosis]? = try? await backend.effects.networking.probe(remotes, within: Self.pathLimit)
             seen.paths = paths?.filter { $0.finding != .healthy } ?? []
         }
         let calls: [NetworkObservation.Calls] = try await network.recordedCalls(
@@ -96,7 +96,7 @@ extension NodeBackend {
 
     private func sockets(of tasks: [TaskRow], routed: Set<ObjectKey>) async -> [TaskID: NetworkObservation.Sockets] {
         // The process ids of simulated containers are invented.
-        guard effects.runtime is ContainerdRuntime else { return [:] }
+        guard backend.effects.runtime is ContainerdRuntime else { return [:] }
         let end: ContinuousClock.Instant = .now + .milliseconds(400)
         var found: [TaskID: NetworkObservation.Sockets] = [:]
         for task in tasks where found[task.id] == nil && found.count < Self.socketListsMax && ContinuousClock.now < end

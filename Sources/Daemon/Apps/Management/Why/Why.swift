@@ -1,18 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import DaemonSupport
-internal import Findings
+package import Findings
 package import HTTPAPI
 package import Model
 internal import ModelWeights
 internal import Orchestrator
 internal import Store
-internal import Synchronization
 
-// Answers `hivemind why`: finds the object, and selects the findings that explain it.
-extension NodeBackend {
+/// Answers `hivemind why`: finds the object, and selects the findings that explain it.
+package struct Why: Sendable {
     /// A shorter name is more likely a mistyped app than the start of a task's ID.
     private static let taskPrefixMin: Int = 4
+
+    let backend: NodeBackend
+    let diagnoses: Diagnoses
+    private let sources: [WhySubject.Source]
+
+    /// - Parameter sources: list the objects of features.
+    package init(_ backend: NodeBackend, diagnoses: Diagnoses, sources: [WhySubject.Source]) {
+        self.backend = backend
+        self.diagnoses = diagnoses
+        self.sources = sources
+    }
 
     /// - Parameter kind: one of `WhySubject.kinds`, or `any`.
     package func why(kind: String, _ key: ObjectKey, for caller: Caller) async throws -> WhyView {
@@ -36,12 +47,12 @@ extension NodeBackend {
         // Released behaviour: a database, an app that its git source has yet to deploy and a job's ID count as apps.
         let accepted: [String] = kind == "app" ? ["app", "database", "source"] : [kind]
         guard let subject = named.first(where: { kind == "any" || accepted.contains($0.object.kind) }) else {
-            if kind == "app", try await state.read({ try $0.app(key) }) != nil {
+            if kind == "app", try await backend.state.read({ try $0.app(key) }) != nil {
                 return try await whyApp(key, visible: caller.namespace)
             }
             // A domain belongs to one namespace, which an admin need not know.
             if caller.namespace == nil, ["any", "route"].contains(kind),
-                let route = try await state.read({ try $0.webRoutes(namespace: nil) }).first(where: {
+                let route = try await backend.state.read({ try $0.webRoutes(namespace: nil) }).first(where: {
                     $0.address.domain == key.name.lowercased()
                 }),
                 route.namespace != key.namespace
@@ -67,10 +78,9 @@ extension NodeBackend {
 
     /// All that the caller may read in the key's namespace, and the job or task with that name.
     private func subjects(near key: ObjectKey, for caller: Caller) async throws -> [WhySubject] {
-        let features: [FindingFeature] = findingFeatures.withLock { $0 }
-        return try await state.read { view in
+        try await backend.state.read { view in
             var all: [WhySubject] =
-                try WhySubject.all(in: key.namespace, view) + features.flatMap { try $0.subjects(key.namespace, view) }
+                try WhySubject.all(in: key.namespace, view) + sources.flatMap { try $0(key.namespace, view) }
             let model: WeightsRow? = try InstallationJob.model(of: key.name).flatMap {
                 try view.weights(ObjectKey(namespace: key.namespace, name: $0))
             }
@@ -95,7 +105,8 @@ extension NodeBackend {
         let object: Finding.Object = subject.object
         let key = ObjectKey(namespace: object.namespace ?? ObjectKey.defaultNamespace, name: object.name)
         if ["job", "node", "task"].contains(object.kind) { return try await why(kind: object.kind, key, for: caller) }
-        if let app = object.kind == "app" ? key : subject.app, try await state.read({ try $0.app(app) }) != nil {
+        if let app = object.kind == "app" ? key : subject.app, try await backend.state.read({ try $0.app(app) }) != nil
+        {
             if object.kind == "service" {
                 return try await whyApp(app, service: object.name, visible: caller.namespace)
             }
@@ -103,9 +114,9 @@ extension NodeBackend {
             return try await whyApp(app, parts: parts.map(\.object), visible: caller.namespace)
         }
         let scope = FindingScope(apps: subject.apps, namespace: object.namespace, visibleNamespace: caller.namespace)
-        var (report, states) = try await examine(scope)
+        var (report, states) = try await diagnoses.examine(scope)
         var own: [Finding] = subject.findings
-        if object.kind == "model" { own += Installations.findings(try await InstalledModels(self).weights(key)) }
+        if object.kind == "model" { own += Installations.findings(try await InstalledModels(backend).weights(key)) }
         report.findings = FindingMerge.selected(report.findings, where: subject.isExplained) + own
         if object.kind == "schedule" { report.findings = FindingMerge.ofSchedule(report.findings) }
         report.checked.insert("its state", at: 0)
@@ -118,10 +129,10 @@ extension NodeBackend {
     private func whyApp(_ key: ObjectKey, service: String? = nil, parts: [Finding.Object] = [], visible: String?)
         async throws -> WhyView
     {
-        let app: AppView = try await app(key)
-        let isJob: Bool = try await state.read { try $0.job(key) != nil }
+        let app: AppView = try await Apps(backend).app(key)
+        let isJob: Bool = try await backend.state.read { try $0.job(key) != nil }
         let object: Finding.Object = isJob ? Finding.Object("job", key) : .app(key, service: service)
-        var (report, states) = try await examine(FindingScope(apps: [key], visibleNamespace: visible))
+        var (report, states) = try await diagnoses.examine(FindingScope(apps: [key], visibleNamespace: visible))
         report.findings = FindingMerge.selected(report.findings) { $0.concerns(object) || parts.contains($0.object) }
         // The blocked calls of other apps must not push its own faults out of the first lines.
         let foreign: [Finding] = report.findings.filter { $0.code == "call_blocked" && !$0.object.overlaps(object) }
@@ -160,7 +171,7 @@ extension NodeBackend {
 
     /// Released behaviour: `items` has `task ID` for each failing task, and `task ID at TIME` for its last failure.
     private func itemsByTask(of view: WhyView, _ key: ObjectKey, service: String?) async throws -> [WhyView.Item] {
-        let tasks: [WhyView.Item] = try await state.read { (rows: StateView) -> [WhyView.Item] in
+        let tasks: [WhyView.Item] = try await backend.state.read { (rows: StateView) -> [WhyView.Item] in
             guard let picture = try AppPicture(rows, key) else { return [] }
             let incidents: [TaskID: [TaskIncident]] = try rows.incidents()
             var found: [WhyView.Item] = []
@@ -201,7 +212,8 @@ extension NodeBackend {
     {
         if unplaced.isEmpty { return original }
         var view: WhyView = original
-        let verdicts: [String: [WhyView.Item]] = try await state.read { (rows: StateView) -> [String: [WhyView.Item]] in
+        let verdicts: [String: [WhyView.Item]] = try await backend.state.read {
+            (rows: StateView) -> [String: [WhyView.Item]] in
             guard let picture = try AppPicture(rows, key) else { return [:] }
             let scheduler = Scheduler(try ClusterPicture(rows), now: Clock.now())
             var found: [String: [WhyView.Item]] = [:]
@@ -236,19 +248,19 @@ extension NodeBackend {
     }
 
     private func whyTask(_ idOrPrefix: String, visible: String?) async throws -> WhyView {
-        let rows: [TaskRow] = try await state.read { try $0.tasks(prefix: idOrPrefix) }.filter {
+        let rows: [TaskRow] = try await backend.state.read { try $0.tasks(prefix: idOrPrefix) }.filter {
             $0.app.namespace == visible ?? $0.app.namespace
         }
         guard let row: TaskRow = rows.first else {
             throw Problem(.notFound, "no task `\(idOrPrefix)`", hint: "run `hivemind ps --all` to list the tasks")
         }
-        let task: TaskView = try await task(rows.count == 1 ? row.id.raw : idOrPrefix)
-        let isJob: Bool = try await state.read { try $0.job(row.app) != nil }
+        let task: TaskView = try await Tasks(backend).task(rows.count == 1 ? row.id.raw : idOrPrefix)
+        let isJob: Bool = try await backend.state.read { try $0.job(row.app) != nil }
         let service: Finding.Object = isJob ? Finding.Object("job", row.app) : .app(row.app, service: row.service)
-        let node: String = try await state.read { try $0.node(row.node)?.name } ?? row.node.raw
+        let node: String = try await backend.state.read { try $0.node(row.node)?.name } ?? row.node.raw
         var scope = FindingScope(apps: [row.app], visibleNamespace: visible)
         scope.task = row.id
-        var report: FindingReport = try await findings(in: scope)
+        var report: FindingReport = try await diagnoses.findings(in: scope)
         let isWanted: Bool = row.goal == .run
         report.findings = FindingMerge.selected(report.findings) { finding in
             if finding.object.kind == "node" {
@@ -285,14 +297,14 @@ extension NodeBackend {
     }
 
     private func whyNode(_ nameOrID: String) async throws -> WhyView {
-        let node: NodeRow = try await nodeRow(nameOrID)
+        let node: NodeRow = try await backend.nodeRow(nameOrID)
         var scope = FindingScope(apps: [], visibleNamespace: nil)
         scope.node = node.id
-        var report: FindingReport = try await findings(in: scope)
+        var report: FindingReport = try await diagnoses.findings(in: scope)
         let object: Finding.Object = .node(node.name)
         let found: [Finding] = FindingMerge.selected(report.findings) { $0.concerns(object) }
         report.findings = found.filter { $0.object == object } + found.filter { $0.object != object }
-        let tasks: String = plural(try await state.read { try $0.livingTasks(node: node.id).count }, "task")
+        let tasks: String = plural(try await backend.state.read { try $0.livingTasks(node: node.id).count }, "task")
         let takes: Bool = node.liveness == .ready && node.availability == .active
         var answer: String =
             "node `\(node.name)` is \(node.state), has \(tasks) and accepts \(takes ? "" : "no ")new tasks"

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import Backend
 internal import Findings
 internal import Model
 internal import ModelWeights
 internal import Orchestrator
 internal import Store
 
-extension NodeBackend {
+extension Why {
     /// So many of those before it are named.
     private static let namedMax = 10
 
@@ -14,12 +15,13 @@ extension NodeBackend {
     func whyJob(_ key: ObjectKey, visible: String?) async throws -> WhyView {
         if let name = InstallationJob.model(of: key.name) {
             return Installations.why(
-                try await InstalledModels(self).weights(ObjectKey(namespace: key.namespace, name: name)))
+                try await InstalledModels(backend).weights(ObjectKey(namespace: key.namespace, name: name)))
         }
-        let job: JobView = try await job(key)
+        let job: JobView = try await Jobs(backend).job(key)
         let id = ObjectKey(namespace: job.namespace, name: job.id)
         let object = Finding.Object("job", id)
-        var report: FindingReport = try await findings(in: FindingScope(apps: [id], visibleNamespace: visible))
+        var report: FindingReport = try await diagnoses.findings(
+            in: FindingScope(apps: [id], visibleNamespace: visible))
         report.findings = FindingMerge.selected(report.findings) { $0.concerns(object) && job.state != .completed }
         let reason: Reason? = job.reason
         let isExplained: Bool = report.findings.contains { $0.severity == .error }
@@ -27,7 +29,7 @@ extension NodeBackend {
             report.findings.append(Finding(reason, object, severity: job.state == .failed ? .error : .note))
         }
         // A job that finds no node has had its turn.
-        report.findings += try await state.read { state -> [WhyView.Item] in
+        report.findings += try await backend.state.read { state -> [WhyView.Item] in
             try state.job(id)?.state == .queued ? Self.turn(of: id, priority: job.spec.priority, state) : []
         }.compactMap { item in
             item.reason.map { Finding($0, object, code: "job_queued", about: item.about, severity: .note) }

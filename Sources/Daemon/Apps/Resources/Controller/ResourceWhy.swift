@@ -1,28 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
-package import Backend
 internal import BaseText
-internal import Findings
+package import Findings
 internal import Model
 internal import ResourceAPI
 internal import ResourcePlan
 internal import Store
 
-extension FindingFeature {
+extension WhySubject {
     /// Lets `why` find a custom resource, and report its conditions, its finalizers and the apps that it owns.
-    package static let resources = FindingFeature(
-        "custom resources",
-        subjects: { namespace, state in
-            let definitions: [ResourceDefinition] = try state.resourceDefinitions()
-            guard !definitions.isEmpty else { return [] }
-            let owned: [String: [OwnedApp]] = Dictionary(
-                grouping: try state.ownedApps(namespace: namespace).map(\.app), by: \.ownerUid)
-            return try definitions.flatMap { definition in
-                try state.mapResources(of: definition.name, namespace: definition.scope == .cluster ? nil : namespace) {
-                    subject($0.resource, owning: owned[$0.resource.uid] ?? [], in: namespace)
-                }
+    package static let resources: Source = { namespace, state in
+        let definitions: [ResourceDefinition] = try state.resourceDefinitions()
+        guard !definitions.isEmpty else { return [] }
+        let owned: [String: [OwnedApp]] = Dictionary(
+            grouping: try state.ownedApps(namespace: namespace).map(\.app), by: \.ownerUid)
+        return try definitions.flatMap { definition in
+            try state.mapResources(of: definition.name, namespace: definition.scope == .cluster ? nil : namespace) {
+                subject($0.resource, owning: owned[$0.resource.uid] ?? [], in: namespace)
             }
-        })
+        }
+    }
 
     private static func subject(_ resource: Resource, owning apps: [OwnedApp], in namespace: String) -> WhySubject {
         var subject = WhySubject(

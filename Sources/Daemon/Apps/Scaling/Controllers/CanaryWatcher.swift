@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import AppManagement
 package import Backend
 package import Control
 internal import DaemonSupport
@@ -23,10 +24,12 @@ package struct CanaryWatcher: Controller {
     }
 
     let backend: NodeBackend
+    private let logs: AppLogs
     package let log: Logger
 
-    package init(backend: NodeBackend, log: Logger) {
+    package init(backend: NodeBackend, logs: AppLogs, log: Logger) {
         self.backend = backend
+        self.logs = logs
         self.log = log
     }
 
@@ -72,7 +75,7 @@ package struct CanaryWatcher: Controller {
         selection.tail = Self.requestsMax
         selection.pattern = try Self.pattern(app: service.app.name, service: service.name)
         var found: [CanaryAnswers.Answer] = []
-        for try await lines in try await backend.logs(selection) { found += lines.compactMap(Self.answer) }
+        for try await lines in try await logs.read(selection) { found += lines.compactMap(Self.answer) }
         return found
     }
 

@@ -49,7 +49,7 @@ package struct ModelWatcher: Controller {
     /// Nil if the app is gone or serves no model.
     private func status(of key: ObjectKey, after previous: ModelStatus?) async throws -> ModelStatus? {
         let app: AppView
-        do { app = try await backend.app(key) } catch let problem as Problem where problem.code == .notFound {
+        do { app = try await Apps(backend).app(key) } catch let problem as Problem where problem.code == .notFound {
             return nil
         }
         let tasks: ModelStatus.Tasks = try await backend.state.read { view in

@@ -7,10 +7,14 @@ internal import Replication
 internal import Store
 
 /// Stores admission policies. `AdmissionCheck` enforces them.
-extension NodeBackend {
+package struct AdmissionPolicies: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// - Parameter namespace: selects the policies that apply to it, and hides their other namespaces.
     package func admissionPolicies(namespace: String?) async throws -> ItemList<AdmissionPolicy> {
-        try await list { view in
+        try await backend.list { view in
             let all: [AdmissionPolicy] = try view.list(AdmissionPolicy.records).map(\.value)
             guard let namespace else { return all }
             return all.filter { $0.applies(to: namespace) }.map { policy in
@@ -32,9 +36,9 @@ extension NodeBackend {
     }
 
     package func planAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> AdmissionChange {
-        try await core.require(.level6)
-        try await catchUp()
-        return try await state.read { view in
+        try await backend.core.require(.level6)
+        try await backend.catchUp()
+        return try await backend.state.read { view in
             let all: [AdmissionPolicy] = try view.list(AdmissionPolicy.records).map(\.value)
             let present: AdmissionPolicy? = all.first { $0.name == policy.name }
             guard present != nil || all.count < AdmissionPolicy.countMax else {
@@ -51,22 +55,22 @@ extension NodeBackend {
 
     package func putAdmissionPolicy(_ policy: AdmissionPolicy) async throws -> Written<AdmissionChange> {
         let plan: AdmissionChange = try await planAdmissionPolicy(policy)
-        let index: UInt64 = try await write(
+        let index: UInt64 = try await backend.write(
             .changeRecords(ChangeRecords([try AdmissionPolicy.records.put(plan.name, policy)]))
         ).index
         return Written(value: plan, created: plan.change == "created", index: index)
     }
 
     package func deleteAdmissionPolicy(_ name: String) async throws -> UInt64 {
-        try await catchUp()
+        try await backend.catchUp()
         // An unreadable policy blocks deploys, so it must be possible to delete it.
-        guard try await state.read({ try $0.version(AdmissionPolicy.records, name) }) != nil else {
+        guard try await backend.state.read({ try $0.version(AdmissionPolicy.records, name) }) != nil else {
             throw Self.unknownPolicy(name)
         }
         if DryRun.current != nil {
             throw DryRun.Ended(changes: [DryRunView.Item(kind: "policy", namespace: nil, name: name, change: "deleted")]
             )
         }
-        return try await write(.changeRecords(ChangeRecords([AdmissionPolicy.records.delete(name)]))).index
+        return try await backend.write(.changeRecords(ChangeRecords([AdmissionPolicy.records.delete(name)]))).index
     }
 }

@@ -2,20 +2,20 @@
 internal import Admission
 internal import DaemonSupport
 internal import HTTPAPI
-internal import Model
+package import Model
 internal import Replication
 internal import Store
 
 /// Enforces the rule `vulnerabilities` of admission policies.
 extension NodeBackend {
     /// - Parameter containers: one without a digest is judged by the current digest of its tag.
-    func enforceScans(of containers: [ServiceSpec], in namespace: String) async throws {
+    package func enforceScans(of containers: [ServiceSpec], in namespace: String) async throws {
         let policies: [AdmissionPolicy] = try await scanPolicies(of: namespace)
         guard !policies.isEmpty else { return }
         for container in containers {
             var digest: String? = container.imageDigest
             // An image that cannot be resolved counts as not scanned.
-            if digest == nil { digest = try? await resolve(container.storedImage).digest }
+            if digest == nil { digest = try? await effects.runtime.resolve(image: container.storedImage).digest }
             let scan: ScannedImage = try await state.read { [digest] view in
                 try Self.scan(of: container.image, digest: digest, in: namespace, view)
             }
@@ -41,19 +41,8 @@ extension NodeBackend {
         }
     }
 
-    /// The service with the current digests of its images.
-    func pinned(_ service: ServiceSpec) async throws -> ServiceSpec {
-        var pinned: ServiceSpec = service
-        pinned.imageDigest = try await resolve(service.storedImage).digest
-        for (index, other) in service.otherContainers.enumerated() {
-            let digest: String = try await resolve(other.spec.storedImage).digest
-            pinned.pod?.containers?[index].spec.imageDigest = digest
-        }
-        return pinned
-    }
-
     /// Whether a policy of the namespace rejects images by their scans.
-    func enforcesScans(in namespace: String) async throws -> Bool {
+    package func enforcesScans(in namespace: String) async throws -> Bool {
         try await scanPolicies(of: namespace).contains { $0.mode != .warn }
     }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 package import HTTPAPI
 package import Model
-internal import Store
+package import Store
 
 /// Keeps a restricted caller away from workloads that it could not deploy itself: those with secrets, with access to
 /// their node, or with an identity. Control of such a workload's files or data would give the caller its rights.
 extension NodeBackend {
     /// Checks a change of the current request against the workloads that it affects. Every write passes here.
-    func permit(_ change: Change) async throws {
+    package func permit(_ change: Change) async throws {
         guard let caller = try RequestContext.required()?.caller, caller.isRestricted else { return }
         if case .changeTenantPolicy(let policy) = change { try await state.read { try SizeGuard.check(policy, $0) } }
         if caller.namespace != nil, case .scaleService(let body) = change {
@@ -19,11 +19,10 @@ extension NodeBackend {
         guard let access = impact.access, let namespace = impact.namespace else { return }
         // A node that is behind may not know yet that an app has become privileged.
         try await catchUp()
-        let ports = webObstacles.ports
         try await state.read { view in
             let deployed = try impact.deployedServices(in: view)
             if caller.namespace != nil { try SizeGuard.check(deployed, access, in: namespace, view) }
-            try Authorization.judge(caller, portsOf: deployed, web: ports)
+            try Authorization.judge(caller, portsOf: deployed, web: self.webPorts)
             try Workloads(view, namespace: namespace, caller: caller).judge(access, deployed: deployed)
         }
     }

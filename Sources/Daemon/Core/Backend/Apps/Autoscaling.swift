@@ -5,10 +5,14 @@ internal import Orchestrator
 package import Store
 
 /// Services whose replicas follow what they use.
-extension NodeBackend {
+package struct Autoscaling: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func autoscaling(of key: ObjectKey) async throws -> ItemList<AutoscaleView> {
-        try await list { view in
-            guard try view.app(key) != nil else { throw Self.unknownApp(key) }
+        try await backend.list { view in
+            guard try view.app(key) != nil else { throw Apps.unknownApp(key) }
             let services = try view.services(of: key)
             return try view.autoscalers(of: key).map { row in
                 AutoscaleView(
@@ -37,7 +41,7 @@ extension NodeBackend {
             try await requireRoute(to: service)
         }
         let change = PutAutoscaler(app: key, service: service.name, rule: rule)
-        try await write(.putAutoscaler(change))
+        try await backend.write(.putAutoscaler(change))
         return AutoscaleView(
             app: key, service: service.name, rule, replicas: service.replicas,
             reason: try await commandFault(rule, service))
@@ -46,10 +50,10 @@ extension NodeBackend {
     /// Whoever sets a command learns at once that it says nothing.
     private func commandFault(_ rule: AutoscaleRequest, _ service: ServiceRow) async throws -> Reason? {
         guard let command = rule.command else { return nil }
-        let task = try await state.read { state in
+        let task = try await backend.state.read { state in
             try AppPicture(state, service.app)?.place(forCommandOf: rule, service.name)
         }
-        let reading = await QueueReader(backend: self).read(
+        let reading = await QueueReader(backend: backend).read(
             command, in: task, of: rule.commandService ?? service.name, service.app)
         if case .fault(let reason) = reading { return reason }
         return nil
@@ -57,7 +61,7 @@ extension NodeBackend {
 
     package func endAutoscaling(of key: ObjectKey, service: String?) async throws -> UInt64 {
         let name = try await scaledService(of: key, named: service).name
-        return try await write(.putAutoscaler(PutAutoscaler(app: key, service: name, rule: nil))).index
+        return try await backend.write(.putAutoscaler(PutAutoscaler(app: key, service: name, rule: nil))).index
     }
 
     /// Why a service cannot have as many replicas as its rule allows.
@@ -77,7 +81,7 @@ extension NodeBackend {
     /// Requests are counted where domains lead to a service, and nowhere else.
     private func requireRoute(to service: ServiceRow) async throws {
         let key = service.app
-        guard try await !state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
+        guard try await !backend.state.read({ try WebPlan.hasRoute(to: service, $0) }) else { return }
         throw Problem(
             .badRequest, "cannot autoscale on requests: service `\(service.name)` of app `\(key)` has no route",
             hint: "hivemind route create shop.example.com --app \(key.name)"
@@ -85,8 +89,8 @@ extension NodeBackend {
     }
 
     package func scaledService(of key: ObjectKey, named name: String?) async throws -> ServiceRow {
-        let services = try await state.read { try $0.services(of: key) }.filter { !$0.removed }
-        guard !services.isEmpty else { throw Self.unknownApp(key) }
+        let services = try await backend.state.read { try $0.services(of: key) }.filter { !$0.removed }
+        guard !services.isEmpty else { throw Apps.unknownApp(key) }
         if let name {
             guard let service = services.first(where: { $0.name == name }) else {
                 throw Problem(.notFound, "app `\(key)` has no service \(Validation.shown(name))")

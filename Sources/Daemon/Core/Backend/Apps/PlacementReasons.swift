@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
-internal import Model
-internal import Orchestrator
-internal import Replication
-internal import Store
+package import Model
+package import Orchestrator
+package import Replication
+package import Store
 
 /// Why missing replicas have no node. The leader knows it from its last attempt to place them; other nodes work it out.
-struct PlacementReasons: Sendable {
+package struct PlacementReasons: Sendable {
     /// Nil on a node that does not lead.
     private let found: [ObjectKey: Reason]?
     private var scheduler: Scheduler?
 
-    init(_ core: CoreOwner) { self.init(found: core.status.isLeader ? core.placements : nil) }
+    package init(_ core: CoreOwner) { self.init(found: core.status.isLeader ? core.placements : nil) }
 
     init(found: [ObjectKey: Reason]?) { self.found = found }
 
@@ -45,10 +45,10 @@ struct PlacementReasons: Sendable {
     func known(of key: ObjectKey) -> Reason? { found?[key] }
 
     /// False where the leader knows, without reading the app, that it lacks nothing.
-    func mayLack(_ key: ObjectKey) -> Bool { found.map { $0[key] != nil } ?? true }
+    package func mayLack(_ key: ObjectKey) -> Bool { found.map { $0[key] != nil } ?? true }
 
     /// - Returns: nil when nothing is missing, or will have its node in a moment.
-    mutating func reason(for picture: AppPicture, _ state: StateView) throws -> Reason? {
+    package mutating func reason(for picture: AppPicture, _ state: StateView) throws -> Reason? {
         if let found { return found[picture.app.key] }
         let missing = Self.missing(picture)
         guard !missing.isEmpty else { return nil }

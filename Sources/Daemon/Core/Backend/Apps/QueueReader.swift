@@ -30,7 +30,7 @@ package struct QueueReader: Sendable {
         }
         answer.filter = await backend.seal.filter(for: task)
         do {
-            let session = try await backend.openSession(.run(ProgramSpec(command: command)), in: task)
+            let session = try await Tasks(backend).openSession(.run(ProgramSpec(command: command)), in: task)
             let reading = await read(session, answer)
             await session.close()
             return reading ?? answer.brokenOff("timed out after \(Self.limit.components.seconds) s")

@@ -6,26 +6,26 @@ internal import Orchestrator
 internal import Store
 
 /// Moves tasks to better nodes.
-extension NodeBackend {
+extension Tasks {
     /// The moves that would spread tasks more evenly, one after the other.
     /// - Parameter begins: false only lists them.
     package func rebalance(namespace: String?, app: String?, begins: Bool) async throws -> RebalanceView {
         let now = Clock.now()
         let key = app.map { ObjectKey(namespace: namespace ?? ObjectKey.defaultNamespace, name: $0) }
-        let (moves, names) = try await state.read { state in
+        let (moves, names) = try await backend.state.read { state in
             let nodes = try state.nodes()
             let keys = try key.map { [$0] } ?? state.apps(namespace: namespace).map(\.key)
             let apps = try keys.map { key in
-                guard let picture = try AppPicture(state, key, nodes: nodes) else { throw NodeBackend.unknownApp(key) }
+                guard let picture = try AppPicture(state, key, nodes: nodes) else { throw Apps.unknownApp(key) }
                 return picture
             }
             let moves = Rebalance.plan(apps, Scheduler(try ClusterPicture(state, nodes: nodes), now: now))
             return (moves, Dictionary(nodes.map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first }))
         }
         if begins, !moves.isEmpty {
-            try await write(.moveTasks(MoveTasks(tasks: moves.map(\.task), moving: true)))
+            try await backend.write(.moveTasks(MoveTasks(tasks: moves.map(\.task), moving: true)))
         }
-        let underWay = try await state.read { try $0.movingTasks(limit: 10_000).count }
+        let underWay = try await backend.state.read { try $0.movingTasks(limit: 10_000).count }
         return RebalanceView(
             moves: moves.map { move in
                 RebalanceView.Move(

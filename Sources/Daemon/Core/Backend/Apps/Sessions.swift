@@ -8,13 +8,13 @@ internal import Store
 internal import Workers
 
 /// Two-way streams into running tasks, on whichever node they are.
-extension NodeBackend {
+extension Tasks {
     /// Opens a two-way stream into a running task.
     /// - Throws: `notFound`, `conflict` for a task that does not run, `invalidSpec` for a program that cannot be run there.
     package func openSession(_ purpose: SessionPurpose, in id: TaskID, sparse: Bool? = nil) async throws
         -> any ContainerSession
     {
-        let (task, nodes, meta) = try await state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
+        let (task, nodes, meta) = try await backend.state.read { (try $0.task(id.pod), try $0.nodes(), try $0.meta()) }
         guard let task, (id.memberIndex ?? -1) < task.spec.otherContainers.count else {
             throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
@@ -38,16 +38,18 @@ extension NodeBackend {
         }
         var spec = SessionSpec(container: container, pid: pid, address: task.address, purpose: purpose)
         spec.sparse = sparse
-        if task.node == identity.id {
+        if task.node == backend.identity.id {
             do {
-                return try await Worker.$share.withValue(task.app.namespace) { try await effects.runtime.open(spec) }
-            } catch { throw problem(for: error, absent: .notFound) }
+                return try await Worker.$share.withValue(task.app.namespace) {
+                    try await backend.effects.runtime.open(spec)
+                }
+            } catch { throw backend.problem(for: error, absent: .notFound) }
         }
         guard let node = nodes.first(where: { $0.id == task.node }) else {
             throw Problem(.notFound, "the node of task `\(id)` of app `\(task.app.name)` was removed from the cluster")
         }
         guard meta.level >= .level5 else { throw LevelPlan.gap(to: .level5, meta, nodes).problem }
         return try await RemoteSession.open(
-            SessionCall.openSession(spec), on: node, of: "task `\(id)` of app `\(task.app.name)`", calls)
+            SessionCall.openSession(spec), on: node, of: "task `\(id)` of app `\(task.app.name)`", backend.calls)
     }
 }

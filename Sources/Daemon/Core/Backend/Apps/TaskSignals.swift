@@ -5,14 +5,14 @@ internal import Orchestrator
 internal import Replication
 internal import Store
 
-extension NodeBackend {
+extension Tasks {
     private static let signalLimit = Duration.seconds(5)
 
     /// To the container of a task, on whichever node.
     /// - Parameter signal: a normalised name.
     /// - Throws: `conflict` when it does not run.
     package func signal(_ id: TaskID, _ signal: String) async throws {
-        let (task, nodes, meta) = try await state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
+        let (task, nodes, meta) = try await backend.state.read { (try $0.task(id), try $0.nodes(), try $0.meta()) }
         guard let task else {
             throw Problem(.notFound, "no task `\(id)`", hint: "run `hivemind ps --all` to list the tasks")
         }
@@ -26,12 +26,12 @@ extension NodeBackend {
                 hint: "run `hivemind why task \(id)` to see the cause")
         }
         // Nodes of 0.1.0 do not know the question.
-        if node.id != identity.id, meta.level < .level5 {
+        if node.id != backend.identity.id, meta.level < .level5 {
             throw LevelPlan.gap(to: .level5, meta, nodes).problem
         }
         let answer: TaskCall.Answer
         do {
-            answer = try await calls.ask(
+            answer = try await backend.calls.ask(
                 TaskCall.signal(SignalCall(container: container, name: signal)), ofAny: node, deadline: Self.signalLimit
             )
         } catch let error as PeerError {

@@ -6,10 +6,14 @@ internal import Orchestrator
 internal import Store
 
 /// Tasks, and the services they are replicas of.
-extension NodeBackend {
+package struct Tasks: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func services(namespace: String?, app: String?) async throws -> ItemList<ServiceView> {
-        let reasons = PlacementReasons(core)
-        return try await list { state in
+        let reasons = PlacementReasons(backend.core)
+        return try await backend.list { state in
             var reasons = reasons
             let pictures =
                 if let app {
@@ -40,8 +44,8 @@ extension NodeBackend {
 
     /// Without `all`, only tasks that have not ended.
     package func tasks(namespace: String?, app: String?, all: Bool) async throws -> TaskListView {
-        let reasons = PlacementReasons(core)
-        return try await state.read { state in
+        let reasons = PlacementReasons(backend.core)
+        return try await backend.state.read { state in
             // What a node that was removed ran is shown with its name as well.
             var nodes = Dictionary(
                 try state.removedNodes().map { ($0.id, $0.name) }, uniquingKeysWith: { $1 })
@@ -85,7 +89,7 @@ extension NodeBackend {
 
     /// By id or a prefix of it that only one task has.
     package func task(_ idOrPrefix: String) async throws -> TaskView {
-        let (found, nodes, health, incidents) = try await state.read {
+        let (found, nodes, health, incidents) = try await backend.state.read {
             (try $0.tasks(prefix: idOrPrefix), try $0.nodes(), try $0.health(), try $0.incidents())
         }
         guard let task = found.first else {

@@ -240,11 +240,3 @@ extension Grants {
         return nil
     }
 }
-
-extension NodeBackend {
-    /// Call it on each use of the work.
-    /// - Throws: `forbidden` if the work must not run now.
-    package func permit(running work: CoreWork) async throws {
-        try await state.read { [grants] in try grants.check(work, in: $0) }
-    }
-}

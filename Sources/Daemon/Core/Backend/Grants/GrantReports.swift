@@ -1,33 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
-internal import Findings
 package import HTTPAPI
 internal import Model
+internal import Orchestrator
 package import Store
 
 /// The list, the alert and the take-over for all kinds of stored work.
-extension NodeBackend {
+package struct GrantReports: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     package func grantViews(namespace: String?) async throws -> ItemList<GrantView> {
-        try await list { [grants] view in
+        try await backend.list { view in
             guard try view.meta().level >= .level7 else { return [] }
             var seen: Set<GrantView> = []
-            return try grants.work(in: view, namespace: namespace).map { try grants.report(on: $0, in: view) }
-                .filter { seen.insert($0).inserted }
-                .sorted {
-                    ($0.namespace, $0.kind, $0.name, $0.part ?? "") < ($1.namespace, $1.kind, $1.name, $1.part ?? "")
-                }
+            return try backend.grants.work(in: view, namespace: namespace).map {
+                try backend.grants.report(on: $0, in: view)
+            }
+            .filter { seen.insert($0).inserted }
+            .sorted {
+                ($0.namespace, $0.kind, $0.name, $0.part ?? "") < ($1.namespace, $1.kind, $1.name, $1.part ?? "")
+            }
         }
     }
 
     /// One alert for each object whose work is paused or has lost its user.
     package func grantAlerts() async throws -> [Alert] {
-        try await state.read { [grants] view in
+        try await backend.state.read { view in
             guard try view.meta().level >= .level7 else { return [] }
             var alerts: [String: Alert] = [:]
-            for item in try grants.alertingWork(in: view)
+            for item in try backend.grants.alertingWork(in: view)
             where item.work.grant != nil && item.work.ending != .continuesSilently {
-                guard let reason = try grants.report(on: item, in: view).reason else { continue }
+                guard let reason = try backend.grants.report(on: item, in: view).reason else { continue }
                 let (kind, key) = (item.work.kind, item.work.key)
                 let alert = Alert(
                     rule: AlertRule.grantEnded.rawValue, kind: "grant", namespace: key.namespace,
@@ -38,12 +44,30 @@ extension NodeBackend {
         }
     }
 
-    /// The paused schedules that the examined apps declare, and the paused backups of their volumes.
-    func pausedWork(_ facts: Facts) throws -> [Finding] {
-        let view: StateView = facts.state
+    /// Gives stored work the grant of a caller who could store it now.
+    package func takeOver(_ wanted: GrantTakeRequest, in namespace: String, by caller: Caller) async throws
+        -> ItemList<GrantView>
+    {
+        guard backend.grants.kinds.contains(wanted.kind) else {
+            throw Problem(
+                .badRequest, "unknown kind of stored work \(Validation.shown(wanted.kind))",
+                hint: "use one of \(backend.grants.kinds.joined(separator: ", "))")
+        }
+        try await backend.core.require(.level7)
+        try await backend.updateRecords(of: "the grant") { () -> (ChangeRecords?, Void) in
+            (try await backend.state.read { try backend.grants.takeOver(wanted, in: namespace, by: caller, $0) }, ())
+        }
+        let all = try await grantViews(namespace: namespace)
+        let taken = all.items.filter { $0.kind == wanted.kind && wanted.selects($0.name, $0.part) }
+        return ItemList(items: taken, index: all.index)
+    }
+}
+
+extension Grants {
+    /// The paused schedules that these services declare, and the paused backups of their volumes.
+    package func pausedWork(of services: [ServiceRow], in view: StateView) throws -> [Finding] {
         guard try view.meta().level >= .level7 else { return [] }
         let cache = WorkloadCache(view)
-        let services: [ServiceRow] = facts.services.map(\.service)
         return try Set(services.map(\.app.namespace)).sorted().flatMap {
             try CoreWork.existing(in: view, namespace: $0)
         }
@@ -57,7 +81,7 @@ extension NodeBackend {
                 }
             }
             guard !owners.isEmpty else { return nil }
-            let report: GrantView = try grants.report(on: try work.item(in: view, cache), in: view)
+            let report: GrantView = try self.report(on: try work.item(in: view, cache), in: view)
             guard report.state == .paused, let reason: Reason = report.reason else { return nil }
             // The alert `grant_ended` reports it for the cluster.
             return Finding(
@@ -66,26 +90,6 @@ extension NodeBackend {
         }
     }
 
-    /// Gives stored work the grant of a caller who could store it now.
-    package func takeOver(_ wanted: GrantTakeRequest, in namespace: String, by caller: Caller) async throws
-        -> ItemList<GrantView>
-    {
-        guard grants.kinds.contains(wanted.kind) else {
-            throw Problem(
-                .badRequest, "unknown kind of stored work \(Validation.shown(wanted.kind))",
-                hint: "use one of \(grants.kinds.joined(separator: ", "))")
-        }
-        try await core.require(.level7)
-        try await updateRecords(of: "the grant") { () -> (ChangeRecords?, Void) in
-            (try await state.read { [grants] in try grants.takeOver(wanted, in: namespace, by: caller, $0) }, ())
-        }
-        let all = try await grantViews(namespace: namespace)
-        let taken = all.items.filter { $0.kind == wanted.kind && wanted.selects($0.name, $0.part) }
-        return ItemList(items: taken, index: all.index)
-    }
-}
-
-extension Grants {
     /// The paused ones among the schedules, backups and autoscaling commands of these objects.
     package func paused(_ names: Set<String>, in namespace: String, _ view: StateView) throws -> [GrantView] {
         guard !names.isEmpty, try view.meta().level >= .level7 else { return [] }

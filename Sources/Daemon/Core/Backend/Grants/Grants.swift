@@ -130,6 +130,12 @@ package final class Grants: Sendable {
 }
 
 extension NodeBackend {
+    /// Call it on each use of the work.
+    /// - Throws: `forbidden` if the work must not run now.
+    package func permit(running work: CoreWork) async throws {
+        try await state.read { [grants] in try grants.check(work, in: $0) }
+    }
+
     /// The grant to store with the work of the running request.
     /// - Returns: nil for the leader and for a duty, and below feature level 7.
     package func currentGrant() async throws -> StoredGrant? {

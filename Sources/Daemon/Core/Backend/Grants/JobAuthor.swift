@@ -2,10 +2,10 @@
 internal import DaemonSupport
 internal import HTTPAPI
 internal import Model
-internal import Store
+package import Store
 
 /// Keeps the retry of a job within the limits of its author. A volume of the job may have become protected since its run.
-enum JobAuthor {
+package enum JobAuthor {
     /// The run of a schedule has the schedule's grant, and that of the caller who gave it parameters.
     static func keys(of job: JobRow) -> [ObjectPart] {
         let work = work(of: job)
@@ -29,7 +29,7 @@ enum JobAuthor {
     }
 
     /// - Throws: `forbidden` if the job's schedule is paused by its grant, or its author could not run it now.
-    static func permit(retrying job: JobRow, _ grants: Grants, in view: StateView) throws {
+    package static func permit(retrying job: JobRow, _ grants: Grants, in view: StateView) throws {
         let work = work(of: job)
         if job.cron != nil, let cron = try view.cron(work.key),
             CoreWork(work.key, .schedule(cron.spec.service)).ownKey == work.ownKey

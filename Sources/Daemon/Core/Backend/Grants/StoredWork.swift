@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Findings
 package import HTTPAPI
 package import Model
 package import Store

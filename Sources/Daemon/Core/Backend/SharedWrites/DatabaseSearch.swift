@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import APIModel
+package import APIModel
 internal import Logging
-internal import Model
-internal import Replication
-internal import Store
-internal import VolumeData
+package import Model
+package import Store
 
 /// Looks for the files of a database in a directory and just below it.
 struct DatabaseSearch: Sendable {
@@ -38,7 +36,15 @@ struct DatabaseSearch: Sendable {
     }
 }
 
-extension NodeBackend {
+/// Lists a directory on a node: in a volume, or on the host if `volume` is nil.
+package typealias DirectoryListing =
+    @Sendable (_ volume: ObjectKey?, _ path: String, NodeRow, _ deadline: Duration) async throws -> [VolumeFileView]
+
+struct DatabaseFinder: Sendable {
+    let backend: NodeBackend
+
+    init(_ backend: NodeBackend) { self.backend = backend }
+
     private static let searchesMax: Int = 32
 
     /// Asks the nodes for the databases in the directories of these writers.
@@ -46,8 +52,8 @@ extension NodeBackend {
     func databases(in writers: [FileWriter], within deadline: Duration) async -> [DatabaseFiles] {
         await withTaskGroup(of: DatabaseFiles?.self) { group in
             for writer in writers.prefix(Self.searchesMax) {
-                group.addTask { [self] in
-                    await result(within: deadline) { [self] in await database(in: writer, within: deadline) } ?? nil
+                group.addTask {
+                    await result(within: deadline) { await database(in: writer, within: deadline) } ?? nil
                 }
             }
             var found: [DatabaseFiles] = []
@@ -59,31 +65,31 @@ extension NodeBackend {
     }
 
     private func database(in writer: FileWriter, within deadline: Duration) async -> DatabaseFiles? {
-        var search: DatabaseSearch = DatabaseSearch()
+        let volume: ObjectKey?
+        switch writer.directory.storage {
+        case .volume(let key): volume = key
+        case .host: volume = nil
+        case .nfs: return nil
+        }
+        var search = DatabaseSearch()
         do {
-            guard let node = try await state.read({ [own = identity.id] in try Self.node(of: writer, own: own, $0) })
+            guard
+                let node = try await backend.state.read({ [own = backend.identity.id] in
+                    try Self.node(of: writer, own: own, $0)
+                })
             else { return nil }
             while let path = search.next() {
                 let directory: SharedDirectory = writer.directory.appending(path)
-                guard let call = Self.listing(of: directory) else { return nil }
-                let answer: VolumeCall.Answer = try await calls.ask(call, ofAny: node, deadline: deadline)
-                if let engine = search.note(answer.files?.items ?? [], at: path) {
+                let entries = try await backend.listDirectory(volume, directory.pathText, node, deadline)
+                if let engine = search.note(entries, at: path) {
                     return DatabaseFiles(engine: engine.name, directory: directory)
                 }
             }
         } catch {
-            log.debug(
+            backend.log.debug(
                 "cannot look for database files", metadata: ["directory": "\(writer.directory)", "error": "\(error)"])
         }
         return nil
-    }
-
-    private static func listing(of directory: SharedDirectory) -> VolumeCall? {
-        switch directory.storage {
-        case .volume(let key): .listFiles(key, path: directory.pathText)
-        case .host: .listHostFiles(path: directory.pathText)
-        case .nfs: nil
-        }
     }
 
     /// The node that has a writer's files; nil if there is none yet, or if it is down.

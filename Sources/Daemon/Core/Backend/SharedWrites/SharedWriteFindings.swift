@@ -3,16 +3,16 @@ internal import APIModel
 internal import Model
 internal import Store
 
-extension NodeBackend {
+extension FindingFeature {
     /// Reports servers that already share the files of a database, and autoscaling rules that would make them.
-    static let sharedWritesFeature: FindingFeature = FindingFeature(
+    package static let sharedWrites = FindingFeature(
         "shared database files",
         report: { scope, backend in
             let services: [WritingService] = try await backend.state.read { try writingServices(in: scope, $0) }
             let peak: [FileWriter] = services.flatMap(\.peakWriters)
             let suspects: [FileWriter] = WriterConflict.suspects(of: peak.filter { scope.covers($0.app) }, among: peak)
             // All features together have little more time than this.
-            let found: [DatabaseFiles] = await backend.databases(in: suspects, within: .seconds(1))
+            let found: [DatabaseFiles] = await DatabaseFinder(backend).databases(in: suspects, within: .seconds(1))
             let present: [WriterConflict] = WriterConflict.all(among: services.flatMap(\.writers), found: found)
             let later: [WriterConflict] = WriterConflict.all(among: peak, found: found).filter { conflict in
                 !present.contains { $0.files == conflict.files }

@@ -24,7 +24,7 @@ extension NodeBackend {
             try view.services(beside: added, except: Set([services.app].compactMap(\.self))).flatMap(\.writers)
         }
         let suspects: [FileWriter] = WriterConflict.suspects(of: added, among: atPeak.after + others)
-        let found: [DatabaseFiles] = await databases(in: suspects, within: Self.searchDeadline)
+        let found: [DatabaseFiles] = await DatabaseFinder(self).databases(in: suspects, within: Self.searchDeadline)
         let verdict: SharedWriteVerdict = SharedWriteVerdict(now, atPeak: atPeak, others: others, found: found)
         let warnings: [String] = try verdict.warnings(in: namespace, isConfirmed: context?.confirmsSharedWrites == true)
         for warning in warnings { context?.warn(warning) }

@@ -22,7 +22,7 @@ struct HostPathSurvey: Sendable {
         guard !plan.uses.isEmpty else { return [] }
         for app in Set(plan.uses.filter { $0.project == nil }.map(\.app)) {
             let project: String?
-            do { project = try await backend.projectDirectory(of: app) } catch {
+            do { project = try await KeptProjects(backend: backend).projectDirectory(of: app) } catch {
                 try Task.checkCancellation()
                 // Its paths are then named as left out, unless they have backups already. `busy` means that no voter responds.
                 if (error as? Problem)?.code == .busy { break } else { continue }

@@ -43,7 +43,7 @@ struct RestoreFacts {
             }
         }
         let ready: [ObjectKey] = open.filter { facts[$0.id] == .ready }.map(\.key)
-        guard !ready.isEmpty, let node = try await backend.nodeBehind(ready) else { return facts }
+        guard !ready.isEmpty, let node = try await ReleaseCall.nodeBehind(ready, backend) else { return facts }
         let late: Reason = Reason(
             .waiting, "node `\(node)` does not serve it yet", hint: "run `hivemind why node \(node)`")
         return facts.mapValues { $0 == .ready ? .incomplete(late) : $0 }
@@ -60,7 +60,7 @@ struct RestoreFacts {
     }
 
     private func fact(ofApp key: ObjectKey) async throws -> RestorePlan.Fact {
-        let app: AppView = try await backend.app(key)
+        let app: AppView = try await Apps(backend).app(key)
         let reason: Reason = app.reason ?? Reason(.waiting, "its replicas are not ready")
         let why: String = "run `hivemind why \(key.name)\(key.namespaceFlag)`"
         let cause: Reason = Reason(reason.code, reason.message, hint: reason.hint ?? why)
@@ -122,7 +122,7 @@ struct RestoreFacts {
         -> RestorePlan.Fact
     {
         let (key, scope): (ObjectKey, String) = (part.key, part.key.namespaceFlag)
-        let app: AppView = try await backend.app(ObjectKey(namespace: key.namespace, name: database.app))
+        let app: AppView = try await Apps(backend).app(ObjectKey(namespace: key.namespace, name: database.app))
         if isLost, let service = app.services.first(where: { $0.name == database.service }),
             service.replicas.running == 0
         {

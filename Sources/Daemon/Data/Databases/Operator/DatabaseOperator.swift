@@ -254,7 +254,7 @@ package struct DatabaseOperator: Controller {
         if !isNameUsed {
             guard secrets.allSatisfy(\.usedBy.isEmpty) else { return }
             for secret in secrets {
-                _ = try await backend.deleteSecret(ObjectKey(namespace: namespace, name: secret.name))
+                _ = try await SecretStore(backend).deleteSecret(ObjectKey(namespace: namespace, name: secret.name))
             }
             let app = ObjectKey(namespace: namespace, name: stored.state.app)
             items.append(ServiceRoles.records.delete(ObjectPart(app, stored.state.service)))

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 package import Backend
 internal import DaemonSupport
 internal import DatabasePlan
@@ -165,7 +166,7 @@ package enum DatabaseRoutes {
                 state.orderGrant = keepsBucket && keepsOwner ? state.backupGrant : renewed
             }
             for name in state.bucketSecrets.subtracting(stored.state.bucketSecrets) {
-                _ = try await backend.secret(database.key(name))
+                _ = try await SecretStore(backend).secret(database.key(name))
             }
             view.take(state)
             changed = [DryRunView.Item(kind: "database", namespace: view.namespace, name: view.name, change: "updated")]

@@ -58,11 +58,12 @@ struct DatabaseSecrets: Sendable {
     /// Keeps the secret with the connection URL in step with the password.
     func publishURL(of database: Database) async throws {
         if let name = database.view.passwordSecret, try await text(database.key(name)) == nil {
-            _ = try await backend.putSecret(database.key(name), SecretBytes(Array(Self.newPassword().utf8)))
+            _ = try await SecretStore(backend).putSecret(
+                database.key(name), SecretBytes(Array(Self.newPassword().utf8)))
             return
         }
         let url: String = try await url(of: database.service.spec, database.view)
-        _ = try await backend.putSecret(database.key(database.view.secret), SecretBytes(Array(url.utf8)))
+        _ = try await SecretStore(backend).putSecret(database.key(database.view.secret), SecretBytes(Array(url.utf8)))
     }
 
     /// The URL of the superuser.
@@ -103,7 +104,7 @@ struct DatabaseSecrets: Sendable {
         let user: String = try await variable("POSTGRES_USER", of: spec, view) ?? view.user
         let name: String = try await variable("POSTGRES_DB", of: spec, view) ?? user
         let url: String = Self.appURL(of: view, database: name, password: password)
-        _ = try await backend.putSecret(key, SecretBytes(Array(url.utf8)))
+        _ = try await SecretStore(backend).putSecret(key, SecretBytes(Array(url.utf8)))
     }
 
     /// - Parameter password: percent-encoded; nil for a new one.

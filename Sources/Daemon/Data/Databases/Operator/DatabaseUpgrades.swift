@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import BaseText
 internal import DaemonSupport
@@ -124,7 +125,7 @@ struct DatabaseUpgrades: Sendable {
         let request: JobRequest = JobRequest(name: name, spec: spec, pull: Self.pull(upgrade.target.name, database))
         let job: JobView = try await backend.perform(as: Self.work(of: stored)) {
             // With the key, the next leader finds the job if this one fails before it has stored the ID.
-            try await backend.runJob(
+            try await Jobs(backend).runJob(
                 request, namespace: namespace,
                 idempotencyKey: "upgrade/\(stored.state.id)/\(upgrade.since.milliseconds)")
         }.value
@@ -140,8 +141,8 @@ struct DatabaseUpgrades: Sendable {
 
     private func removeJob(_ key: ObjectKey) async throws {
         guard let job = try await backend.state.read({ try $0.job(key) }) else { return }
-        if !job.state.isEnded { _ = try await backend.cancelJob(key) }
-        _ = try await backend.removeJob(key)
+        if !job.state.isEnded { _ = try await Jobs(backend).cancelJob(key) }
+        _ = try await Jobs(backend).removeJob(key)
     }
 
     private func deploy(_ image: DatabaseImage, _ stored: StoredState, _ database: Database) async throws {
@@ -166,7 +167,7 @@ struct DatabaseUpgrades: Sendable {
                 PutAppRequest(services: services), for: app,
                 Deployer.Options(condition: .version(version), choosesImages: false))
             // A deploy starts all services, but the user may have stopped some for the upgrade.
-            for name in stopped { _ = try await backend.changeService(name, of: app, .stop, idempotencyKey: nil) }
+            for name in stopped { _ = try await Apps(backend).changeService(name, of: app, .stop, idempotencyKey: nil) }
         }
     }
 

@@ -3,7 +3,7 @@ internal import APIModel
 package import Backend
 internal import DatabasePlan
 internal import FeatureAPI
-internal import Findings
+package import Findings
 internal import Model
 internal import Store
 
@@ -11,13 +11,6 @@ extension FindingFeature {
     /// Reports the problems of databases, and their handovers on a drained node, which `node drain` follows.
     package static let databases = FindingFeature(
         "databases",
-        subjects: { namespace, state in
-            try Database.all(state, namespace: namespace).map { (database: Database) -> WhySubject in
-                var subject = WhySubject("database", database.key(database.view.name), "")
-                subject.app = database.service.app
-                return subject
-            }
-        },
         report: { scope, backend in
             let all: [Database] = try await backend.state.read { try Database.all($0, namespace: scope.namespace) }
             var report = Report(scope.node == nil ? [] : all.flatMap(\.handovers))
@@ -81,6 +74,16 @@ extension Database {
                 about: "task \(task) of app \(service.app.name)", severity: .note, affects: [.node(node)])
             finding.replaces = [ClosedNodes.taskCode, ClosedNodes.runsOnceCode]
             return finding
+        }
+    }
+}
+
+extension WhySubject {
+    package static let databases: WhySubject.Source = { namespace, state in
+        try Database.all(state, namespace: namespace).map { (database: Database) -> WhySubject in
+            var subject = WhySubject("database", database.key(database.view.name), "")
+            subject.app = database.service.app
+            return subject
         }
     }
 }

@@ -2,7 +2,7 @@
 package import APIModel
 internal import Backend
 package import Model
-internal import Replication
+package import Replication
 internal import Sessions
 package import Store
 
@@ -80,5 +80,15 @@ extension VolumeTransfers {
                 hint: "run `hivemind node ls` to check the nodes"
             ).because(error)
         }
+    }
+}
+
+extension NodeCalls {
+    /// The `DirectoryListing` of the guard against shared writes.
+    @Sendable package func listDirectory(in volume: ObjectKey?, at path: String, on node: NodeRow, deadline: Duration)
+        async throws -> [VolumeFileView]
+    {
+        let call: VolumeCall = volume.map { .listFiles($0, path: path) } ?? .listHostFiles(path: path)
+        return try await ask(call, ofAny: node, deadline: deadline).files?.items ?? []
     }
 }

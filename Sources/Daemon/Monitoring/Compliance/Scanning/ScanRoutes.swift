@@ -57,7 +57,7 @@ package enum ScanRoutes {
                 request.audit(action: "set-scanner")
                 let sent: ScannerSettings = try request.json(for: ScanAPI.setScanner)
                 let settings: ScannerSettings = try sent.validated()
-                try NodeBackend.check(scannerImage: settings.image ?? "")
+                try ScanSubjects.check(scannerImage: settings.image ?? "")
                 try await backend.core.require(.level6)
                 let item: ChangeRecords.Item = try ScannerSettings.record.put(NoKey(), settings)
                 return try .json(settings, index: try await backend.write(.changeRecords(ChangeRecords([item]))).index)
@@ -78,7 +78,7 @@ package enum ScanRoutes {
         try Validation.image(image)
         try await store.backend.readBarrier(.linearizable)
         guard try await store.settings() != nil else { throw ScanStore.notSetUp }
-        return try await store.backend.scanSubject(
+        return try await ScanSubjects(store.backend).scanSubject(
             image, in: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, pull: pull ?? .always)
     }
 }

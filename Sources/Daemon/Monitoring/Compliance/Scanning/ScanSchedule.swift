@@ -83,7 +83,7 @@ package struct ScanSchedule: Controller {
     private func scan(_ use: ImageUse, _ scanner: Scanner) async -> (any Error)? {
         do {
             try await HTTPClient.$share.withValue(use.key.namespace) {
-                let subject: ScanSubject = try await backend.scanSubject(
+                let subject: ScanSubject = try await ScanSubjects(backend).scanSubject(
                     use.image, digest: use.digest, owner: use.owner)
                 // No namespace has an empty name. The queue leaves a slot for the scans that users wait for.
                 try await scanner.scan(subject, for: nil, queue: "")

@@ -92,7 +92,7 @@ struct ScanStore: Sendable {
         var uses: [ImageUse] = []
         for (kind, key, spec) in workloads where key.namespace != ScannerSettings.namespace || kind != "job" {
             for container in spec.containers {
-                let name: String = names[container.image] ?? NodeBackend.scannedName(container.image)
+                let name: String = names[container.image] ?? NodeBackend.fullName(container.image)
                 names[container.image] = name
                 let use: ImageUse = ImageUse(
                     kind: kind, key: key, image: name, digest: container.imageDigest, owner: container.imageOwner)

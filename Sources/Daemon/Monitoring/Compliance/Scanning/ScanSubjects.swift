@@ -1,62 +1,68 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIModel
+internal import APIModel
 internal import Admission
+internal import AppManagement
+internal import Backend
 package import ClusterAdmin
 internal import ContainerRuntime
-package import Model
+internal import Model
 
 /// An image to scan.
-package struct ScanSubject: Sendable {
+struct ScanSubject: Sendable {
     /// With registry and tag.
-    package var image: String
-    package var digest: String
-    package var owner: String?
+    var image: String
+    var digest: String
+    var owner: String?
 }
 
 /// Finds and fetches images for the scanner, as a deploy would.
-extension NodeBackend {
-    package static func scannedName(_ image: String) -> String { fullName(image) }
+struct ScanSubjects: Sendable {
+    let backend: NodeBackend
 
-    package static func check(scannerImage image: String) throws {
+    init(_ backend: NodeBackend) { self.backend = backend }
+
+    static func check(scannerImage image: String) throws {
         do { _ = try ImageReference(image) } catch {
             throw Problem(.badRequest, "invalid scanner image \(Validation.shown(image))", hint: "use NAME:TAG")
         }
     }
 
     /// The image that a deploy of this name to the namespace would run.
-    package func scanSubject(_ image: String, in namespace: String, pull: PullPolicy) async throws -> ScanSubject {
+    func scanSubject(_ image: String, in namespace: String, pull: PullPolicy) async throws -> ScanSubject {
         let asked: ServiceSpec = ServiceSpec(name: "scan", image: image)
-        let spec: ServiceSpec = try await withImageOwners([asked], in: namespace) { _ in pull }[0]
-        let stored: ResolvedImage? = pull == .always ? nil : try await storedImage(spec.storedImage)
-        if stored == nil, pull == .never { throw Self.neverPulled(image) }
+        let spec: ServiceSpec = try await ImageChoice(backend).withImageOwners([asked], in: namespace) { _ in pull }[0]
+        let stored: ResolvedImage? =
+            pull == .always ? nil : try await ImageChoice(backend).storedImage(spec.storedImage)
+        if stored == nil, pull == .never { throw ImageChoice.neverPulled(image) }
         return try await scanSubject(image, digest: stored?.digest, owner: spec.imageOwner)
     }
 
     /// - Parameter digest: nil for the current digest of the tag.
-    package func scanSubject(_ image: String, digest: String?, owner: String?) async throws -> ScanSubject {
-        if let digest { return ScanSubject(image: Self.fullName(image), digest: digest, owner: owner) }
-        let found: ResolvedImage = try await resolve(ScopedName(owner: owner, name: image).description)
-        return ScanSubject(image: Self.fullName(image), digest: found.digest, owner: owner)
+    func scanSubject(_ image: String, digest: String?, owner: String?) async throws -> ScanSubject {
+        if let digest { return ScanSubject(image: NodeBackend.fullName(image), digest: digest, owner: owner) }
+        let found: ResolvedImage = try await ImageChoice(backend).resolve(
+            ScopedName(owner: owner, name: image).description)
+        return ScanSubject(image: NodeBackend.fullName(image), digest: found.digest, owner: owner)
     }
 
     /// Pulls the image by its digest, from another node or its registry, which leaves this node's tags as they are.
-    package func fetch(_ subject: ScanSubject) async throws -> ImageArchiveStream {
+    func fetch(_ subject: ScanSubject) async throws -> ImageArchiveStream {
         do {
             let reference: ImageReference = try ImageReference(subject.image)
             let name: String = "\(reference.registry)/\(reference.repository)@\(subject.digest)"
             let stored: String = ScopedName(owner: subject.owner, name: name).description
-            try await effects.runtime.pull(image: stored, digest: subject.digest)
-            return try await archive(of: [stored])
+            try await backend.effects.runtime.pull(image: stored, digest: subject.digest)
+            return try await ImageLibrary(backend).archive(of: [stored])
         } catch {
-            throw problem(for: error)
+            throw backend.problem(for: error)
         }
     }
 
-    package func runScanner(_ spec: JobSpec, named name: String) async throws -> ObjectKey {
+    func runScanner(_ spec: JobSpec, named name: String) async throws -> ObjectKey {
         let request: JobRequest = JobRequest(name: name, spec: try Validation.job(spec, named: name))
         do {
-            let job: JobView = try await Self.$isStartingOwnJob.withValue(true) {
-                try await runJob(request, namespace: ScannerSettings.namespace, idempotencyKey: nil).value
+            let job: JobView = try await NodeBackend.$isStartingOwnJob.withValue(true) {
+                try await Jobs(backend).runJob(request, namespace: ScannerSettings.namespace, idempotencyKey: nil).value
             }
             return ObjectKey(namespace: job.namespace, name: job.id)
         } catch let problem as Problem {

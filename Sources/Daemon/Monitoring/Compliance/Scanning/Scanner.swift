@@ -34,7 +34,7 @@ struct Scanner: Sendable {
         var findings: [ScanFinding]?
         var failure: Problem?
         do {
-            let archive: ImageArchiveStream = try await backend.fetch(subject)
+            let archive: ImageArchiveStream = try await ScanSubjects(backend).fetch(subject)
             // Only a caller who can get the image may read its results.
             record.namespaces = namespace.map { [$0] } ?? []
             let output: ScannerRun.Output = try await run(subject, archive, sbom: nil, queue: queue)
@@ -55,7 +55,7 @@ struct Scanner: Sendable {
 
     func sbom(_ subject: ScanSubject, _ format: SBOMRequest.Format, queue: String) async throws -> [UInt8] {
         let output: ScannerRun.Output = try await run(
-            subject, try await backend.fetch(subject), sbom: format, queue: queue)
+            subject, try await ScanSubjects(backend).fetch(subject), sbom: format, queue: queue)
         try TrivyOutput.check(sbom: output.report, format)
         return output.report
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
 internal import Admission
+internal import AppManagement
 internal import Backend
 internal import ClusterAdmin
 internal import DaemonSupport
@@ -40,7 +41,9 @@ struct ScannerRun: Sendable {
         // cancelled with the request, and can therefore clean up.
         try await Authority.duty("image scans").perform {
             let spec: JobSpec = job.spec(image: image)
-            let key: ObjectKey = try await Task { try await backend.runScanner(spec, named: TrivyJob.name) }.value
+            let key: ObjectKey = try await Task {
+                try await ScanSubjects(backend).runScanner(spec, named: TrivyJob.name)
+            }.value
             do { return try await withTimeout(key) } catch {
                 await Task { await cancel(key) }.value
                 throw error
@@ -54,7 +57,7 @@ struct ScannerRun: Sendable {
             group.addTask { try await work(key) }
             group.addTask {
                 try await Timeout.sleep(for: .milliseconds(limit))
-                let reason: String = try await backend.job(key).reason.map { " (\($0.message))" } ?? ""
+                let reason: String = try await Jobs(backend).job(key).reason.map { " (\($0.message))" } ?? ""
                 throw Problem(
                     .timeout, "the scanner did not finish within \(DurationText.text(milliseconds: limit))\(reason)",
                     hint: "to allow more time, run: hivemind image scanner set --timeout DURATION")
@@ -128,7 +131,7 @@ struct ScannerRun: Sendable {
 
     private func cancel(_ key: ObjectKey) async {
         do {
-            if try await !backend.job(key).state.isEnded { _ = try await backend.cancelJob(key) }
+            if try await !Jobs(backend).job(key).state.isEnded { _ = try await Jobs(backend).cancelJob(key) }
         } catch {
             // The job's deadline ends it.
             backend.log.debug("cannot cancel a scanner", metadata: ["job": "\(key)", "error": "\(failureText(error))"])
@@ -139,7 +142,7 @@ struct ScannerRun: Sendable {
         _ command: [String], in task: TaskID, sendsImage: Bool = false, environment: [String: String] = [:]
     ) async throws -> Ended {
         let program: ProgramSpec = ProgramSpec(command: command, hasInput: sendsImage, environment: environment)
-        let session: any ContainerSession = try await backend.openSession(.run(program), in: task)
+        let session: any ContainerSession = try await Tasks(backend).openSession(.run(program), in: task)
         do {
             let ended: Ended = try await withTaskCancellationHandler {
                 if sendsImage {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import DaemonSupport
 internal import Logs
@@ -27,7 +28,7 @@ final class ContainerLogs: Sendable {
         guard !streams.isEmpty else { throw DockerError(400, "you must choose at least one stream: stdout or stderr") }
     }
 
-    func reply(to request: DockerRequest, _ catalog: ContainerCatalog) async throws -> DockerReply {
+    func reply(to request: DockerRequest, _ catalog: ContainerCatalog, _ logs: AppLogs) async throws -> DockerReply {
         let type: String = DockerReply.streamType(isTerminal: container.isTerminal || request.version < 42)
         let since: Timestamp? = try request.time("since")
         let tail: Int = request.query("tail") == "all" ? -1 : try request.integer("tail") ?? -1
@@ -37,7 +38,7 @@ final class ContainerLogs: Sendable {
             namespace: container.namespace, targets: [LogSelection.Target(task: task.raw)], showsEnded: true,
             tail: (0...1_000_000).contains(tail) ? tail : nil, since: since, until: follows ? nil : until,
             follow: follows)
-        let lines: LogLines = try await catalog.backend.logs(selection)
+        let lines: LogLines = try await logs.read(selection)
         // A second read is faster and safer than waiting for the last lines, but it needs the log to stay and a known position.
         let readsRest: Bool =
             follows && selection.tail == nil && container.spec.standalone.map { $0.removesAtExit != true } == true
@@ -52,7 +53,7 @@ final class ContainerLogs: Sendable {
             let position: (at: Timestamp?, count: Int) = newest.withLock { $0 }
             var rest: LogSelection = selection
             (rest.follow, rest.since) = (false, position.at ?? since)
-            guard let last = try? await catalog.backend.logs(rest) else { return }
+            guard let last = try? await logs.read(rest) else { return }
             try await copy(last, to: output, skipping: position.count)
         }
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 internal import Backend
 package import BaseText
 internal import HTTPAPI
@@ -7,7 +8,7 @@ internal import Model
 internal import Replication
 
 package enum ReadingRoutes {
-    package static func routes(_ catalog: ContainerCatalog) -> [DockerRoute] {
+    package static func routes(_ catalog: ContainerCatalog, logs: AppLogs) -> [DockerRoute] {
         [
             DockerRoute("GET", "/containers/json", .read, .task) { request in
                 try await ContainerList(catalog: catalog, snapshot: try await catalog.snapshot(), request: request)
@@ -18,7 +19,8 @@ package enum ReadingRoutes {
                 let container: DockerContainer = try await catalog.find(request)
                 let attributes: String =
                     request.flag("details") ? try await document(container, [:], request, catalog).logAttributes() : ""
-                return try await ContainerLogs(container, attributes: attributes, request).reply(to: request, catalog)
+                return try await ContainerLogs(container, attributes: attributes, request).reply(
+                    to: request, catalog, logs)
             },
             DockerRoute("GET", "/containers/{name}/stats", .read, .task) { request in
                 try await ContainerStats(catalog: catalog, request: request).reply()

@@ -91,7 +91,7 @@ extension ContainerHandle {
             try await endRun("kill", StandaloneSpec.Stop(signal: signal), Change.stopApp)
         } else {
             try await publish(signal: signal)
-            try await request.audited("kill", .app, row.app) { try await backend.signal(row.id, signal) }
+            try await request.audited("kill", .app, row.app) { try await Tasks(backend).signal(row.id, signal) }
         }
         return DockerReply(204)
     }
@@ -109,7 +109,7 @@ extension ContainerHandle {
         }
         if row.goal == .stop, row.status.pid != nil, stop.signal == "SIGKILL" || stop.timeoutMilliseconds == 0 {
             // The node is waiting for the timeout of an earlier stop. The process may have ended by now.
-            try? await backend.signal(row.id, "SIGKILL")
+            try? await Tasks(backend).signal(row.id, "SIGKILL")
         }
         let grace: Duration = .milliseconds(stop.timeoutMilliseconds ?? row.spec.stopTimeoutMilliseconds)
         return try await wait(limit: grace + .seconds(120)) {
@@ -123,7 +123,7 @@ extension ContainerHandle {
             throw DockerError(409, "Container \(container.id) is \(isPaused ? "already" : "not") paused")
         }
         try await request.audited(isPaused ? "pause" : "unpause", .app, row.app) {
-            _ = try await backend.pause(row.id, isPaused)
+            _ = try await Tasks(backend).pause(row.id, isPaused)
         }
         try await wait { ($0.status.reason?.code == .paused) == $0.isPaused || $0.status.pid == nil }
         return DockerReply(204)

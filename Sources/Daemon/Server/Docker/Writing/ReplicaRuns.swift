@@ -41,10 +41,10 @@ extension ContainerHandle {
     /// The request's signal and timeout apply in addition to those of the service. A signal fails if the process has just ended.
     private func awaitEnd(_ stop: StandaloneSpec.Stop) async throws {
         try await wait { $0.status.state >= .stopping }
-        if let signal = stop.signal { try? await backend.signal(row.id, signal) }
+        if let signal = stop.signal { try? await Tasks(backend).signal(row.id, signal) }
         if let timeout = stop.timeoutMilliseconds {
             do { try await wait(limit: .milliseconds(timeout)) { $0.isAtRest } } catch is DockerError {
-                try? await backend.signal(row.id, "SIGKILL")
+                try? await Tasks(backend).signal(row.id, "SIGKILL")
             }
         }
         try await wait(limit: .milliseconds(2 * row.spec.stopTimeoutMilliseconds + 120_000)) { $0.isAtRest }

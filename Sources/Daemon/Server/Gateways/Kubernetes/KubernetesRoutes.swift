@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 internal import BaseText
 internal import ClusterAdmin
@@ -17,7 +18,7 @@ package enum KubernetesRoutes {
         "metadata.name", "metadata.namespace", "spec.nodeName", "status.phase",
     ]
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, logs: AppLogs) -> [Route] {
         [
             list("nodes", of: "Node", .node) { _ in
                 let nodes: ItemList<NodeView> = try await Nodes(backend).nodes()
@@ -30,14 +31,14 @@ package enum KubernetesRoutes {
             },
             list("pods", of: "Pod", .task) { request in try await pods(in: try request.namespaceFilter(), backend) },
             list("deployments", of: "Deployment", .app) { request in
-                let apps: ItemList<AppView> = try await backend.apps(namespace: try request.namespaceFilter())
+                let apps: ItemList<AppView> = try await Apps(backend).apps(namespace: try request.namespaceFilter())
                 return (apps.items.map(KubernetesObjects.deployment), apps.index)
             },
             list("services", of: "Service", .service) { request in
-                let apps: ItemList<AppView> = try await backend.apps(namespace: try request.namespaceFilter())
+                let apps: ItemList<AppView> = try await Apps(backend).apps(namespace: try request.namespaceFilter())
                 return (apps.items.flatMap(KubernetesObjects.services), apps.index)
             },
-            Route(PodLogs.endpoint, reads: .local) { request in try await PodLogs.reply(to: request, backend) },
+            Route(PodLogs.endpoint, reads: .local) { request in try await PodLogs.reply(to: request, backend, logs) },
             Route(KubernetesProxy.endpoint) { request in try await KubernetesProxy.reply(to: request) },
         ]
     }
@@ -75,7 +76,7 @@ package enum KubernetesRoutes {
     }
 
     private static func pods(in namespace: String?, _ backend: NodeBackend) async throws -> Items {
-        let tasks: TaskListView = try await backend.tasks(namespace: namespace, app: nil, all: false)
+        let tasks: TaskListView = try await Tasks(backend).tasks(namespace: namespace, app: nil, all: false)
         let rows: [TaskRow] = try await backend.state.read { try $0.tasks(namespace: namespace) }
         let specs: [TaskID: ServiceSpec] = Dictionary(rows.map { ($0.id, $0.spec) }, uniquingKeysWith: { $1 })
         var largeBytes: [String: Int] = [:]

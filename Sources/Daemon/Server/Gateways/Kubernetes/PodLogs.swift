@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import DaemonSupport
 internal import HTTPAPI
@@ -34,7 +35,7 @@ struct PodLogs: BodySource {
         }
     }
 
-    static func reply(to request: APIRequest, _ backend: NodeBackend) async throws -> APIReply {
+    static func reply(to request: APIRequest, _ backend: NodeBackend, _ logs: AppLogs) async throws -> APIReply {
         let namespace: String = request.names["namespace"] ?? ""
         try Validation.name(namespace, kind: "namespace")
         // The server has only checked the namespace in the query.
@@ -57,7 +58,7 @@ struct PodLogs: BodySource {
         let showsTimes: Bool = try request.flag("timestamps")
         var reply: APIReply = APIReply(.ok, index: backend.appliedIndex)
         reply.body = .stream(
-            PodLogs(lines: try await backend.logs(selection), isEndless: selection.follow, showsTimes: showsTimes))
+            PodLogs(lines: try await logs.read(selection), isEndless: selection.follow, showsTimes: showsTimes))
         return reply
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import HTTPAPI
 internal import HTTPTypes
@@ -7,17 +8,17 @@ internal import Model
 internal import Store
 
 package enum AppRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, logs: AppLogs, operations: Operations) -> [Route] {
         [
             Route(AppAPI.list, reads: .local) { request in
-                let list = try await backend.apps(namespace: try request.namespaceFilter())
+                let list = try await Apps(backend).apps(namespace: try request.namespaceFilter())
                 return try .json(list, index: list.index)
             },
             Route(AppAPI.get, reads: .linearizable) { request in
                 let key = try request.key("app")
                 // Read before the app, so that the app is at least as new as the index that is answered.
                 let index = await backend.appliedIndex()
-                let app = try await backend.app(key)
+                let app = try await Apps(backend).app(key)
                 return try .json(app, index: index, version: app.version)
             },
             // The first deploy or plan with a database assembles and imports the image of its tools.
@@ -40,11 +41,12 @@ package enum AppRoutes {
                 let key = try request.key("app"), file = try request.json(for: AppAPI.stageFile)
                 try file.validate()
                 try request.permit(.write, file.kind == .secret ? .secret : .config)
-                return try .json(try await backend.stageFile(file, for: key), index: await backend.appliedIndex())
+                return try .json(
+                    try await Deployer(backend).stageFile(file, for: key), index: await backend.appliedIndex())
             },
             Route(AppAPI.delete, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.key("app"), condition = try request.condition()
-                return APIReply(.accepted, index: try await backend.deleteApp(key, condition))
+                return APIReply(.accepted, index: try await Apps(backend).deleteApp(key, condition))
             },
             Route(AppAPI.scale, dryRun: .supported) { request in
                 let key = try request.key("app")
@@ -52,57 +54,57 @@ package enum AppRoutes {
                 try Validation.replicas(scale.replicas)
                 if let service = scale.service { try Problem.at("service", Validation.name(service, kind: "service")) }
                 return try accepted(
-                    try await backend.scaleApp(key, scale, idempotencyKey: request.idempotencyKey))
+                    try await Apps(backend).scaleApp(key, scale, idempotencyKey: request.idempotencyKey))
             },
             Route(AppAPI.getAutoscale, reads: .local) { request in
-                let list = try await backend.autoscaling(of: try request.key("app"))
+                let list = try await Autoscaling(backend).autoscaling(of: try request.key("app"))
                 return try .json(list, index: list.index)
             },
             Route(AppAPI.putAutoscale, dryRun: .supported) { request in
                 let key = try request.key("app"), rule = try request.json(for: AppAPI.putAutoscale)
                 try rule.validate()
                 if rule.command != nil { try request.permit(.write, .exec) }
-                return try .json(try await backend.autoscale(key, rule))
+                return try .json(try await Autoscaling(backend).autoscale(key, rule))
             },
             Route(AppAPI.deleteAutoscale, dryRun: .supported) { request in
                 let service = request.query["service"]
                 if let service { try Validation.name(service, kind: "service") }
                 return APIReply(
                     .noContent,
-                    index: try await backend.endAutoscaling(of: try request.key("app"), service: service))
+                    index: try await Autoscaling(backend).endAutoscaling(of: try request.key("app"), service: service))
             },
             Route(AppAPI.restart, dryRun: .supported) { request in
                 if let written = try await changedService(request, backend, .restart) { return try accepted(written) }
                 return try accepted(
-                    try await backend.restartApp(
+                    try await Apps(backend).restartApp(
                         try request.key("app"), idempotencyKey: request.idempotencyKey))
             },
             Route(AppAPI.stop, dryRun: .supported) { request in
                 if let written = try await changedService(request, backend, .stop) { return try accepted(written) }
                 return try accepted(
-                    try await backend.stopApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
+                    try await Apps(backend).stopApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
             },
             Route(AppAPI.start, dryRun: .supported) { request in
                 if let written = try await changedService(request, backend, .start) { return try accepted(written) }
                 return try accepted(
-                    try await backend.startApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
+                    try await Apps(backend).startApp(try request.key("app"), idempotencyKey: request.idempotencyKey))
             },
             Route(AppAPI.rollout, dryRun: .supported) { request in
                 let key = try request.key("app"), step = try request.json(for: AppAPI.rollout).step
-                let written = try await backend.guideRollout(key, step, idempotencyKey: request.idempotencyKey)
+                let written = try await Apps(backend).guideRollout(key, step, idempotencyKey: request.idempotencyKey)
                 return try accepted(written, written.operation == nil ? .ok : .accepted)
             },
             Route(AppAPI.rename, dryRun: .supported) { request in
                 let key = try request.key("app"), name = try request.json(for: AppAPI.rename).name
                 try Problem.at("name", Validation.name(name, kind: "app"))
-                let written = try await backend.renameApp(key, to: name, idempotencyKey: request.idempotencyKey)
+                let written = try await Apps(backend).renameApp(key, to: name, idempotencyKey: request.idempotencyKey)
                 return try accepted(written, .ok)
             },
             Route(AppAPI.releases, reads: .linearizable) { request in
                 try await request.caller.oneAtATime { () -> JSONReply<ItemList<ReleaseView>> in
-                    let list = try await backend.releases(
+                    let list = try await Releases(backend).releases(
                         try request.key("app"), withSpecs: try request.flag("specs"),
-                        isLimited: request.caller.namespace != nil)
+                        isLimited: request.caller.namespace != nil, logs: logs)
                     return try .json(list, index: list.index)
                 }
             },
@@ -111,7 +113,8 @@ package enum AppRoutes {
                 // A body is not needed: without one it is the release before.
                 let release = request.body.readableBytes > 0 ? try request.json(for: AppAPI.rollback).to : nil
                 let written = try await caller.oneAtATime {
-                    try await backend.rollBackApp(key, to: release, idempotencyKey: request.idempotencyKey) { spec in
+                    try await Releases(backend).rollBackApp(key, to: release, idempotencyKey: request.idempotencyKey) {
+                        spec in
                         try Authorization.judge(caller, spec)
                     }
                 }
@@ -122,13 +125,13 @@ package enum AppRoutes {
                 let filter = try request.logFilter()
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
                 reply.body = .stream(
-                    LogStream(lines: try await backend.logs(key, filter), follow: filter.follow))
+                    LogStream(lines: try await logs.read(key, filter), follow: filter.follow))
                 return reply
             },
             Route(OperationAPI.get, reads: .linearizable) { request in
                 let index = await backend.appliedIndex()
                 let id = request.names["id"] ?? ""
-                let operation = try await backend.operation(id)
+                let operation = try await operations.operation(id)
                 guard request.isVisible(operation.namespace) else {
                     throw Problem(.notFound, "no operation \(Validation.shown(id))")
                 }
@@ -143,7 +146,7 @@ package enum AppRoutes {
     {
         guard let service = request.query["service"] else { return nil }
         try Validation.name(service, kind: "service")
-        return try await backend.changeService(
+        return try await Apps(backend).changeService(
             service, of: try request.key("app"), action, idempotencyKey: request.idempotencyKey)
     }
 

@@ -11,19 +11,19 @@ package enum ConfigRoutes {
         [
             Route(ConfigAPI.list, reads: .local) { request in
                 let namespace = try request.namespaceFilter(), prefix = request.query["prefix"] ?? ""
-                let first = try await backend.configs(namespace: namespace, prefix: prefix, after: nil)
+                let first = try await Configs(backend).configs(namespace: namespace, prefix: prefix, after: nil)
                 if first.isLast { return try .json(first.list, index: first.list.index) }
                 var reply = APIReply(.ok, index: first.list.index)
                 reply.body = .stream(
                     ConfigListStream(first: first.list) {
-                        try await backend.configs(namespace: namespace, prefix: prefix, after: $0)
+                        try await Configs(backend).configs(namespace: namespace, prefix: prefix, after: $0)
                     })
                 return JSONReply(untyped: reply)
             },
             Route(ConfigAPI.get, endsByItself: true, reads: .linearizable) { request in
                 let key = try request.configKey()
                 let index = await backend.appliedIndex()
-                let config = try await backend.config(key)
+                let config = try await Configs(backend).config(key)
                 return .encoded(config.json, index: index, version: config.version)
             },
             Route(ConfigAPI.put, endsByItself: true, takesCondition: true, dryRun: .supported) { request in
@@ -33,7 +33,7 @@ package enum ConfigRoutes {
                 let body: PutConfigRequest
                 if let plain { body = plain } else { body = try request.json(for: ConfigAPI.put) }
                 try Problem.at("data", Validation.configData(body.data))
-                let written = try await backend.putConfig(key, body.data, condition)
+                let written = try await Configs(backend).putConfig(key, body.data, condition)
                 // The status is 200 for a new config too, as released clients expect.
                 var config = written.value
                 config.created = written.created
@@ -42,7 +42,7 @@ package enum ConfigRoutes {
             },
             Route(ConfigAPI.delete, endsByItself: true, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.configKey(), condition = try request.condition()
-                return APIReply(.noContent, index: try await backend.deleteConfig(key, condition))
+                return APIReply(.noContent, index: try await Configs(backend).deleteConfig(key, condition))
             },
         ]
     }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import HTTPAPI
 internal import HTTPTypes
@@ -10,7 +11,7 @@ internal import ModelWeights
 package enum JobRoutes {
     private static let limitMax = 20_000
 
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, reports: JobReports) -> [Route] {
         [
             Route(JobAPI.list, reads: .local) { request in
                 let wantsInstallations = try request.flag("installations")
@@ -30,7 +31,7 @@ package enum JobRoutes {
                     }
                     return limit
                 }
-                var list = try await backend.jobs(
+                var list = try await reports.jobs(
                     namespace: try request.namespaceFilter(), name: name, state: state, limit: limit ?? limitMax)
                 if wantsInstallations {
                     var all: [JobView] = model == nil ? list.items : []
@@ -50,12 +51,13 @@ package enum JobRoutes {
                 body.spec = try Problem.at("spec", Validation.job(body.spec, named: body.name))
                 let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
                 try Authorization.judge(request.caller, body.spec, in: namespace)
-                return try created(
-                    try await backend.runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
+                return try await created(
+                    reports,
+                    try await Jobs(backend).runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
             },
             Route(JobAPI.specOfApp, reads: .linearizable) { request in
                 let index: UInt64 = await backend.appliedIndex()
-                let spec: JobSpec = try await backend.jobSpec(
+                let spec: JobSpec = try await Jobs(backend).jobSpec(
                     of: try request.key("app"), service: request.query["service"])
                 return try .json(spec, index: index)
             },
@@ -66,7 +68,7 @@ package enum JobRoutes {
                         Installations.job(try await InstallationRequest(request, backend).model(model), index: index),
                         index: index)
                 }
-                let job = try await backend.job(try request.key("job"))
+                let job = try await reports.job(try request.key("job"))
                 return try .json(job, index: index, version: job.version)
             },
             Route(JobAPI.results, reads: .linearizable) { request in
@@ -77,7 +79,7 @@ package enum JobRoutes {
                     )
                 }
                 let index = await backend.appliedIndex()
-                return try .json(try await backend.results(ofJob: try request.key("job")), index: index)
+                return try .json(try await reports.results(ofJob: try request.key("job")), index: index)
             },
             Route(JobAPI.delete, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
@@ -85,15 +87,16 @@ package enum JobRoutes {
                         .conflict, "cannot delete the install job of a model while the model exists",
                         hint: "hivemind model uninstall \(model.name)")
                 }
-                return APIReply(.noContent, index: try await backend.removeJob(try request.key("job")))
+                return APIReply(.noContent, index: try await Jobs(backend).removeJob(try request.key("job")))
             },
             Route(JobAPI.cancel, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     let ended = try await InstallationRequest(request, backend).cancel(model)
                     return try .json(Installations.own(ended.job, ended.model), index: ended.index)
                 }
-                let written = try await backend.cancelJob(try request.key("job"))
-                return try .json(written.value, index: written.index, version: written.value.version)
+                let written = try await Jobs(backend).cancelJob(try request.key("job"))
+                return try .json(
+                    await reports.withProgress(written.value), index: written.index, version: written.value.version)
             },
             Route(JobAPI.retry, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
@@ -101,20 +104,21 @@ package enum JobRoutes {
                     return try .json(
                         Installations.job(written.value, index: written.index), .accepted, index: written.index)
                 }
-                return try created(
-                    try await backend.retryJob(
+                return try await created(
+                    reports,
+                    try await Jobs(backend).retryJob(
                         try request.key("job"), idempotencyKey: request.idempotencyKey,
                         change: try JobParameters.change(askedBy: request)))
             },
 
             Route(CronAPI.list, reads: .local) { request in
-                let list = try await backend.crons(namespace: try request.namespaceFilter())
+                let list = try await Crons(backend).crons(namespace: try request.namespaceFilter())
                 return try .json(list, index: list.index)
             },
             Route(CronAPI.get, reads: .linearizable) { request in
                 let key = try request.key("schedule")
                 let index = await backend.appliedIndex()
-                let cron = try await backend.cron(key)
+                let cron = try await Crons(backend).cron(key)
                 return try .json(cron, index: index, version: cron.version)
             },
             Route(CronAPI.put, dryRun: .supported) { request in
@@ -127,33 +131,35 @@ package enum JobRoutes {
                         "window_milliseconds")
                 }
                 try Authorization.judge(request.caller, body.spec, in: key.namespace)
-                let written = try await backend.putCron(key, body)
+                let written = try await Crons(backend).putCron(key, body)
                 return try .json(
                     written.value, written.created ? .created : .ok, index: written.index,
                     version: written.value.version)
             },
             Route(CronAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await backend.deleteCron(try request.key("schedule")))
+                APIReply(.noContent, index: try await Crons(backend).deleteCron(try request.key("schedule")))
             },
             Route(CronAPI.pause, dryRun: .supported) { try await pause($0, backend, true) },
             Route(CronAPI.resume, dryRun: .supported) { try await pause($0, backend, false) },
             Route(CronAPI.trigger, dryRun: .supported) { request in
-                try created(
-                    try await backend.triggerCron(
+                try await created(
+                    reports,
+                    try await Crons(backend).triggerCron(
                         try request.key("schedule"), idempotencyKey: request.idempotencyKey,
                         change: try JobParameters.change(askedBy: request)))
             },
         ]
     }
 
-    private static func created(_ written: Written<JobView>) throws -> JSONReply<JobView> {
-        try .json(written.value, .created, index: written.index, version: written.value.version)
+    private static func created(_ reports: JobReports, _ written: Written<JobView>) async throws -> JSONReply<JobView> {
+        try .json(
+            await reports.withProgress(written.value), .created, index: written.index, version: written.value.version)
     }
 
     private static func pause(_ request: APIRequest, _ backend: NodeBackend, _ paused: Bool) async throws -> JSONReply<
         CronView
     > {
-        let written = try await backend.pauseCron(try request.key("schedule"), paused)
+        let written = try await Crons(backend).pauseCron(try request.key("schedule"), paused)
         return try .json(written.value, index: written.index, version: written.value.version)
     }
 }

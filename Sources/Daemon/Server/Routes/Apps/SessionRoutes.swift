@@ -14,7 +14,7 @@ package enum SessionRoutes {
     /// For input nobody reads; what is not taken by then is sent again.
     private static let inputLimit = Duration.seconds(20)
 
-    package static func routes(_ backend: NodeBackend, transfers: VolumeTransfers) -> [Route] {
+    package static func routes(_ backend: NodeBackend, transfers: VolumeTransfers, sessions: OpenSessions) -> [Route] {
         [
             Route(SessionAPI.create) { request in
                 let wanted = try request.json(for: SessionAPI.create)
@@ -25,7 +25,7 @@ package enum SessionRoutes {
                 } else {
                     try request.permit(.write, .exec)
                 }
-                let task = try await backend.task(TaskID(wanted.task).pod.raw)
+                let task = try await Tasks(backend).task(TaskID(wanted.task).pod.raw)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(wanted.task))")
                 }
@@ -34,7 +34,7 @@ package enum SessionRoutes {
                 guard !isSingleRun || wanted.purpose == .attach else {
                     throw Problem(.badRequest, "`remove` can be used only with `attach`", hint: "omit `remove`")
                 }
-                var session = try await backend.openSession(
+                var session = try await Tasks(backend).openSession(
                     wanted.purpose, in: TaskID(wanted.task).memberIndex.map(task.id.member) ?? task.id,
                     sparse: wanted.sparse)
                 if isSingleRun {
@@ -44,11 +44,11 @@ package enum SessionRoutes {
                         let act = Act(by: caller, what: "delete", kind: .app, namespace: key.namespace, name: key.name)
                         // Nobody is there to be told. An app that cannot be deleted now is listed as ended.
                         _ = try? await RequestContext(caller: caller, act: act).perform {
-                            try await backend.deleteApp(key, .none)
+                            try await Apps(backend).deleteApp(key, .none)
                         }
                     }
                 }
-                let id = try await backend.sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, of: request.caller)
                 await backend.recordDurably(Authorization.entering(task, by: request.caller, for: wanted.purpose))
                 return try .json(SessionView(id: id, task: task.id, node: task.node), .created)
             },
@@ -68,33 +68,33 @@ package enum SessionRoutes {
                 let (session, node) =
                     try await purpose == .write && request.flag("stop")
                     ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
-                let id = try await backend.sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(SessionAPI.output) { request in
-                let id = request.names["id"] ?? "", sessions = backend.sessions
+                let id = request.names["id"] ?? ""
                 var reply = APIReply(.ok)
                 reply.body = .stream(
                     SessionStream(id: id, session: try await sessions.begin(id, request.caller), sessions: sessions))
                 return reply
             },
             Route(SessionAPI.writeInput) { request in
-                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
                 let bytes = request.body.array
                 let taken = bytes.isEmpty ? 0 : try await session.write(bytes, within: inputLimit)
                 if try request.flag("end"), taken == bytes.count { try await session.endInput() }
                 return try .json(SessionInputView(taken: taken))
             },
-            Route(SessionAPI.streamInput, endsByItself: true, take: { try await pass($0, backend, $1) }) { _ in
+            Route(SessionAPI.streamInput, endsByItself: true, take: { try await pass($0, sessions, $1) }) { _ in
                 APIReply(.noContent)
             },
             Route(SessionAPI.resize) { request in
-                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
                 try await session.resize(try request.json(for: SessionAPI.resize))
                 return APIReply(.noContent)
             },
             Route(SessionAPI.signal) { request in
-                let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+                let session = try await sessions.find(request.names["id"] ?? "", request.caller)
                 try await session.signal(try SignalName.asked(try request.json(for: SessionAPI.signal).signal))
                 return APIReply(.noContent)
             },
@@ -102,11 +102,11 @@ package enum SessionRoutes {
     }
 
     /// All of the input in one request.
-    private static func pass(_ request: APIRequest, _ backend: NodeBackend, _ bytes: [UInt8]) async throws {
+    private static func pass(_ request: APIRequest, _ sessions: OpenSessions, _ bytes: [UInt8]) async throws {
         var rest = bytes[...]
         repeat {
             // One that has ended is not found any more.
-            let session = try await backend.sessions.find(request.names["id"] ?? "", request.caller)
+            let session = try await sessions.find(request.names["id"] ?? "", request.caller)
             guard !bytes.isEmpty else { return try await session.endInput() }
             rest = rest.dropFirst(try await session.write(Array(rest), within: inputLimit))
         } while !rest.isEmpty

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 internal import DaemonSupport
 package import HTTPAPI
@@ -9,17 +10,17 @@ internal import Telemetry
 
 /// Tasks, what they write, and the services they are replicas of.
 package enum TaskRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, logs: AppLogs) -> [Route] {
         [
             Route(TaskAPI.list, reads: .local) { request in
-                let list = try await backend.tasks(
+                let list = try await Tasks(backend).tasks(
                     namespace: try request.namespaceFilter(), app: try request.app(), all: try request.flag("all"))
                 return try .json(list, index: list.index)
             },
             Route(TaskAPI.get, reads: .linearizable) { request in
                 let index = await backend.appliedIndex()
                 let id = request.names["id"] ?? ""
-                let task = try await backend.task(id)
+                let task = try await Tasks(backend).task(id)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
@@ -29,7 +30,7 @@ package enum TaskRoutes {
                 let selection = try request.logSelection()
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
                 reply.body = .stream(
-                    LogStream(lines: try await backend.logs(selection), follow: selection.follow))
+                    LogStream(lines: try await logs.read(selection), follow: selection.follow))
                 return reply
             },
             Route(TaskAPI.kill) { request in
@@ -37,18 +38,18 @@ package enum TaskRoutes {
                 let given = request.body.readableBytes > 0 ? try request.json(for: TaskAPI.kill).signal : nil
                 let signal = try SignalName.asked(given ?? "SIGKILL")
                 let id = request.names["id"] ?? ""
-                let task = try await backend.task(id)
+                let task = try await Tasks(backend).task(id)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
-                try await backend.signal(task.id, signal)
+                try await Tasks(backend).signal(task.id, signal)
                 return APIReply(.noContent)
             },
             Route(TaskAPI.pause) { request in try await pause(request, backend, true) },
             Route(TaskAPI.unpause) { request in try await pause(request, backend, false) },
             Route(TaskAPI.processes, reads: .local) { request in
                 let id = request.names["id"] ?? ""
-                let task = try await backend.task(id)
+                let task = try await Tasks(backend).task(id)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
@@ -62,14 +63,14 @@ package enum TaskRoutes {
                 return try .json(list, index: list.index)
             },
             Route(ServiceAPI.list, reads: .local) { request in
-                let list = try await backend.services(
+                let list = try await Tasks(backend).services(
                     namespace: try request.namespaceFilter(), app: try request.app())
                 return try .json(list, index: list.index)
             },
             Route(ServiceAPI.get, reads: .linearizable) { request in
                 let key = try request.key("service"), app = try request.app()
                 let index = await backend.appliedIndex()
-                let service = try await backend.service(key, app: app)
+                let service = try await Tasks(backend).service(key, app: app)
                 return try .json(service, index: index, version: service.version)
             },
         ]
@@ -79,9 +80,9 @@ package enum TaskRoutes {
         TaskView
     > {
         let id = request.names["id"] ?? ""
-        let task = try await backend.task(id)
+        let task = try await Tasks(backend).task(id)
         guard request.isVisible(task.namespace) else { throw Problem(.notFound, "no task \(Validation.shown(id))") }
-        let written = try await backend.pause(task.id, paused)
+        let written = try await Tasks(backend).pause(task.id, paused)
         return try .json(written.value, index: written.index)
     }
 }

@@ -10,7 +10,7 @@ package enum AdmissionRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(AdmissionAPI.list, reads: .local) { request in
-                let list: ItemList<AdmissionPolicy> = try await backend.admissionPolicies(
+                let list: ItemList<AdmissionPolicy> = try await AdmissionPolicies(backend).admissionPolicies(
                     namespace: try request.namespaceFilter())
                 return try .json(list, index: list.index)
             },
@@ -18,19 +18,22 @@ package enum AdmissionRoutes {
                 try Problem.at("name", Validation.name(request.name, kind: "policy"))
                 let index: UInt64 = backend.appliedIndex
                 return try .json(
-                    try await backend.admissionPolicy(request.name, namespace: try request.namespaceFilter()),
+                    try await AdmissionPolicies(backend).admissionPolicy(
+                        request.name, namespace: try request.namespaceFilter()),
                     index: index)
             },
             Route(AdmissionAPI.put, dryRun: .rejected(hint: "use POST /v1/admission-policies/NAME/plan")) { request in
-                let written: Written<AdmissionChange> = try await backend.putAdmissionPolicy(try policy(in: request))
+                let written: Written<AdmissionChange> = try await AdmissionPolicies(backend).putAdmissionPolicy(
+                    try policy(in: request))
                 return try .json(written.value, written.created ? .created : .ok, index: written.index)
             },
             Route(AdmissionAPI.plan, isAudited: false) { request in
-                try .json(try await backend.planAdmissionPolicy(try policy(in: request)), index: nil)
+                try .json(try await AdmissionPolicies(backend).planAdmissionPolicy(try policy(in: request)), index: nil)
             },
             Route(AdmissionAPI.delete, dryRun: .supported) { request in
                 try Problem.at("name", Validation.name(request.name, kind: "policy"))
-                return APIReply(.noContent, index: try await backend.deleteAdmissionPolicy(request.name))
+                return APIReply(
+                    .noContent, index: try await AdmissionPolicies(backend).deleteAdmissionPolicy(request.name))
             },
         ]
     }

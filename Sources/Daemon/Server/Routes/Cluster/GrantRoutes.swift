@@ -8,7 +8,7 @@ package enum GrantRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(GrantAPI.list, reads: .local) { request in
-                let list = try await backend.grantViews(namespace: try request.namespaceFilter())
+                let list = try await GrantReports(backend).grantViews(namespace: try request.namespaceFilter())
                 return try .json(list, index: list.index)
             },
             Route(GrantAPI.take, dryRun: .supported) { request in
@@ -16,7 +16,7 @@ package enum GrantRoutes {
                 request.audit(action: "take-over")
                 request.audit(name: "\(wanted.kind)/\(wanted.name)")
                 let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
-                let list = try await backend.takeOver(wanted, in: namespace, by: request.caller)
+                let list = try await GrantReports(backend).takeOver(wanted, in: namespace, by: request.caller)
                 return try .json(list, index: list.index)
             },
         ]

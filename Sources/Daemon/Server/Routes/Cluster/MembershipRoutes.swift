@@ -50,26 +50,26 @@ package enum MembershipRoutes {
     /// For machines that are not nodes yet.
     private static func publicRoutes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(SecurityAPI.authority) { _ in try .json(try await backend.authorities()) },
+            Route(SecurityAPI.authority) { _ in try .json(try await JoinRequests(backend).authorities()) },
             // The node that asks believes the answer because of this node's certificate. The read is linearizable so that a
             // node without a leader does not answer.
             Route(JoinAPI.succession, reads: .linearizable) { request in
-                let found = try await backend.succession(
+                let found = try await JoinRequests(backend).succession(
                     of: request.names["cluster"] ?? "", node: NodeID(request.names["node"] ?? ""))
                 return try .json(found)
             },
             Route(JoinAPI.join) { request in
                 let application = try request.json(for: JoinAPI.join)
-                return try .json(try await backend.admit(application))
+                return try .json(try await JoinRequests(backend).admit(application))
             },
             Route(JoinAPI.renew) { request in
                 let proof = try request.json(for: JoinAPI.renew)
-                return try .json(try await backend.renew(proof))
+                return try .json(try await JoinRequests(backend).renew(proof))
             },
             // Linearizable, so that a token that was just made is known.
             Route(JoinAPI.check, endsByItself: true, reads: .linearizable) { request in
                 let question = try request.json(for: JoinAPI.check)
-                return try .json(try await backend.preflight(question))
+                return try .json(try await JoinRequests(backend).preflight(question))
             },
         ]
     }

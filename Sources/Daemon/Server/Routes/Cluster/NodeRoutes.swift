@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import ClusterAdmin
 internal import Control
@@ -9,7 +10,7 @@ internal import Model
 
 /// Nodes, and this one in particular.
 package enum NodeRoutes {
-    package static func routes(_ backend: NodeBackend, status: NodeStatus) -> [Route] {
+    package static func routes(_ backend: NodeBackend, status: NodeStatus, why: Why) -> [Route] {
         let nodes = Nodes(backend)
         return [
             .list(NodeAPI.list) { _ in try await nodes.nodes() },
@@ -38,7 +39,7 @@ package enum NodeRoutes {
                 let key = ObjectKey(
                     namespace: try request.namespace(),
                     name: request.names["id"] ?? "")
-                return try await backend.why(kind: kind, key, for: request.caller)
+                return try await why.why(kind: kind, key, for: request.caller)
             },
             .delete(NodeAPI.delete) { try await nodes.removeNode($0.names["id"] ?? "") },
             Route(SystemAPI.status, reads: .local) { try await reply($0, status) },
@@ -66,7 +67,7 @@ package enum NodeRoutes {
     {
         if begins { try request.permit(.write, .node) }
         try permitAllNamespaces(request)
-        let view = try await backend.rebalance(
+        let view = try await Tasks(backend).rebalance(
             namespace: try request.namespaceFilter(), app: try request.app(), begins: begins)
         return try .json(view, begins ? .accepted : .ok, index: await backend.appliedIndex())
     }

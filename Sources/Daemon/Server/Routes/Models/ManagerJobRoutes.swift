@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 internal import BaseText
 package import HTTPAPI
@@ -9,7 +10,7 @@ internal import ModelWeights
 
 /// Jobs as clients of model managers know them: installations of models are among them.
 package enum ManagerJobRoutes {
-    package static func routes(_ backend: NodeBackend) -> [Route] {
+    package static func routes(_ backend: NodeBackend, reports: JobReports) -> [Route] {
         [
             Route(ManagerAPI.installWeights) { request in
                 let wanted = try ManagerInstallRequest.read(request)
@@ -24,7 +25,7 @@ package enum ManagerJobRoutes {
             },
             Route(ManagerAPI.jobs, reads: .local) { request in
                 let filter = try ManagerJobFilter(request)
-                let (jobs, index) = try await list(request, backend, filter)
+                let (jobs, index) = try await list(request, backend, reports, filter)
                 let ours = ItemList(items: jobs.map(\.job), index: index)
                 let theirs: [String: [ManagerJob]] = ["jobs": jobs.map(\.theirs)]
                 return ManagerRoutes.answer(try ManagerRoutes.joined(ours, theirs), index: index)
@@ -35,24 +36,26 @@ package enum ManagerJobRoutes {
                 if let model = try InstallationRequest(request, backend).named() {
                     found = Found(try await InstalledModels(backend).weights(model), index: index)
                 } else {
-                    found = Found(try await backend.job(try request.key("job")))
+                    found = Found(try await reports.job(try request.key("job")))
                 }
                 return ManagerRoutes.answer(try ManagerRoutes.joined(found.job, found.theirs.rest), index: index)
             },
             Route(ManagerAPI.cancelJob) { request in
                 guard let model = try InstallationRequest(request, backend).named() else {
-                    let written = try await backend.cancelJob(try request.key("job"))
-                    return try changed(Found(written.value), "cancelled", .ok, index: written.index)
+                    let written = try await Jobs(backend).cancelJob(try request.key("job"))
+                    return try changed(
+                        Found(await reports.withProgress(written.value)), "cancelled", .ok, index: written.index)
                 }
                 let ended = try await InstallationRequest(request, backend).cancel(model)
                 return try changed(Found(job: ended.job, model: ended.model), "cancelled", .ok, index: ended.index)
             },
             Route(ManagerAPI.retryJob) { request in
                 guard let model = try InstallationRequest(request, backend).named() else {
-                    let written = try await backend.retryJob(
+                    let written = try await Jobs(backend).retryJob(
                         try request.key("job"), idempotencyKey: request.idempotencyKey,
                         change: try JobParameters.change(askedBy: request))
-                    return try changed(Found(written.value), "queued", .created, index: written.index)
+                    return try changed(
+                        Found(await reports.withProgress(written.value)), "queued", .created, index: written.index)
                 }
                 let written = try await InstallationRequest(request, backend).retry(model)
                 return try changed(
@@ -90,10 +93,10 @@ package enum ManagerJobRoutes {
 
     /// The newest first.
     private static func list(
-        _ request: APIRequest, _ backend: NodeBackend, _ filter: ManagerJobFilter
+        _ request: APIRequest, _ backend: NodeBackend, _ reports: JobReports, _ filter: ManagerJobFilter
     ) async throws -> (jobs: [Found], index: UInt64) {
         let namespace = try request.namespaceFilter()
-        let jobs = try await backend.jobs(
+        let jobs = try await reports.jobs(
             namespace: namespace, name: filter.name, state: filter.state, limit: filter.limit)
         var found: [Found] = jobs.items.map { Found($0) }
         for model in try await InstallationRequest(request, backend).models(name: filter.name) {

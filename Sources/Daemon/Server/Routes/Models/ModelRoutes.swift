@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+internal import AppManagement
 package import Backend
 internal import BaseText
 package import HTTPAPI
@@ -24,7 +25,7 @@ package enum ModelRoutes {
 
     /// Each with the version that runs: an app keeps the number of a release that it has gone back from.
     static func served(_ request: APIRequest, _ backend: NodeBackend) async throws -> ItemList<ServedModelView> {
-        let apps = try await backend.apps(namespace: try request.namespaceFilter())
+        let apps = try await Apps(backend).apps(namespace: try request.namespaceFilter())
         var models: [ServedModelView] = []
         for app in apps.items {
             guard var model = ServedModelView(app) else { continue }
@@ -32,7 +33,7 @@ package enum ModelRoutes {
                 let key = ObjectKey(namespace: app.namespace, name: app.name)
                 do {
                     let releases = try await request.caller.oneAtATime {
-                        try await backend.releases(key, withSpecs: false).items
+                        try await Releases(backend).releases(key, withSpecs: false).items
                     }
                     model.version = version(among: releases) ?? model.version
                 } catch let problem as Problem where problem.code == .notFound {

@@ -86,7 +86,7 @@ package enum OpenAIRoutes {
     private static func silent(_ model: ServedModel, _ request: APIRequest, _ backend: NodeBackend) async throws
         -> APIReply
     {
-        let app = try await backend.app(model.key)
+        let app = try await Apps(backend).app(model.key)
         let reason = ServedModelView(app)?.reason ?? app.reason
         let problem =
             app.status == .stopped

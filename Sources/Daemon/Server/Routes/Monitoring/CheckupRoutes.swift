@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import AppManagement
 package import Backend
 internal import DaemonSupport
 package import HTTPAPI
@@ -12,13 +13,15 @@ package enum CheckupRoutes {
     package typealias Check = @Sendable (APIRequest) async throws -> [Finding]
 
     /// - Parameter checks: by the name of what they check.
-    package static func routes(_ backend: NodeBackend, checks: [(name: String, run: Check)]) -> [Route] {
+    package static func routes(_ backend: NodeBackend, checkup: ClusterCheckup, checks: [(name: String, run: Check)])
+        -> [Route]
+    {
         [
             Route(SystemAPI.findings, reads: .local) { request in
                 let (index, namespace): (UInt64, String?) = (
                     await backend.appliedIndex(), try request.namespaceFilter()
                 )
-                async let core: FindingReport = backend.checkup(
+                async let core: FindingReport = checkup.checkup(
                     namespace: namespace, visibleNamespace: request.caller.namespace)
                 var features = FindingReport(findings: [])
                 for check in checks {

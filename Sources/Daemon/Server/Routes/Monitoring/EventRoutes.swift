@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import ClusterAdmin
 package import HTTPAPI
@@ -11,10 +12,10 @@ package import VolumeData
 /// What changes, from any index that is still kept.
 package enum EventRoutes {
     package static func routes(
-        _ backend: NodeBackend, status: NodeStatus, volumes: ClusterVolumes, history: MetricHistory
+        _ backend: NodeBackend, status: NodeStatus, volumes: ClusterVolumes, history: MetricHistory, jobs: JobReports
     ) -> [Route] {
         // All streams share it, so that each update is read and encoded once.
-        let news = OverviewNews(events: Events(backend, volumes: volumes), node: status, history: history)
+        let news = OverviewNews(events: Events(backend, volumes: volumes, jobs: jobs), node: status, history: history)
         return [
             Route(EventAPI.stream, reads: .local) { request in try await follow(request, backend, news) },
             Route(ManagerAPI.events, reads: .local) { request in

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+package import AppManagement
 package import Backend
 package import ClusterAdmin
 internal import DaemonSupport
@@ -15,7 +16,9 @@ package enum MonitorRoutes {
     /// Lines of each task that a stream of logs begins with, unless it is told otherwise.
     private static let tailLines = 10
 
-    package static func routes(_ backend: NodeBackend, status node: NodeStatus, gauges: NodeGauges) -> [Route] {
+    package static func routes(_ backend: NodeBackend, status node: NodeStatus, gauges: NodeGauges, logs: AppLogs)
+        -> [Route]
+    {
         let connectivity: ConnectivityChecks = ConnectivityChecks(backend: backend, node: node)
         return [
             Route(MonitorAPI.health, reads: .local) { request in
@@ -67,7 +70,7 @@ package enum MonitorRoutes {
                 reply.headers[.cacheControl] = "no-store"
                 reply.body = .stream(
                     LogStream(
-                        lines: try await backend.logs(selection), follow: selection.follow, isEvents: true))
+                        lines: try await logs.read(selection), follow: selection.follow, isEvents: true))
                 return reply
             },
         ]

@@ -21,7 +21,7 @@ package enum DomainRoutes {
         return try await checks.take(for: share, within: .seconds(15))
     }
 
-    package static func routes(_ backend: NodeBackend, web: WebRoutes, check: RouteCheck) -> [Route] {
+    package static func routes(_ backend: NodeBackend, web: WebRoutes, check: RouteCheck, logs: AppLogs) -> [Route] {
         [
             .list(RouteAPI.list) { try await web.webRoutes(namespace: $0.namespaceFilter()) },
             // The name is the address, with its slashes.
@@ -58,7 +58,7 @@ package enum DomainRoutes {
                     address: try request.query["route"].map { text throws(Problem) in try WebAddress(text) })
                 var reply = APIReply(.ok, index: await backend.appliedIndex())
                 reply.body = .stream(
-                    LogStream(lines: try await backend.logs(selection), follow: selection.follow))
+                    LogStream(lines: try await logs.read(selection), follow: selection.follow))
                 return reply
             },
             .get(RouteAPI.getFronts, reads: .local) { _ in try await backend.state.read { try $0.webFronts() } },

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import ClusterAdmin
 internal import DaemonSupport
@@ -102,7 +103,7 @@ struct OverviewNews: Sendable {
             for key in apps.sorted() {
                 var app = App(namespace: key.namespace, name: key.name, object: nil)
                 do {
-                    app.object = try await backend.app(key)
+                    app.object = try await Apps(backend).app(key)
                 } catch let problem as Problem where problem.code == .notFound {
                     app.object = nil
                 }
@@ -119,7 +120,7 @@ struct OverviewNews: Sendable {
         let timeline = try await backend.state.read { [recent] in try $0.timelineViews(recent) }
         step.lists["timeline"] = try Self.frame("timeline", timeline)
         if concernsJobs, audience.filter.wantsJobs {
-            let running = try await backend.jobs(namespace: namespace, name: nil, state: .running, limit: 1)
+            let running = try await events.jobs.jobs(namespace: namespace, name: nil, state: .running, limit: 1)
             let isInstalling: Bool = try await backend.state.read { view in
                 try view.weightsVolumes().contains { !$0.phase.isOver }
             }
@@ -144,9 +145,7 @@ struct OverviewNews: Sendable {
     ) async throws -> [ObjectKey: ByteBuffer] {
         try await progresses.answer(to: Question(audience: audience, position: position, beat: beat)) {
             var frames: [ObjectKey: ByteBuffer] = [:]
-            for job in try await backend.progressedJobs(
-                since: [:], namespace: audience.filter.namespace, events.installations)
-            {
+            for job in try await events.jobs.progressedJobs(since: [:], namespace: audience.filter.namespace) {
                 let event = EventView(progressOf: job, index: position.index)
                 frames[ObjectKey(namespace: job.namespace, name: job.id)] = try EventStream.frame(
                     event: event.kind, id: nil, data: event)

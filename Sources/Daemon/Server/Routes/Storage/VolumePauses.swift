@@ -35,7 +35,7 @@ struct VolumePauses: Sendable {
                 if job.endedAt == nil { try await backend.state.read { try $0.checkUnused(key) } }
                 continue
             }
-            for service in try await backend.app(app).runningServices(mounting: key.name) {
+            for service in try await Apps(backend).app(app).runningServices(mounting: key.name) {
                 // A policy lets an app keep running that it would not let start.
                 try await backend.enforcePolicies(on: Self.command(.start, for: service, of: app))
                 users.append((app, service))

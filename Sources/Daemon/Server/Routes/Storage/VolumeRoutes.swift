@@ -8,7 +8,9 @@ internal import Model
 package import VolumeData
 
 package enum VolumeRoutes {
-    package static func routes(_ backend: NodeBackend, volumes: ClusterVolumes, transfers: VolumeTransfers) -> [Route] {
+    package static func routes(
+        _ backend: NodeBackend, volumes: ClusterVolumes, transfers: VolumeTransfers, sessions: OpenSessions
+    ) -> [Route] {
         var putFile = Route(VolumeAPI.putFile, isImageWork: true, takesCondition: true) { request in
             let (key, path) = try await file(of: request, backend)
             request.audit(action: "put-file")
@@ -67,7 +69,7 @@ package enum VolumeRoutes {
                 try await backend.permit(request.caller, toUseContentOf: copy)
                 try await backend.permit(toOverwrite: copy)
                 let (session, node) = try await transfers.cloneVolume(key, wanted)
-                let id = try await backend.sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             .get(VolumeAPI.files) { request in
@@ -103,7 +105,7 @@ package enum VolumeRoutes {
                 let order = try request.json(for: VolumeAPI.backUp).validated()
                 try judge(request, order)
                 let (session, node) = try await transfers.backUpVolume(key, order)
-                let id = try await backend.sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
             Route(VolumeAPI.restore, isImageWork: true) { request in
@@ -121,7 +123,7 @@ package enum VolumeRoutes {
                 let (session, node) =
                     try await wanted.stop == true && wanted.test != true
                     ? VolumePauses(backend).pausingUsers(of: key, for: request.caller, open) : open()
-                let id = try await backend.sessions.add(session, of: request.caller)
+                let id = try await sessions.add(session, of: request.caller)
                 return try .json(SessionView(id: id, task: nil, node: node), .created)
             },
         ]

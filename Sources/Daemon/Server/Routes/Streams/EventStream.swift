@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import DaemonSupport
 internal import HTTPAPI
@@ -152,9 +153,7 @@ struct EventStream: BodySource {
         progress.lookedAt = now
         var buffer = ByteBuffer()
         try await caller.serve {
-            for job in try await backend.progressedJobs(
-                since: progress.jobs, namespace: filter.namespace, events.installations)
-            {
+            for job in try await events.jobs.progressedJobs(since: progress.jobs, namespace: filter.namespace) {
                 progress.jobs[ObjectKey(namespace: job.namespace, name: job.id)] = JobProgress(job)
                 let event = EventView(progressOf: job, index: position.index)
                 buffer.writeImmutableBuffer(try Self.frame(event: event.kind, id: nil, data: event))

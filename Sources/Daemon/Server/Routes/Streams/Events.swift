@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import ClusterAdmin
 internal import DaemonSupport
@@ -26,15 +27,15 @@ struct Events: Sendable {
 
     private let backend: NodeBackend
     private let volumes: ClusterVolumes
-    let installations: RunningInstallations
+    let jobs: JobReports
     // After a change, all open streams make the same reads at the same time.
     private let pages: SharedAnswers<At<Page>, EventBatch> = SharedAnswers(countMax: 16)
     private let objects: SharedAnswers<At<EventView>, EventView.Object?> = SharedAnswers(countMax: 256)
 
-    init(_ backend: NodeBackend, volumes: ClusterVolumes) {
+    init(_ backend: NodeBackend, volumes: ClusterVolumes, jobs: JobReports) {
         self.backend = backend
         self.volumes = volumes
-        installations = RunningInstallations(backend)
+        self.jobs = jobs
     }
 
     /// The next events in order, without their objects. A position above the applied index gives an empty page.
@@ -111,18 +112,19 @@ struct Events: Sendable {
         let object: EventView.Object
         do {
             switch kind {
-            case .app: object = .app(try await backend.app(key))
+            case .app: object = .app(try await Apps(backend).app(key))
             case .service:
                 let parts = event.name.split(separator: "/", maxSplits: 1).map(String.init)
                 guard parts.count == 2 else { return nil }
                 object = .service(
-                    try await backend.service(ObjectKey(namespace: key.namespace, name: parts[1]), app: parts[0]))
-            case .task: object = .task(try await backend.task(event.name))
+                    try await Tasks(backend).service(ObjectKey(namespace: key.namespace, name: parts[1]), app: parts[0])
+                )
+            case .task: object = .task(try await Tasks(backend).task(event.name))
             case .node: object = .node(try await Nodes(backend).node(event.name))
             case .volume:
                 guard let view = try await volumes.volumeView(key, measured: false, asking: false) else { return nil }
                 object = .volume(view)
-            case .config: object = .config(try await backend.config(key))
+            case .config: object = .config(try await Configs(backend).config(key))
             case .cluster: object = .cluster(try await ClusterInfo(backend).cluster())
             case .job:
                 if let model = InstallationJob.model(of: key.name) {
@@ -130,9 +132,9 @@ struct Events: Sendable {
                     guard let view = try await InstalledModels(backend).storedWeights(model) else { return nil }
                     object = .job(Installations.job(view, index: event.version))
                 } else {
-                    object = .job(try await backend.job(key))
+                    object = .job(try await jobs.job(key))
                 }
-            case .cron: object = .cron(try await backend.cron(key))
+            case .cron: object = .cron(try await Crons(backend).cron(key))
             }
         } catch let problem as Problem where problem.code == .notFound {
             return nil

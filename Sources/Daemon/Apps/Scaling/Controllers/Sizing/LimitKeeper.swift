@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AppManagement
 package import Backend
 internal import ContainerRuntime
 internal import DaemonSupport

@@ -36,7 +36,8 @@ package enum SizingRoutes {
             },
             Route(SizingAPI.delete, dryRun: .supported) { request in
                 let key: ObjectKey = try request.key("app")
-                let service: ServiceRow = try await backend.scaledService(of: key, named: request.query["service"])
+                let service: ServiceRow = try await Autoscaling(backend).scaledService(
+                    of: key, named: request.query["service"])
                 let change: ChangeServiceSize = .init(app: key, service: service.name, step: .setRule(rule: nil))
                 return APIReply(.noContent, index: try await backend.write(.changeServiceSize(change)).index)
             },
@@ -54,7 +55,7 @@ package enum SizingRoutes {
 
     private static func services(of key: ObjectKey, _ view: StateView) throws -> [SizedService] {
         let services: [SizedService] = try SizedService.all(of: key, view)
-        guard !services.isEmpty else { throw NodeBackend.unknownApp(key) }
+        guard !services.isEmpty else { throw Apps.unknownApp(key) }
         return services
     }
 
@@ -62,7 +63,7 @@ package enum SizingRoutes {
         -> AutosizeView
     {
         try given.validate()
-        let service: ServiceRow = try await backend.scaledService(of: key, named: given.service)
+        let service: ServiceRow = try await Autoscaling(backend).scaledService(of: key, named: given.service)
         guard service.spec.isSizable else {
             throw Problem(
                 .badRequest,
@@ -76,7 +77,7 @@ package enum SizingRoutes {
             .changeServiceSize(ChangeServiceSize(app: key, service: service.name, step: .setRule(rule: text))))
         let all: [SizedService] = try await backend.state.read { try SizedService.all(of: key, $0) }
         guard let sized = all.first(where: { $0.service.name == service.name }) else {
-            throw NodeBackend.unknownApp(key)
+            throw Apps.unknownApp(key)
         }
         return sized.view(of: rule, obstacle: nil)
     }
@@ -88,7 +89,7 @@ package enum SizingRoutes {
         var all: [SizedService] = try await backend.state.read { try Self.services(of: key, $0) }
         let app: AppRow = all[0].app
         if let name {
-            _ = try await backend.scaledService(of: key, named: name)
+            _ = try await Autoscaling(backend).scaledService(of: key, named: name)
             all.removeAll { $0.service.name != name }
         }
         let now: Int64 = Clock.now().milliseconds / 1000

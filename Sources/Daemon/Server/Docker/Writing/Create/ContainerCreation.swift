@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import APIModel
+internal import AppManagement
 internal import Backend
 internal import BaseText
 internal import DaemonSupport

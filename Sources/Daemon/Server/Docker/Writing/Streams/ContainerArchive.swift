@@ -110,7 +110,7 @@ struct ContainerArchive: Sendable {
             session =
                 if let root { try Worker.$share.withValue(handle.row.app.namespace) { try root.writing(target) } } else
                 {
-                    try await handle.backend.openSession(.writeFiles(target), in: handle.row.id)
+                    try await Tasks(handle.backend).openSession(.writeFiles(target), in: handle.row.id)
                 }
         } catch {
             let source: Source = try await open(root)
@@ -211,7 +211,7 @@ struct ContainerArchive: Sendable {
         do {
             session =
                 if let root { try Worker.$share.withValue(handle.row.app.namespace) { try root.reading(path) } } else {
-                    try await handle.backend.openSession(.readFiles(path), in: handle.row.id)
+                    try await Tasks(handle.backend).openSession(.readFiles(path), in: handle.row.id)
                 }
         } catch {
             let code: Problem.Code? = (handle.backend.problem(for: error, absent: .notFound) as? Problem)?.code

@@ -148,7 +148,8 @@ final class ExecInstances: Sendable {
         }
         do {
             try await handle.publish("exec_start: \(Self.shown(program))", ["execID": id])
-            let session: any ContainerSession = try await handle.backend.openSession(.run(program), in: handle.row.id)
+            let session: any ContainerSession = try await Tasks(handle.backend).openSession(
+                .run(program), in: handle.row.id)
             instances.withLock { $0[id]?.session = session }
             return (session, slot)
         } catch {

@@ -19,6 +19,8 @@ package actor OpenSessions {
     private var entries: [String: Entry] = [:]
     private let pool = CallerPool(of: "sessions", capacity: OpenSessions.sessionsMax)
 
+    package init() {}
+
     /// Takes it over.
     /// - Returns: its id, which nobody can guess.
     /// - Throws: `busy`; the session is closed then.

@@ -6,14 +6,18 @@ internal import Secrets
 package import Store
 
 /// Secrets: written and never shown.
-extension NodeBackend {
+package struct SecretStore: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// What is known of them but their values.
     package func secrets(namespace: String?) async throws -> ItemList<SecretView> {
-        try await list { try $0.secretsWithSources(namespace: namespace) }
+        try await backend.list { try $0.secretsWithSources(namespace: namespace) }
     }
 
     package func secret(_ key: ObjectKey) async throws -> SecretView {
-        let found: [SecretView] = try await state.read {
+        let found: [SecretView] = try await backend.state.read {
             try $0.secretsWithSources(namespace: key.namespace, name: key.name)
         }
         guard let secret: SecretView = found.first else {
@@ -26,7 +30,7 @@ extension NodeBackend {
     /// A new version, which the apps that use it are given one task after the other.
     package func putSecret(_ key: ObjectKey, _ data: SecretBytes) async throws -> Written<SecretView> {
         // Before a key is made for it.
-        try await core.require(.level5)
+        try await backend.core.require(.level5)
         if let present = try await present(key, data) { return present }
         return try await writeSecret(key, data, source: nil)
     }
@@ -36,11 +40,11 @@ extension NodeBackend {
         -> Written<SecretView>
     {
         // Sealing may make the key of the cluster.
-        let sealed = DryRun.current == nil ? try await seal.seal(data.base64) : "unsealed"
+        let sealed = DryRun.current == nil ? try await backend.seal.seal(data.base64) : "unsealed"
         var change = PutSecret(secret: key, sealedData: sealed)
         change.source = source
-        let (index, effect) = try await write(.putSecret(change))
-        log.notice("secret updated", metadata: ["secret": "\(key)", "version id": "\(index)"])
+        let (index, effect) = try await backend.write(.putSecret(change))
+        backend.log.notice("secret updated", metadata: ["secret": "\(key)", "version id": "\(index)"])
         return Written(value: try await secret(key), created: effect == .created, index: index, operation: nil)
     }
 
@@ -57,27 +61,27 @@ extension NodeBackend {
 
     /// Whether the newest version has this value.
     package func secret(_ key: ObjectKey, has data: SecretBytes) async throws -> Bool {
-        guard let newest = try await state.read({ try $0.newestSecret(key) }) else { return false }
+        guard let newest = try await backend.state.read({ try $0.newestSecret(key) }) else { return false }
         return try await isContent(data, of: newest)
     }
 
     /// Checks that the caller may give the secret a new value. Its external store decides that value too.
     package func permit(toChangeSecret key: ObjectKey) async throws {
-        try await permit(.putSecret(PutSecret(secret: key, sealedData: "")))
+        try await backend.permit(.putSecret(PutSecret(secret: key, sealedData: "")))
     }
 
     /// Stops the refreshes from an external store, if there are any.
     package func unlinkSecret(_ key: ObjectKey) async throws {
-        try await catchUp()
+        try await backend.catchUp()
         guard try await secret(key).source != nil else { return }
         try await permit(toChangeSecret: key)
-        try await write(.changeRecords(ChangeRecords([SecretSourceView.records.delete(key)])))
+        try await backend.write(.changeRecords(ChangeRecords([SecretSourceView.records.delete(key)])))
     }
 
-    func isContent(_ data: SecretBytes, of row: SecretVersionRow) async throws -> Bool {
-        let responder = SecretResponder(state: state, files: seal.files)
+    package func isContent(_ data: SecretBytes, of row: SecretVersionRow) async throws -> Bool {
+        let responder = SecretResponder(state: backend.state, files: backend.seal.files)
         do {
-            let known: SecretBytes = try await seal.open(
+            let known: SecretBytes = try await backend.seal.open(
                 SealCall.secret(SecretCall(secret: row.key, version: row.version, candidate: data)), result: \.secret,
                 here: { try responder.open(row) })
             return known == data
@@ -89,8 +93,8 @@ extension NodeBackend {
 
     /// - Throws: `conflict` while an app uses it.
     package func deleteSecret(_ key: ObjectKey) async throws -> UInt64 {
-        let index = try await write(.deleteSecret(SecretChange(secret: key))).index
-        log.notice("secret deleted", metadata: ["secret": "\(key)"])
+        let index = try await backend.write(.deleteSecret(SecretChange(secret: key))).index
+        backend.log.notice("secret deleted", metadata: ["secret": "\(key)"])
         return index
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 package import ClusterMembership
 internal import DaemonSupport
 internal import Logging
@@ -9,14 +10,18 @@ internal import Replication
 internal import Store
 
 /// Answers to machines that want to join, and to nodes that want to come back.
-extension NodeBackend {
+package struct JoinRequests: Sendable {
+    let backend: NodeBackend
+
+    package init(_ backend: NodeBackend) { self.backend = backend }
+
     /// For a machine that wants to know whether it could join.
     package func preflight(_ question: PreflightQuestion) async throws -> PreflightAnswer {
-        _ = try duties()
+        _ = try backend.duties()
         // This node's state may not know the newest token yet, or still have a node that was removed.
-        try await catchUp()
+        try await backend.catchUp()
         let now = Clock.now()
-        let (token, nodes, meta, settings) = try await state.read {
+        let (token, nodes, meta, settings) = try await backend.state.read {
             (try $0.joinToken(question.tokenId), try $0.nodes(), try $0.meta(), try $0.settings())
         }
         do throws(Problem) {
@@ -32,7 +37,7 @@ extension NodeBackend {
                     hint: "create a new token on a node of the cluster: hivemind cluster token create")
             }
         } catch {
-            log.warning(
+            backend.log.warning(
                 "join request rejected",
                 metadata: ["name": "\(Validation.shown(question.name))", "reason": "\(error.detail)"])
             throw error
@@ -48,7 +53,8 @@ extension NodeBackend {
             answer.findings = Self.objections(to: question, nodes, meta.level)
             return answer
         }
-        for (node, result) in try await calls.askAll(JoinCall.knock(knock), deadline: JoinCall.knockLimit * 1.5) {
+        for (node, result) in try await backend.calls.askAll(JoinCall.knock(knock), deadline: JoinCall.knockLimit * 1.5)
+        {
             // A node that cannot be asked now says nothing against the machine.
             if case .success(let there) = result { answer.knocks[node.name] = there.knock }
         }
@@ -81,7 +87,7 @@ extension NodeBackend {
 
     /// Lets a machine join. The leader decides, whichever node was asked.
     package func admit(_ application: JoinApplication) async throws -> JoinWelcome {
-        guard let welcome = try await duties().ask(.admit(application)).welcome else {
+        guard let welcome = try await backend.duties().ask(.admit(application)).welcome else {
             throw Problem(.internal, "the leader accepted the node but did not return the join details")
         }
         return welcome
@@ -89,23 +95,24 @@ extension NodeBackend {
 
     /// Empty until this node lets others in: a node that founds a cluster makes its authority a moment earlier.
     package func authorities() async throws -> AuthorityView {
-        if let lone = membership.loneAuthority { return AuthorityView(authorities: [try lone.certificateText]) }
-        guard membership.duties != nil else { return AuthorityView(authorities: []) }
+        if let lone = backend.membership.loneAuthority { return AuthorityView(authorities: [try lone.certificateText]) }
+        guard backend.membership.duties != nil else { return AuthorityView(authorities: []) }
         return AuthorityView(
-            authorities: try await state.read { try $0.authorities() }.filter { $0.phase != .gone }.map(\.certificate),
-            clusterId: identity.clusterID)
+            authorities: try await backend.state.read { try $0.authorities() }.filter { $0.phase != .gone }.map(
+                \.certificate),
+            clusterId: backend.identity.clusterID)
     }
 
     /// A new certificate for a node whose own has expired. The leader decides, whichever node was asked.
     package func renew(_ proof: IdentityProof) async throws -> JoinWelcome {
-        try await duties().takeBack(proof)
+        try await backend.duties().takeBack(proof)
     }
 
     /// For a node of the cluster that this one was recovered from.
     package func succession(of cluster: String, node id: NodeID) async throws -> SuccessionView {
-        let (meta, nodes) = try await state.read { (try $0.meta(), try $0.nodes()) }
+        let (meta, nodes) = try await backend.state.read { (try $0.meta(), try $0.nodes()) }
         let membership = meta.configuration.membership
-        guard self.membership.cluster?.isFixed == false, !cluster.isEmpty, cluster == meta.previousClusterID,
+        guard backend.membership.cluster?.isFixed == false, !cluster.isEmpty, cluster == meta.previousClusterID,
             let node = nodes.first(where: { $0.id == id })
         else {
             throw Problem(

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
+package import Backend
 internal import Control
 internal import DaemonSupport
 internal import Findings
 internal import HTTPAPI
 internal import Logging
-internal import Model
+package import Model
 internal import Orchestrator
 internal import Replication
 internal import Store
-internal import Synchronization
 
-// Collects the observations of one question, and runs the rules on them.
-extension NodeBackend {
+/// Collects the observations of one question, and runs the rules on them.
+package struct Diagnoses: Sendable {
     /// Besides the nodes that have a task to inspect.
     private static let otherNodesMax: Int = 64
     /// A node that is down gets an empty question, only to learn whether it is back.
@@ -20,13 +20,28 @@ extension NodeBackend {
     /// Each makes other nodes read logs, mount images and list connections.
     private static let examinations: FairSlots = FairSlots(of: "diagnoses", slots: 64, perShare: 2)
 
+    private let backend: NodeBackend
+    private let webRoutes: WebRoutes
+    private let features: [FindingFeature]
+
+    package init(_ backend: NodeBackend, webRoutes: WebRoutes, features: [FindingFeature]) {
+        self.backend = backend
+        self.webRoutes = webRoutes
+        self.features = features
+    }
+
     /// Asks the nodes, runs all rules, and returns what the caller may see.
     package func findings(in scope: FindingScope) async throws -> FindingReport { try await examine(scope).report }
+
+    /// - Parameter namespace: nil for the findings of the nodes.
+    package func findings(forAlertsOf apps: [ObjectKey], in namespace: String?) async throws -> [Finding] {
+        try await findings(in: FindingScope(apps: apps, visibleNamespace: namespace)).findings
+    }
 
     func examine(_ given: FindingScope) async throws -> (report: FindingReport, states: [Finding.Object: [String]]) {
         let slot = try await CPUShare.takeSlot(of: Self.examinations)
         defer { slot?.release() }
-        let (plan, nodes): (ObservationPlan, [NodeRow]) = try await state.read { view in
+        let (plan, nodes): (ObservationPlan, [NodeRow]) = try await backend.state.read { view in
             let nodes: [NodeRow] = try view.nodes()
             let apps: [AppPicture] =
                 try given.apps?.compactMap { try AppPicture(view, $0, nodes: nodes) }
@@ -37,19 +52,20 @@ extension NodeBackend {
         widened.apps = given.apps.map { $0 + Set(plan.apps.map(\.app.key)).subtracting($0).sorted() }
         let scope: FindingScope = widened
         async let features: FindingFeature.Report = featureReports(scope)
-        async let failures: [ControllerFailure] = controllers.failures(in: scope.visibleNamespace, asking: calls)
+        async let failures: [ControllerFailure] = backend.controllers.failures(
+            in: scope.visibleNamespace, asking: backend.calls)
         var (observed, unchecked): (Observations, [String]) = await ask(nodes, plan, scope)
         observed.controllerFailures = try await failures
-        observed.routes = try await webRoutes(checksPorts: false) { view in
+        observed.routes = try await webRoutes.webRoutes(checksPorts: false) { view in
             try view.webRoutes(namespace: scope.namespace).filter { route in
                 route.spec.goals.contains { scope.covers(ObjectKey(namespace: route.namespace, name: $0.app)) }
             }
         }.items
-        if core.status.isLeader { observed.placements = core.placements }
+        if backend.core.status.isLeader { observed.placements = backend.core.placements }
         for app in plan.apps { observed.rollouts[app.app.key] = app.rollout.map { Views.rollout($0, app) } }
         let others: FindingFeature.Report = await features
         let rules: [FindingRule] = FindingRules.all + [ResizeFailures.find, pausedWork]
-        let findings: [Finding] = try await state.read { [observed] view in
+        let findings: [Finding] = try await backend.state.read { [observed] view in
             let facts = try Facts(
                 state: view, apps: plan.apps, observed: observed, visibleNamespace: scope.visibleNamespace,
                 now: Clock.now())
@@ -66,13 +82,17 @@ extension NodeBackend {
         return (report, others.states)
     }
 
+    private func pausedWork(_ facts: Facts) throws -> [Finding] {
+        try backend.grants.pausedWork(of: facts.services.map(\.service), in: facts.state)
+    }
+
     private func ask(_ nodes: [NodeRow], _ plan: ObservationPlan, _ scope: FindingScope) async -> (
         Observations, [String]
     ) {
         var observed = Observations()
-        (observed.asker, observed.leaderlessMilliseconds) = (identity.id, leaderlessMilliseconds)
+        (observed.asker, observed.leaderlessMilliseconds) = (backend.identity.id, backend.leaderlessMilliseconds)
         let needed: Set<NodeID> = Set(
-            (plan.inspected + plan.callees).map(\.node) + [identity.id, scope.node ?? identity.id])
+            (plan.inspected + plan.callees).map(\.node) + [backend.identity.id, scope.node ?? backend.identity.id])
         // Any node may publish a port or run a caller. Without a leader, the voters show whether a quorum is left.
         let asksAll: Bool = scope.wholeCluster || !plan.apps.isEmpty || observed.leaderlessMilliseconds != nil
         let others: [NodeRow] = nodes.filter { asksAll && !needed.contains($0.id) }
@@ -81,12 +101,14 @@ extension NodeBackend {
         var gaps: [String: [String]] = [:]
         await withTaskGroup(of: (NodeRow, Result<NodeObservation, any Error>).self) { group in
             for node in asked {
-                let isDown: Bool = node.liveness == .down && node.id != identity.id
+                let isDown: Bool = node.liveness == .down && node.id != backend.identity.id
                 let call = ObservationCall.observe(
                     isDown ? ObservationRequest(tasks: [], callees: [], apps: []) : plan.request(for: node.id))
                 let deadline: Duration = isDown ? Self.downNodeDeadline : ObservationCall.deadline
-                group.addTask { [calls] in
-                    do { return (node, .success(try await calls.ask(call, ofAny: node, deadline: deadline))) } catch {
+                group.addTask {
+                    do {
+                        return (node, .success(try await backend.calls.ask(call, ofAny: node, deadline: deadline)))
+                    } catch {
                         return (node, .failure(error))
                     }
                 }
@@ -101,7 +123,8 @@ extension NodeBackend {
                     let isOld: Bool = (error as? Problem)?.code == .badRequest
                     gaps[isOld ? "an older version" : "no usable answer", default: []].append(node.name)
                     if !isOld {
-                        log.warning("cannot inspect a node", metadata: ["node": "\(node.name)", "error": "\(error)"])
+                        backend.log.warning(
+                            "cannot inspect a node", metadata: ["node": "\(node.name)", "error": "\(error)"])
                     }
                 }
             }
@@ -117,16 +140,16 @@ extension NodeBackend {
     }
 
     private func featureReports(_ scope: FindingScope) async -> FindingFeature.Report {
-        let features: [FindingFeature] =
-            findingFeatures.withLock { $0 } + [Self.sharedWritesFeature]
         let reports: [Int: FindingFeature.Report] = await withTaskGroup(of: (Int, FindingFeature.Report).self) {
             group in
             for (place, feature) in features.enumerated() {
-                group.addTask { [self] in
+                group.addTask {
                     var failed = FindingFeature.Report()
                     let outcome = await result(within: ObservationCall.deadline) {
-                        [self] () -> Result<FindingFeature.Report, any Error> in
-                        do { return .success(try await feature.report(scope, self)) } catch { return .failure(error) }
+                        () -> Result<FindingFeature.Report, any Error> in
+                        do { return .success(try await feature.report(scope, backend)) } catch {
+                            return .failure(error)
+                        }
                     }
                     do {
                         if let report = try outcome?.get() { return (place, report) }

@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+internal import Backend
+internal import Logging
+internal import Model
+internal import NodeAgent
+internal import Replication
+internal import Store
+
+/// Finds programs on the nodes that use the ports that a deploy or a job would publish.
+struct PortConflicts: Sendable {
+    let backend: NodeBackend
+
+    init(_ backend: NodeBackend) { self.backend = backend }
+
+    /// Ports that nobody has published yet.
+    private func newPorts(of services: [ServiceSpec]) async throws -> [PublishedPort] {
+        // Ports in host mode are left out: the nodes of their tasks are not chosen yet.
+        let ports = services.flatMap { $0.ports }.filter { $0.mode == .ingress }.compactMap { port in
+            port.hostPort.map {
+                PublishedPort(
+                    hostPort: $0, containerPort: port.containerPort, protocol: port.protocol,
+                    hostAddress: port.hostAddress)
+            }
+        }
+        guard !ports.isEmpty else { return [] }
+        let ours = Set(
+            try await backend.state.read { try $0.ports() }.map { "\($0.port.hostPort)/\($0.port.protocol)" })
+        return ports.filter { !ours.contains("\($0.hostPort)/\($0.protocol)") }
+    }
+
+    /// Warnings about ports that programs of other nodes have: the app is reached through the rest.
+    func takenPorts(_ services: [ServiceSpec]) async throws -> [Reason] {
+        let ports: [PublishedPort] = try await newPorts(of: services)
+        return Self.warnings(await portsTakenElsewhere(among: ports))
+    }
+
+    static func warnings(_ found: [(node: String, ports: [PublishedPort])]) -> [Reason] {
+        var reasons: [Reason] = []
+        for (node, taken) in found.prefix(5) {
+            let names: String = taken.map { "\($0.hostPort)/\($0.protocol.rawValue)" }.joined(separator: ", ")
+            reasons.append(
+                Reason(
+                    .portInUse,
+                    "another program on node `\(node)` uses \(names), so the app is unreachable on that node",
+                    hint: "run `sudo ss -lntup` on that node to find the program and stop it, or publish another "
+                        + "port"))
+        }
+        return reasons
+    }
+
+    /// By the names of the nodes, sorted. One that does not answer is left out.
+    private func portsTakenElsewhere(among ports: [PublishedPort]) async -> [(node: String, ports: [PublishedPort])] {
+        guard !ports.isEmpty else { return [] }
+        var found: [(node: String, ports: [PublishedPort])] = []
+        do {
+            for (node, answer) in try await backend.calls.askOthers(
+                NetworkCall.portsInUse(ports), deadline: .seconds(1))
+            {
+                guard case .success(let said) = answer, let taken = said.ports, !taken.isEmpty else { continue }
+                found.append((node: node.name, ports: taken))
+            }
+        } catch { backend.log.warning("cannot check for port conflicts on the nodes", metadata: ["error": "\(error)"]) }
+        return found.sorted { $0.node < $1.node }
+    }
+
+    /// Publishing a port takes its connections away from a program of this machine that listens there, which would not
+    /// notice.
+    func refuseTakenPorts(of services: [ServiceSpec]) async throws {
+        let unknown: [PublishedPort] = try await newPorts(of: services)
+        guard !unknown.isEmpty else { return }
+        let taken = await backend.effects.networking.portsInUse(unknown)
+        guard let port = taken.first else { return }
+        let web = backend.webPorts
+        if port.protocol == .tcp, [web.http, web.https].contains(port.hostPort),
+            try await !backend.state.read({ try $0.webRoutes() }).isEmpty
+        {
+            throw Problem(
+                .portConflict,
+                "port \(port.hostPort) on this node is reserved for web routes (see `hivemind route ls`)",
+                hint: "serve the app on a domain with --domain, or choose another host port")
+        }
+        throw Problem(
+            .portConflict, "port \(port.hostPort)/\(port.protocol.rawValue) is used by another program on this node",
+            hint: "stop that program or choose another host port")
+    }
+}
