@@ -266,14 +266,14 @@ class GraphTests(unittest.TestCase):
 
     def test_a_feature_in_the_core_is_found(self):
         manifest = manifest_of(
-            Module("Backend", "Sources/Daemon/Core/Backend", ["Logs"]),
-            Module("Logs", "Sources/Daemon/Monitoring/Logs", ["Builds"]),
+            Module("Backend", "Sources/Daemon/Core/Backend", ["Images"]),
+            Module("Images", "Sources/Daemon/Node/Images", ["Builds"]),
             Module("Builds", "Sources/Daemon/Apps/Builds"),
             Module("Standby", "Sources/Daemon/Data/Standby", ["Backend"]),
         )
         self.assertEqual(
             messages(modules.features_in_core(manifest)),
-            ["the core must not use the feature Builds: Backend -> Logs -> Builds"],
+            ["the core must not use the feature Builds: Backend -> Images -> Builds"],
         )
 
     def test_a_folder_that_does_not_fit_on_a_screen_is_found(self):

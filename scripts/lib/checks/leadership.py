@@ -12,6 +12,8 @@ DAEMON = "Sources/Daemon/"
 OWNERS = tuple(f"{DAEMON}Core/{name}/" for name in ("Replication", "Orchestrator", "Backend"))
 # The files that may test for leadership, by their path below Sources/Daemon.
 EXCEPTIONS = {
+    "Apps/Management/Why/Diagnoses.swift": "only the leader knows why its last placements failed",
+    "Cluster/Nodes/Nodes.swift": "a leader hands its leadership over before it is removed",
     "Core/Membership/AddressKeeper.swift": "it runs on every node, and the leader also calls observers",
     "Core/Membership/LeaderDuties.swift": "the failure detector and the Raft membership keep their own timer",
     "Data/Databases/Operator/Keepers.swift": "heartbeats renew the lease of a database, and no queue may delay them",

@@ -61,8 +61,6 @@ HOPS_FOLDER = "Sources/Hops/"
 HUB = "hivemind-fleet"
 CORE_FOLDER = "Sources/Daemon/Core/"
 FEATURE_FOLDERS = ("Sources/Daemon/Apps/", "Sources/Daemon/Data/", "Sources/Daemon/Monitoring/")
-# The modules in those folders that the core uses, directly or through others. Decision 38 lists them.
-BELOW_CORE = ("Alerts", "Findings", "Logs", "ModelWeights", "NodeMetrics", "VolumeData", "VolumeDelta")
 
 
 def undeclared_imports(file: SwiftSource, manifest: Manifest) -> Iterator[Violation]:
@@ -140,7 +138,7 @@ def features_in_core(manifest: Manifest) -> Iterator[Violation]:
     """A feature imports the core, and `Services` registers it there."""
     core = [module.name for module in manifest.shipped if f"{module.folder}/".startswith(CORE_FOLDER)]
     for name, chain in manifest.chains_from(core).items():
-        if name not in BELOW_CORE and f"{manifest.modules[name].folder}/".startswith(FEATURE_FOLDERS):
+        if f"{manifest.modules[name].folder}/".startswith(FEATURE_FOLDERS):
             yield Violation("Package.swift", 1, f"the core must not use the feature {name}: {' -> '.join(chain)}")
 
 

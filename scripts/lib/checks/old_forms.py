@@ -23,6 +23,24 @@ class OldForm:
 
 FORMS: list[OldForm] = [
     # The backend.
+    OldForm(
+        r"\bextension NodeBackend\b",
+        "`NodeBackend` has only the write path and the reads; give the feature a type that holds the backend",
+        "extension NodeBackend {}",
+        "Sources/Daemon/",
+        {
+            "Core/Backend/Admission/AdmissionCheck.swift": "every write passes the admission policies",
+            "Core/Backend/Admission/AdmissionScans.swift": "the policies judge the scans of images",
+            "Core/Backend/Admission/WorkloadGuard.swift": "every write passes the caller's permissions",
+            "Core/Backend/DryWrites.swift": "any write can be a dry run",
+            "Core/Backend/Grants/GrantWrites.swift": "a write stores the grants of its work",
+            "Core/Backend/Grants/Grants.swift": "stored work writes with its grant",
+            "Core/Backend/RecordUpdates.swift": "it repeats a conditional write",
+            "Core/Backend/ServerConformances.swift": "the HTTP server authenticates and audits through the backend",
+            "Core/Backend/ServiceOperator.swift": "an operator can reject a write",
+            "Core/Backend/SharedWrites/SharedWriteGuard.swift": "every write passes the guard against shared writes",
+        },
+    ),
     #
     # Routes.
     #
