@@ -43,6 +43,33 @@ FORMS: list[OldForm] = [
     ),
     #
     # Routes.
+    OldForm(
+        r"\bRoute\([\w.]+(, reads: \.\w+)?\) \{[^{}]*\.json\(list, index: list\.index\)",
+        "use `Route.list`",
+        "Route(A.list) { _ in let list = try await all(); return try .json(list, index: list.index) }",
+    ),
+    OldForm(
+        r"\bRoute\([\w.]+, reads: \.\w+\) \{[^{}]*appliedIndex[^{}]*try \.json\([^{}]*, index: index[,)]",
+        "use `Route.get` or `Route.list`",
+        "Route(A.get, reads: .local) { _ in let index = backend.appliedIndex; return try .json(one, index: index) }",
+    ),
+    OldForm(
+        r"return try \.json\(\s*written\.value, written\.created\b",
+        "use `Route.put`",
+        "return try .json(written.value, written.created ? .created : .ok, index: written.index)",
+        exceptions={"Daemon/Core/Backend/RouteBuilders.swift": "the builder itself"},
+    ),
+    OldForm(
+        r"\bRoute\([\w.]+(, dryRun: \.\w+)?\) \{[^{}]*APIReply\(\s*\.noContent,\s*index: try\b",
+        "use `Route.delete`",
+        "Route(A.delete) { _ in APIReply(.noContent, index: try await remove()) }",
+    ),
+    OldForm(
+        r"namespaceFilter\(\) \?\? ObjectKey\.default|(hasBody|readableBytes > 0)\s+\? try request\.json\(for:",
+        "use `APIRequest.namespace` or `APIRequest.optionalJSON`",
+        "try request.namespaceFilter() ?? ObjectKey.defaultNamespace",
+        exceptions={"Daemon/Server/HTTP/APIRequest.swift": "defines them"},
+    ),
     #
     # Verbs.
     #

@@ -27,18 +27,17 @@ package enum TemplateRoutes {
             }
         }
         return [
-            Route(TemplateAPI.sources, reads: .linearizable) { request in
-                let list: ItemList<TemplateSourceView> = try await backend.list {
+            .list(TemplateAPI.sources, reads: .linearizable) { request in
+                try await backend.list {
                     try $0.templateSources(nil).map { $0.view(for: request.caller) }
                 }
-                return try .json(list, index: list.index)
             },
             Route(TemplateAPI.source, reads: .linearizable) { request in try await reply(request, .ok, backend) },
             Route(TemplateAPI.putSource, isImageWork: true, takesCondition: true) { request in
                 request.audit(name: request.name, namespace: "")
                 let body: TemplateSourceRequest = try request.json(for: TemplateAPI.putSource)
                 var source: TemplateSource = try CatalogDownload.source(
-                    named: request.name, body, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
+                    named: request.name, body, namespace: try request.namespace())
                 try await backend.core.require(.level7)
                 source.limits = try await authorLimits(of: source, storedBy: request.caller, backend)
                 let catalog: TemplateCatalog =
@@ -73,14 +72,13 @@ package enum TemplateRoutes {
                 _ = try await backend.write(.changeRecords(ChangeRecords([item])))
                 return APIReply(.noContent)
             },
-            Route(TemplateAPI.list, reads: .linearizable) { request in
+            .list(TemplateAPI.list, reads: .linearizable) { request in
                 let search: String = String((request.query["search"] ?? "").prefix(200))
-                let list: ItemList<TemplateSummary> = try await backend.list { view in
+                return try await backend.list { view in
                     try view.templateSources(request.query["source"]).flatMap(\.value.summaries)
                         .filter { search.isEmpty || $0.matches(search) }
                         .sorted { ($0.name.lowercased(), $0.source) < ($1.name.lowercased(), $1.source) }
                 }
-                return try .json(list, index: list.index)
             },
             Route(TemplateAPI.get, reads: .linearizable) { request in
                 try .json(try await backend.state.read { try $0.template(request.name, of: request.query["source"]) })

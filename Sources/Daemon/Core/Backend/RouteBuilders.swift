@@ -3,17 +3,27 @@ package import APIModel
 package import HTTPAPI
 package import HTTPTypes
 
+/// A list with the index of the state that it was read from.
+package protocol IndexedList: Encodable {
+    var index: UInt64 { get }
+}
+
+extension ItemList: IndexedList {}
+extension NodesList: IndexedList {}
+
 // The usual kinds of route. A handler returns a value, and the builder adds the status, `Hivemind-Index` and `ETag`.
+// `put` and `delete` accept dry runs by default, so their handlers must not change anything before their first write.
 // Any other route uses the initializers of `Route`.
 extension Route {
     package typealias Handler<Value> = @Sendable (APIRequest) async throws -> Value
 
-    /// Replies with a list, which has the index of the state that it was read from.
-    package static func list<Body, Item>(
-        _ endpoint: Endpoint<Body, ItemList<Item>>, reads: ReadConsistency? = .local,
-        _ read: @escaping Handler<ItemList<Item>>
+    /// Replies with a list.
+    /// - Parameter reads: nil if the list does not come from the cluster's state.
+    package static func list<Body, Reply: IndexedList>(
+        _ endpoint: Endpoint<Body, Reply>, isImageWork: Bool = false, reads: ReadConsistency? = .local,
+        _ read: @escaping Handler<Reply>
     ) -> Route {
-        Route(endpoint, reads: reads) { request in
+        Route(endpoint, isImageWork: isImageWork, reads: reads) { request in
             let list = try await read(request)
             return try .json(list, index: list.index)
         }

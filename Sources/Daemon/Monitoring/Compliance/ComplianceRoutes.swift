@@ -29,8 +29,8 @@ package enum ComplianceRoutes {
                 reply.body = .stream(try AuditExport(request, state: backend.state, through: index))
                 return reply
             },
-            Route(ComplianceAPI.auditRetention, reads: .local) { _ in
-                try .json(try await backend.state.read { try $0.auditRetention() }, index: await backend.appliedIndex())
+            .get(ComplianceAPI.auditRetention, reads: .local) { _ in
+                try await backend.state.read { try $0.auditRetention() }
             },
         ]
     }

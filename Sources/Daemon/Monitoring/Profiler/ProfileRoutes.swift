@@ -30,8 +30,7 @@ package enum ProfileRoutes {
         [
             // Image work has the only deadline that is longer than a profile.
             Route(ProfileAPI.record, isImageWork: true) { request in
-                let wanted: ProfileRequest =
-                    request.hasBody ? try request.json(for: ProfileAPI.record) : ProfileRequest()
+                let wanted: ProfileRequest = try request.optionalJSON(for: ProfileAPI.record) ?? ProfileRequest()
                 return try .json(try await profile(of: request.name, wanted, backend))
             }
         ]

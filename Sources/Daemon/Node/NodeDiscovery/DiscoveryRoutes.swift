@@ -16,13 +16,11 @@ package enum DiscoveryRoutes {
             Route(NodeDiscoveryAPI.discover, endsByItself: true, isAudited: false) { request in
                 let search: ClusterSearch = try ClusterSearch(try request.json(for: NodeDiscoveryAPI.discover))
                 guard backend.membership.cluster == nil else {
-                    return try .json(DiscoveredCluster(id: backend.identity.clusterID, addresses: []), index: nil)
+                    return try .json(DiscoveredCluster(id: backend.identity.clusterID, addresses: []))
                 }
-                return try .json(try await search.run(), index: nil)
+                return try .json(try await search.run())
             },
-            Route(NodeDiscoveryAPI.get, reads: .local) { _ in
-                try .json(try await backend.state.read { try $0.discoveryView() }, index: await backend.appliedIndex())
-            },
+            .get(NodeDiscoveryAPI.get, reads: .local) { _ in try await backend.state.read { try $0.discoveryView() } },
             Route(NodeDiscoveryAPI.patch) { request in
                 let patch: DiscoveryPatch = try request.json(for: NodeDiscoveryAPI.patch)
                 request.audit(action: "set-discovery")

@@ -82,7 +82,7 @@ package struct DryRun: Sendable {
         }
         if !names.isEmpty { try request.permit(.write, .app) }
         for name in names { try Validation.name(name, kind: "app") }
-        let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+        let namespace = try request.namespace()
         return DryRun(gone: names.map { ObjectKey(namespace: namespace, name: $0) })
     }
 

@@ -16,6 +16,6 @@ enum IdempotencyKey {
                 .badRequest, "Idempotency-Key must be 1 to 128 visible ASCII characters", hint: "use a random UUID")
         }
         // The same key on another resource is another request.
-        return "\(path) \(try request.namespaceFilter() ?? ObjectKey.defaultNamespace) \(key)"
+        return "\(path) \(try request.namespace()) \(key)"
     }
 }

@@ -11,9 +11,8 @@ internal import Store
 /// The route that lists declarations, and the additions to the routes of other features.
 package enum DeclarationRoutes {
     package static func extending(_ routes: [Route], _ backend: NodeBackend) -> [Route] {
-        let list: Route = Route(AutomationAPI.list, reads: .linearizable) { request in
-            let found: ItemList<DeclarationView> = try await views(in: try request.namespaceFilter(), backend)
-            return try .json(found, index: found.index)
+        let list = Route.list(AutomationAPI.list, reads: .linearizable) { request in
+            try await views(in: try request.namespaceFilter(), backend)
         }
         return protecting(routes + [list], backend)
     }
@@ -88,7 +87,7 @@ package enum DeclarationRoutes {
     private static func rejectDeclared(
         _ kind: DeclarationView.Kind, part given: String?, _ request: APIRequest, _ backend: NodeBackend
     ) async throws {
-        let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+        let namespace: String = try request.namespace()
         let key: ObjectKey = ObjectKey(namespace: namespace, name: request.name)
         let declared: [Declaration] = try await backend.state.read { (view: StateView) -> [Declaration] in
             let plan: AutomationPlan = try AutomationPlan.read(view, namespace: namespace)

@@ -16,12 +16,11 @@ package enum SourceRoutes {
     package static func routes(_ backend: NodeBackend, builder: Builder?) -> [Route] {
         let store = SourceStore(backend: backend)
         return [
-            Route(SourceAPI.list, reads: .local) { request in
+            .list(SourceAPI.list) { request in
                 let namespace: String? = try request.namespaceFilter()
-                let list: ItemList<SourceView> = try await backend.list {
+                return try await backend.list {
                     try $0.sources(namespace: namespace).map($0.view)
                 }
-                return try .json(list, index: list.index)
             },
             Route(SourceAPI.get, reads: .linearizable) { request in try await reply(request, store, .ok) },
             Route(SourceAPI.set, dryRun: .supported) { request in

@@ -35,9 +35,9 @@ package enum ResourceRoutes {
                 }
                 return reply(resource.json, version: resource.version)
             },
-            Route(ResourceAPI.apps, reads: .linearizable) { request in
+            .list(ResourceAPI.apps, reads: .linearizable) { request in
                 let target: ResourcePlanner.Target = try request.target()
-                let list: ItemList<OwnedApp> = try await ResourceStore(backend, for: request).read { planner, view in
+                return try await ResourceStore(backend, for: request).read { planner, view in
                     let owner: Resource = try planner.existing(target).resource
                     let apps: [OwnedApp] = try view.ownedApps(namespace: owner.namespace).map(\.app.withoutGrant).filter
                     {
@@ -45,7 +45,6 @@ package enum ResourceRoutes {
                     }
                     return ItemList(items: apps, index: try view.meta().appliedIndex)
                 }
-                return try .json(list, index: list.index)
             },
         ]
     }
@@ -75,23 +74,20 @@ package enum ResourceRoutes {
                 }
                 return try .json(done.decision.value, index: done.index)
             },
-            Route(ResourceAPI.disown, dryRun: .supported) { request in
+            .delete(ResourceAPI.disown) { request in
                 request.audit(action: "disown")
                 let target: ResourcePlanner.Target = try request.target(), app: String = try request.ownedApp()
                 let done: ResourceStore.Outcome<OwnedApp> = try await ResourceStore(backend, for: request).write {
                     try $0.disown(app: app, by: target)
                 }
-                return APIReply(.noContent, index: done.index)
+                return done.index
             },
         ]
     }
 
     private static func definitionRoutes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(ResourceAPI.definitions, reads: .local) { _ in
-                let list: ItemList<ResourceDefinition> = try await backend.list { try $0.resourceDefinitions() }
-                return try .json(list, index: list.index)
-            },
+            .list(ResourceAPI.definitions) { _ in try await backend.list { try $0.resourceDefinitions() } },
             Route(ResourceAPI.definition, reads: .linearizable) { request in
                 let definition: ResourceDefinition = try await backend.state.read {
                     try $0.resourceDefinition(request.name)
@@ -217,7 +213,7 @@ extension APIRequest {
         let kind: String = names["kind"] ?? ""
         audit(name: "\(kind)/\(name)")
         return ResourcePlanner.Target(
-            kind: kind, namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+            kind: kind, namespace: try namespace(), name: name)
     }
 
     fileprivate func ownedApp() throws(Problem) -> String {

@@ -44,8 +44,4 @@ package struct Configs: Sendable {
         }
         return Written(value: view, created: effect == .created, index: index, operation: operation)
     }
-
-    package func deleteConfig(_ key: ObjectKey, _ condition: Precondition) async throws -> UInt64 {
-        try await backend.write(.deleteConfig(DeleteConfig(config: key, condition: condition))).index
-    }
 }

@@ -30,7 +30,7 @@ package enum ClusterRestoreRoutes {
                 let body: ClusterRestoreRequest = try request.json(for: ClusterRestoreAPI.start)
                 request.audit(action: body.dryRun == true ? "plan-restore" : "restore")
                 try Authorization.require(.secret, of: request.caller, to: "restore the secrets of a cluster")
-                let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let namespace: String = try request.namespace()
                 try await backend.core.require(.level7)
                 guard let grant = try await backend.currentGrant() else {
                     throw Problem(.busy, "this node has not reached feature level 7 yet", hint: "try again in a moment")

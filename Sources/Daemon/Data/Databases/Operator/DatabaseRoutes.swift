@@ -13,10 +13,10 @@ internal import Store
 package enum DatabaseRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(DatabaseAPI.list, reads: .local) { request in
+            .list(DatabaseAPI.list) { request in
                 let namespace: String? = try request.namespaceFilter(), index: UInt64 = await backend.appliedIndex()
                 let databases: [Database] = try await backend.state.read { try Database.all($0, namespace: namespace) }
-                return try .json(ItemList(items: await views(of: databases, backend), index: index), index: index)
+                return ItemList(items: await views(of: databases, backend), index: index)
             },
             // Local, so that it also answers on a node that is cut off.
             Route(DatabaseAPI.get, reads: .local) { request in
@@ -180,7 +180,7 @@ package enum DatabaseRoutes {
     }
 
     private static func key(_ request: APIRequest) throws -> ObjectKey {
-        ObjectKey(namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: request.name)
+        ObjectKey(namespace: try request.namespace(), name: request.name)
     }
 
     private static func database(_ request: APIRequest, _ backend: NodeBackend) async throws -> Database {

@@ -29,12 +29,12 @@ package enum StandbyRoutes {
             return key
         }
         return [
-            Route(StandbyAPI.list, reads: .local) { request in
+            .list(StandbyAPI.list) { request in
                 let namespace: String? = try request.namespaceFilter()
                 let index: UInt64 = await backend.appliedIndex()
                 let all: [StandbyView] = try await standbys.standbyViews(clocks)
                 let items: [StandbyView] = all.filter { namespace == nil || $0.namespace == namespace }
-                return try .json(ItemList(items: items, index: index), index: index)
+                return ItemList(items: items, index: index)
             },
             .get(StandbyAPI.get) { try await view(of: $0.key("volume")) },
             .perform(StandbyAPI.put, dryRun: .supported) { request in

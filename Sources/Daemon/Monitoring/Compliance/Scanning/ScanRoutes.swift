@@ -15,28 +15,25 @@ package enum ScanRoutes {
         let scanner: Scanner = Scanner(backend: backend)
         let store: ScanStore = scanner.store
         return [
-            Route(ScanAPI.scan, isImageWork: true) { request in
+            .perform(ScanAPI.scan, isImageWork: true) { request in
                 request.audit(action: "scan")
                 let body: ScanRequest = try request.json(for: ScanAPI.scan)
                 let subject: ScanSubject = try await subject(body.image, body.pull, request, store)
-                let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let namespace: String = try request.namespace()
                 try await scanner.scan(subject, for: namespace, queue: request.caller.share)
-                let scan: ImageScan = try await store.details(
+                return try await store.details(
                     digest: subject.digest, record: ScanRecord.name(digest: subject.digest, owner: subject.owner),
                     in: request.caller.namespace, now: Clock.now())
-                return try .json(scan, index: backend.appliedIndex)
             },
-            Route(ScanAPI.list, reads: .local) { request in
+            .list(ScanAPI.list) { request in
                 let index: UInt64 = backend.appliedIndex
                 let items: [ImageScan] = try await store.plan().scans(
                     in: try request.namespaceFilter(), now: Clock.now())
-                return try .json(ItemList(items: items, index: index), index: index)
+                return ItemList(items: items, index: index)
             },
-            Route(ScanAPI.get, reads: .linearizable) { request in
-                let index: UInt64 = backend.appliedIndex
-                let scan: ImageScan = try await store.details(
-                    digest: request.names["digest"] ?? "", in: try request.namespaceFilter(), now: Clock.now())
-                return try .json(scan, index: index)
+            .get(ScanAPI.get) { request in
+                try await store.details(
+                    digest: request.names["digest"] ?? "", in: request.namespaceFilter(), now: Clock.now())
             },
             Route(ScanAPI.sbom, isImageWork: true) { request in
                 let body: SBOMRequest = try request.json(for: ScanAPI.sbom)
@@ -45,13 +42,13 @@ package enum ScanRoutes {
                     subject, body.format ?? .cyclonedx, queue: request.caller.share)
                 return APIReply.text(String(decoding: document, as: UTF8.self), type: "application/json")
             },
-            Route(ScanAPI.scanner, reads: .linearizable) { request in
+            .get(ScanAPI.scanner) { request in
                 guard var settings: ScannerSettings = try await store.settings()?.value else {
                     throw ScanStore.notSetUp
                 }
                 // A value may be the address of a proxy, with its password.
                 if request.caller.role != .admin || request.caller.namespace != nil { settings.environment = nil }
-                return try .json(settings, index: backend.appliedIndex)
+                return settings
             },
             Route(ScanAPI.setScanner) { request in
                 request.audit(action: "set-scanner")
@@ -62,11 +59,11 @@ package enum ScanRoutes {
                 let item: ChangeRecords.Item = try ScannerSettings.record.put(NoKey(), settings)
                 return try .json(settings, index: try await backend.write(.changeRecords(ChangeRecords([item]))).index)
             },
-            Route(ScanAPI.deleteScanner) { request in
+            .delete(ScanAPI.deleteScanner, dryRun: .unsupported) { request in
                 request.audit(action: "delete-scanner")
                 try await backend.readBarrier(.linearizable)
                 guard try await store.settings() != nil else { throw ScanStore.notSetUp }
-                return APIReply(.noContent, index: try await store.deleteAll())
+                return try await store.deleteAll()
             },
         ]
     }
@@ -79,6 +76,6 @@ package enum ScanRoutes {
         try await store.backend.readBarrier(.linearizable)
         guard try await store.settings() != nil else { throw ScanStore.notSetUp }
         return try await ScanSubjects(store.backend).scanSubject(
-            image, in: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, pull: pull ?? .always)
+            image, in: try request.namespace(), pull: pull ?? .always)
     }
 }

@@ -24,17 +24,15 @@ package enum OIDCRoutes {
                 let (stored, isNew): (OIDCProvider, Bool) = try await settings.put(try request.json(for: OIDCAPI.put))
                 return try .json(stored, isNew ? .created : .ok)
             },
-            Route(OIDCAPI.delete) { request in
+            .delete(OIDCAPI.delete, dryRun: .unsupported) { request in
                 request.audit(action: "remove-oidc")
                 request.audit(name: Grant.providerSource)
-                let index: UInt64 = try await settings.delete(Grant.providerSource, missing: StoredSettings.noProvider)
-                return APIReply(.noContent, index: index)
+                return try await settings.delete(Grant.providerSource, missing: StoredSettings.noProvider)
             },
-            Route(OIDCAPI.listRules, reads: .linearizable) { _ in
-                let list: ItemList<TrustRule> = try await settings.backend.list { view in
+            .list(OIDCAPI.listRules, reads: .linearizable) { _ in
+                try await settings.backend.list { view in
                     try StoredSettings.rules(view).map { $0.rule }
                 }
-                return try .json(list, index: list.index)
             },
             Route(OIDCAPI.putRule) { request in
                 request.audit(action: "set-trust")
@@ -43,14 +41,13 @@ package enum OIDCRoutes {
                 let (stored, isNew): (TrustRule, Bool) = try await settings.put(wanted, name: request.name)
                 return try .json(stored, isNew ? .created : .ok)
             },
-            Route(OIDCAPI.deleteRule) { request in
+            .delete(OIDCAPI.deleteRule, dryRun: .unsupported) { request in
                 request.audit(action: "remove-trust")
                 request.audit(name: Grant.rulePrefix + request.name)
                 let missing = Problem(
                     .notFound, "no trust rule \(Validation.shown(request.name))",
                     hint: "run `hivemind auth oidc trust ls` to list the rules")
-                let index: UInt64 = try await settings.delete(Grant.rulePrefix + request.name, missing: missing)
-                return APIReply(.noContent, index: index)
+                return try await settings.delete(Grant.rulePrefix + request.name, missing: missing)
             },
         ]
     }

@@ -10,17 +10,8 @@ internal import Store
 package enum AppRoutes {
     package static func routes(_ backend: NodeBackend, logs: AppLogs, operations: Operations) -> [Route] {
         [
-            Route(AppAPI.list, reads: .local) { request in
-                let list = try await Apps(backend).apps(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(AppAPI.get, reads: .linearizable) { request in
-                let key = try request.key("app")
-                // Read before the app, so that the app is at least as new as the index that is answered.
-                let index = await backend.appliedIndex()
-                let app = try await Apps(backend).app(key)
-                return try .json(app, index: index, version: app.version)
-            },
+            .list(AppAPI.list) { try await Apps(backend).apps(namespace: $0.namespaceFilter()) },
+            .get(AppAPI.get, version: \.version) { try await Apps(backend).app($0.key("app")) },
             // The first deploy or plan with a database assembles and imports the image of its tools.
             Route(
                 AppAPI.put, isImageWork: true, takesCondition: true,
@@ -37,12 +28,11 @@ package enum AppRoutes {
                 return try .json(
                     try await Deployer(backend).plan(body, for: try request.key("app"), options), index: index)
             },
-            Route(AppAPI.stageFile) { request in
+            .perform(AppAPI.stageFile) { request in
                 let key = try request.key("app"), file = try request.json(for: AppAPI.stageFile)
                 try file.validate()
                 try request.permit(.write, file.kind == .secret ? .secret : .config)
-                return try .json(
-                    try await Deployer(backend).stageFile(file, for: key), index: await backend.appliedIndex())
+                return try await Deployer(backend).stageFile(file, for: key)
             },
             Route(AppAPI.delete, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.key("app"), condition = try request.condition()
@@ -56,22 +46,17 @@ package enum AppRoutes {
                 return try accepted(
                     try await Apps(backend).scaleApp(key, scale, idempotencyKey: request.idempotencyKey))
             },
-            Route(AppAPI.getAutoscale, reads: .local) { request in
-                let list = try await Autoscaling(backend).autoscaling(of: try request.key("app"))
-                return try .json(list, index: list.index)
-            },
+            .list(AppAPI.getAutoscale) { try await Autoscaling(backend).autoscaling(of: $0.key("app")) },
             Route(AppAPI.putAutoscale, dryRun: .supported) { request in
                 let key = try request.key("app"), rule = try request.json(for: AppAPI.putAutoscale)
                 try rule.validate()
                 if rule.command != nil { try request.permit(.write, .exec) }
                 return try .json(try await Autoscaling(backend).autoscale(key, rule))
             },
-            Route(AppAPI.deleteAutoscale, dryRun: .supported) { request in
+            .delete(AppAPI.deleteAutoscale) { request in
                 let service = request.query["service"]
                 if let service { try Validation.name(service, kind: "service") }
-                return APIReply(
-                    .noContent,
-                    index: try await Autoscaling(backend).endAutoscaling(of: try request.key("app"), service: service))
+                return try await Autoscaling(backend).endAutoscaling(of: request.key("app"), service: service)
             },
             Route(AppAPI.restart, dryRun: .supported) { request in
                 if let written = try await changedService(request, backend, .restart) { return try accepted(written) }
@@ -100,18 +85,17 @@ package enum AppRoutes {
                 let written = try await Apps(backend).renameApp(key, to: name, idempotencyKey: request.idempotencyKey)
                 return try accepted(written, .ok)
             },
-            Route(AppAPI.releases, reads: .linearizable) { request in
-                try await request.caller.oneAtATime { () -> JSONReply<ItemList<ReleaseView>> in
-                    let list = try await Releases(backend).releases(
+            .list(AppAPI.releases, reads: .linearizable) { request in
+                try await request.caller.oneAtATime {
+                    try await Releases(backend).releases(
                         try request.key("app"), withSpecs: try request.flag("specs"),
                         isLimited: request.caller.namespace != nil, logs: logs)
-                    return try .json(list, index: list.index)
                 }
             },
             Route(AppAPI.rollback, dryRun: .supported) { request in
                 let key = try request.key("app"), caller = request.caller
                 // A body is not needed: without one it is the release before.
-                let release = request.body.readableBytes > 0 ? try request.json(for: AppAPI.rollback).to : nil
+                let release = try request.optionalJSON(for: AppAPI.rollback)?.to
                 let written = try await caller.oneAtATime {
                     try await Releases(backend).rollBackApp(key, to: release, idempotencyKey: request.idempotencyKey) {
                         spec in
@@ -128,14 +112,13 @@ package enum AppRoutes {
                     LogStream(lines: try await logs.read(key, filter), follow: filter.follow))
                 return reply
             },
-            Route(OperationAPI.get, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
+            .get(OperationAPI.get) { request in
                 let id = request.names["id"] ?? ""
                 let operation = try await operations.operation(id)
                 guard request.isVisible(operation.namespace) else {
                     throw Problem(.notFound, "no operation \(Validation.shown(id))")
                 }
-                return try .json(operation, index: index)
+                return operation
             },
         ]
     }

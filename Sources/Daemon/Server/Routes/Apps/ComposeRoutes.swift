@@ -13,7 +13,7 @@ package enum ComposeRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
             Route(ComposeAPI.check, reads: .local) { request in
-                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let namespace = try request.namespace()
                 let file = try request.json(for: ComposeAPI.check)
                 if let name = file.name { try Validation.name(name, kind: "app") }
                 for (what, text) in [("text", file.text), ("variables", file.variables ?? "")]

@@ -4,6 +4,7 @@ package import Backend
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Store
 
 /// Small versioned documents with compare-and-set. Slashes of a name may be written as they are or as `%2F`.
 package enum ConfigRoutes {
@@ -42,7 +43,8 @@ package enum ConfigRoutes {
             },
             Route(ConfigAPI.delete, endsByItself: true, takesCondition: true, dryRun: .supported) { request in
                 let key = try request.configKey(), condition = try request.condition()
-                return APIReply(.noContent, index: try await Configs(backend).deleteConfig(key, condition))
+                let change = Change.deleteConfig(DeleteConfig(config: key, condition: condition))
+                return APIReply(.noContent, index: try await backend.write(change).index)
             },
         ]
     }
@@ -50,7 +52,7 @@ package enum ConfigRoutes {
 
 extension APIRequest {
     fileprivate func configKey() throws(Problem) -> ObjectKey {
-        let key = ObjectKey(namespace: try namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        let key = ObjectKey(namespace: try namespace(), name: name)
         try Problem.at("name", Validation.configName(key.name))
         return key
     }

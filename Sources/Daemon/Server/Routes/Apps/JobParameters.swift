@@ -28,7 +28,7 @@ extension JobParameters {
         let given = try request.json(JobParameters.self)
         guard given.parameters?.isEmpty == false else { return { $0 } }
         let caller = request.caller
-        let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+        let namespace = try request.namespace()
         let change: JobSpecChange = { (spec: JobSpec) throws -> JobSpec in
             let changed = try Validation.job(given.applied(to: spec), named: spec.service.name)
             try Authorization.judge(caller, changed, in: namespace)

@@ -13,7 +13,7 @@ package enum JobRoutes {
 
     package static func routes(_ backend: NodeBackend, reports: JobReports) -> [Route] {
         [
-            Route(JobAPI.list, reads: .local) { request in
+            .list(JobAPI.list) { request in
                 let wantsInstallations = try request.flag("installations")
                 let model = wantsInstallations ? request.query["name"].flatMap { InstallationJob.model(of: $0) } : nil
                 let name = model ?? request.query["name"]
@@ -42,25 +42,20 @@ package enum JobRoutes {
                     }
                     list.items = Array(all.prefix(limit ?? limitMax))
                 }
-                return try .json(list, index: list.index)
+                return list
             },
             Route(JobAPI.create, dryRun: .supported) { request in
                 var body = try request.json(for: JobAPI.create)
                 request.audit(name: body.name)
                 try Problem.at("name", Validation.jobName(body.name, kind: "job"))
                 body.spec = try Problem.at("spec", Validation.job(body.spec, named: body.name))
-                let namespace = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+                let namespace = try request.namespace()
                 try Authorization.judge(request.caller, body.spec, in: namespace)
                 return try await created(
                     reports,
                     try await Jobs(backend).runJob(body, namespace: namespace, idempotencyKey: request.idempotencyKey))
             },
-            Route(JobAPI.specOfApp, reads: .linearizable) { request in
-                let index: UInt64 = await backend.appliedIndex()
-                let spec: JobSpec = try await Jobs(backend).jobSpec(
-                    of: try request.key("app"), service: request.query["service"])
-                return try .json(spec, index: index)
-            },
+            .get(JobAPI.specOfApp) { try await Jobs(backend).jobSpec(of: $0.key("app"), service: $0.query["service"]) },
             Route(JobAPI.get, reads: .linearizable) { request in
                 let index = await backend.appliedIndex()
                 if let model = try InstallationRequest(request, backend).named() {
@@ -71,23 +66,22 @@ package enum JobRoutes {
                 let job = try await reports.job(try request.key("job"))
                 return try .json(job, index: index, version: job.version)
             },
-            Route(JobAPI.results, reads: .linearizable) { request in
+            .get(JobAPI.results) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
                         .notFound, "an installation has no results other than the model's files",
                         hint: "hivemind model info \(model.name)"
                     )
                 }
-                let index = await backend.appliedIndex()
-                return try .json(try await reports.results(ofJob: try request.key("job")), index: index)
+                return try await reports.results(ofJob: request.key("job"))
             },
-            Route(JobAPI.delete, dryRun: .supported) { request in
+            .delete(JobAPI.delete) { request in
                 if let model = try InstallationRequest(request, backend).named() {
                     throw Problem(
                         .conflict, "cannot delete the install job of a model while the model exists",
                         hint: "hivemind model uninstall \(model.name)")
                 }
-                return APIReply(.noContent, index: try await Jobs(backend).removeJob(try request.key("job")))
+                return try await Jobs(backend).removeJob(request.key("job"))
             },
             Route(JobAPI.cancel, dryRun: .supported) { request in
                 if let model = try InstallationRequest(request, backend).named() {
@@ -111,17 +105,9 @@ package enum JobRoutes {
                         change: try JobParameters.change(askedBy: request)))
             },
 
-            Route(CronAPI.list, reads: .local) { request in
-                let list = try await Crons(backend).crons(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(CronAPI.get, reads: .linearizable) { request in
-                let key = try request.key("schedule")
-                let index = await backend.appliedIndex()
-                let cron = try await Crons(backend).cron(key)
-                return try .json(cron, index: index, version: cron.version)
-            },
-            Route(CronAPI.put, dryRun: .supported) { request in
+            .list(CronAPI.list) { try await Crons(backend).crons(namespace: $0.namespaceFilter()) },
+            .get(CronAPI.get, version: \.version) { try await Crons(backend).cron($0.key("schedule")) },
+            .put(CronAPI.put, version: \.version) { request in
                 let key = try request.key("schedule")
                 var body = try request.json(for: CronAPI.put)
                 try Problem.at("name", Validation.jobName(key.name, kind: "schedule"))
@@ -131,14 +117,9 @@ package enum JobRoutes {
                         "window_milliseconds")
                 }
                 try Authorization.judge(request.caller, body.spec, in: key.namespace)
-                let written = try await Crons(backend).putCron(key, body)
-                return try .json(
-                    written.value, written.created ? .created : .ok, index: written.index,
-                    version: written.value.version)
+                return try await Crons(backend).putCron(key, body)
             },
-            Route(CronAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await Crons(backend).deleteCron(try request.key("schedule")))
-            },
+            .delete(CronAPI.delete) { try await Crons(backend).deleteCron($0.key("schedule")) },
             Route(CronAPI.pause, dryRun: .supported) { try await pause($0, backend, true) },
             Route(CronAPI.resume, dryRun: .supported) { try await pause($0, backend, false) },
             Route(CronAPI.trigger, dryRun: .supported) { request in

@@ -9,29 +9,16 @@ internal import Model
 package enum SecretRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(SecretAPI.list, reads: .local) { request in
-                let list = try await SecretStore(backend).secrets(namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
-            },
-            Route(SecretAPI.get, reads: .linearizable) { request in
-                let key = try request.secretKey()
-                let index = await backend.appliedIndex()
-                let secret = try await SecretStore(backend).secret(key)
-                return try .json(secret, index: index, version: secret.version)
-            },
-            Route(SecretAPI.put, dryRun: .supported) { request in
+            .list(SecretAPI.list) { try await SecretStore(backend).secrets(namespace: $0.namespaceFilter()) },
+            .get(SecretAPI.get, version: \.version) { try await SecretStore(backend).secret($0.secretKey()) },
+            .put(SecretAPI.put, version: \.version) { request in
                 let key = try request.secretKey()
                 let body: PutSecretRequest = try request.json(for: SecretAPI.put)
                 var data: SecretBytes = try body.content()
                 if body.encoding == .passwords { data = try await PasswordHashes.file(of: data) }
-                let written = try await SecretStore(backend).putSecret(key, data)
-                return try .json(
-                    written.value, written.created ? .created : .ok, index: written.index,
-                    version: written.value.version)
+                return try await SecretStore(backend).putSecret(key, data)
             },
-            Route(SecretAPI.delete, dryRun: .supported) { request in
-                APIReply(.noContent, index: try await SecretStore(backend).deleteSecret(try request.secretKey()))
-            },
+            .delete(SecretAPI.delete) { try await SecretStore(backend).deleteSecret($0.secretKey()) },
         ]
     }
 }

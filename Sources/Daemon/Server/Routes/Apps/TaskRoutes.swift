@@ -12,19 +12,17 @@ internal import Telemetry
 package enum TaskRoutes {
     package static func routes(_ backend: NodeBackend, logs: AppLogs) -> [Route] {
         [
-            Route(TaskAPI.list, reads: .local) { request in
-                let list = try await Tasks(backend).tasks(
-                    namespace: try request.namespaceFilter(), app: try request.app(), all: try request.flag("all"))
-                return try .json(list, index: list.index)
+            .list(TaskAPI.list) { request in
+                try await Tasks(backend).tasks(
+                    namespace: request.namespaceFilter(), app: request.app(), all: request.flag("all"))
             },
-            Route(TaskAPI.get, reads: .linearizable) { request in
-                let index = await backend.appliedIndex()
+            .get(TaskAPI.get) { request in
                 let id = request.names["id"] ?? ""
                 let task = try await Tasks(backend).task(id)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
-                return try .json(task, index: index)
+                return task
             },
             Route(TaskAPI.logs, reads: .local) { request in
                 let selection = try request.logSelection()
@@ -35,7 +33,7 @@ package enum TaskRoutes {
             },
             Route(TaskAPI.kill) { request in
                 // A body is not needed: without one it is SIGKILL.
-                let given = request.body.readableBytes > 0 ? try request.json(for: TaskAPI.kill).signal : nil
+                let given = try request.optionalJSON(for: TaskAPI.kill)?.signal
                 let signal = try SignalName.asked(given ?? "SIGKILL")
                 let id = request.names["id"] ?? ""
                 let task = try await Tasks(backend).task(id)
@@ -47,31 +45,25 @@ package enum TaskRoutes {
             },
             Route(TaskAPI.pause) { request in try await pause(request, backend, true) },
             Route(TaskAPI.unpause) { request in try await pause(request, backend, false) },
-            Route(TaskAPI.processes, reads: .local) { request in
+            .list(TaskAPI.processes) { request in
                 let id = request.names["id"] ?? ""
                 let task = try await Tasks(backend).task(id)
                 guard request.isVisible(task.namespace) else {
                     throw Problem(.notFound, "no task \(Validation.shown(id))")
                 }
-                let list = try await CPUShare.scan { try await TaskStats(backend).processes(of: task.id) }
-                return try .json(list, index: list.index)
+                return try await CPUShare.scan { try await TaskStats(backend).processes(of: task.id) }
             },
-            Route(TaskAPI.stats, reads: .local) { request in
+            .list(TaskAPI.stats) { request in
                 let ids = request.query["task"]?.split(separator: ",").map(String.init)
-                let list = try await TaskStats(backend).stats(
-                    namespace: try request.namespaceFilter(), app: try request.app(), tasks: ids)
-                return try .json(list, index: list.index)
+                return try await TaskStats(backend).stats(
+                    namespace: request.namespaceFilter(), app: request.app(), tasks: ids)
             },
-            Route(ServiceAPI.list, reads: .local) { request in
-                let list = try await Tasks(backend).services(
-                    namespace: try request.namespaceFilter(), app: try request.app())
-                return try .json(list, index: list.index)
+            .list(ServiceAPI.list) { request in
+                try await Tasks(backend).services(namespace: request.namespaceFilter(), app: request.app())
             },
-            Route(ServiceAPI.get, reads: .linearizable) { request in
+            .get(ServiceAPI.get, version: \.version) { request in
                 let key = try request.key("service"), app = try request.app()
-                let index = await backend.appliedIndex()
-                let service = try await Tasks(backend).service(key, app: app)
-                return try .json(service, index: index, version: service.version)
+                return try await Tasks(backend).service(key, app: app)
             },
         ]
     }

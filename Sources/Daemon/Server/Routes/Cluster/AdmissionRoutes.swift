@@ -9,31 +9,23 @@ internal import Model
 package enum AdmissionRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         [
-            Route(AdmissionAPI.list, reads: .local) { request in
-                let list: ItemList<AdmissionPolicy> = try await AdmissionPolicies(backend).admissionPolicies(
-                    namespace: try request.namespaceFilter())
-                return try .json(list, index: list.index)
+            .list(AdmissionAPI.list) { request in
+                try await AdmissionPolicies(backend).admissionPolicies(namespace: request.namespaceFilter())
             },
-            Route(AdmissionAPI.get, reads: .linearizable) { request in
+            .get(AdmissionAPI.get) { request in
                 try Problem.at("name", Validation.name(request.name, kind: "policy"))
-                let index: UInt64 = backend.appliedIndex
-                return try .json(
-                    try await AdmissionPolicies(backend).admissionPolicy(
-                        request.name, namespace: try request.namespaceFilter()),
-                    index: index)
+                return try await AdmissionPolicies(backend).admissionPolicy(
+                    request.name, namespace: request.namespaceFilter())
             },
-            Route(AdmissionAPI.put, dryRun: .rejected(hint: "use POST /v1/admission-policies/NAME/plan")) { request in
-                let written: Written<AdmissionChange> = try await AdmissionPolicies(backend).putAdmissionPolicy(
-                    try policy(in: request))
-                return try .json(written.value, written.created ? .created : .ok, index: written.index)
+            .put(AdmissionAPI.put, dryRun: .rejected(hint: "use POST /v1/admission-policies/NAME/plan")) { request in
+                try await AdmissionPolicies(backend).putAdmissionPolicy(policy(in: request))
             },
             Route(AdmissionAPI.plan, isAudited: false) { request in
-                try .json(try await AdmissionPolicies(backend).planAdmissionPolicy(try policy(in: request)), index: nil)
+                try .json(try await AdmissionPolicies(backend).planAdmissionPolicy(try policy(in: request)))
             },
-            Route(AdmissionAPI.delete, dryRun: .supported) { request in
+            .delete(AdmissionAPI.delete) { request in
                 try Problem.at("name", Validation.name(request.name, kind: "policy"))
-                return APIReply(
-                    .noContent, index: try await AdmissionPolicies(backend).deleteAdmissionPolicy(request.name))
+                return try await AdmissionPolicies(backend).deleteAdmissionPolicy(request.name)
             },
         ]
     }

@@ -27,11 +27,11 @@ package enum NodeRoutes {
             Route(NodeAPI.rebalance, dryRun: .supported) { request in
                 try await rebalance(request, backend, begins: true)
             },
-            Route(SystemAPI.controllerFailures, reads: .local) { request in
+            .list(SystemAPI.controllerFailures) { request in
                 let index = await backend.appliedIndex()
                 let namespace = try request.caller.namespace ?? request.namespaceFilter()
                 let failures = try await backend.controllers.failures(in: namespace, asking: backend.calls)
-                return try .json(ItemList(items: failures, index: index), index: index)
+                return ItemList(items: failures, index: index)
             },
             .get(SystemAPI.why, reads: .local) { request in
                 let kind = request.names["kind"] ?? ""

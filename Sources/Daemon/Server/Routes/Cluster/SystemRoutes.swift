@@ -21,17 +21,12 @@ package enum SystemRoutes {
                     sql, withSecrets: request.caller.role == .admin, of: backend.state, for: request.caller.share)
                 return .encoded(answer, index: index)
             },
-            Route(SystemAPI.diskUsage, isImageWork: true) { _ in
-                let list = try await disks.diskUse()
-                return try .json(list, index: list.index)
+            .list(SystemAPI.diskUsage, isImageWork: true, reads: nil) { _ in try await disks.diskUse() },
+            .list(SystemAPI.prunable, isImageWork: true, reads: nil) { request in
+                try await disks.leftovers(withVolumes: request.flag("volumes"))
             },
-            Route(SystemAPI.prunable, isImageWork: true) { request in
-                let list = try await disks.leftovers(withVolumes: try request.flag("volumes"))
-                return try .json(list, index: list.index)
-            },
-            Route(SystemAPI.prune, isImageWork: true) { request in
-                let list = try await disks.prune(try request.json(for: SystemAPI.prune))
-                return try .json(list, index: list.index)
+            .list(SystemAPI.prune, isImageWork: true, reads: nil) { request in
+                try await disks.prune(request.json(for: SystemAPI.prune))
             },
             // Editors fetch it, and show no token.
             Route(SystemAPI.appSchema) { _ in

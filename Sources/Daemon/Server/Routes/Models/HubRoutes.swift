@@ -11,9 +11,9 @@ package enum HubRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let hubs = ModelHubs(backend)
         return [
-            Route(HubAPI.collections, reads: .local) { _ in
+            .list(HubAPI.collections) { _ in
                 let index: UInt64 = await backend.appliedIndex()
-                return try .json(ItemList(items: try await hubs.hubCollections(), index: index), index: index)
+                return ItemList(items: try await hubs.hubCollections(), index: index)
             },
             Route(HubAPI.cache, reads: .local) { request in
                 // The searches on this node may come from any namespace.

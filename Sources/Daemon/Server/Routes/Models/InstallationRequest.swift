@@ -19,7 +19,7 @@ struct InstallationRequest {
     func named() throws(Problem) -> ObjectKey? {
         guard let name = InstallationJob.model(of: request.name) else { return nil }
         try Validation.name(name, kind: "model")
-        return ObjectKey(namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace, name: name)
+        return ObjectKey(namespace: try request.namespace(), name: name)
     }
 
     /// - Parameter name: of the model; nil for all.

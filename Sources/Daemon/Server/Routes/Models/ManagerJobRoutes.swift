@@ -17,7 +17,7 @@ package enum ManagerJobRoutes {
                 request.audit(name: wanted.name ?? wanted.model)
                 try await WeightsRoutes.judge(request.caller, hub: wanted.endpoint, backend)
                 let written = try await InstalledModels(backend).installWeights(
-                    wanted, namespace: try request.namespaceFilter() ?? ObjectKey.defaultNamespace)
+                    wanted, namespace: try request.namespace())
                 let model = written.value, job = Found(model, index: written.index)
                 let begun = ManagerInstallation(job.theirs, isUnderWay: model.isUnderWay, target: model.name)
                 return ManagerRoutes.answer(

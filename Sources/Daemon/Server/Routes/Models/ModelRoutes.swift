@@ -64,7 +64,7 @@ package enum ModelRoutes {
         }
         var report: ServedModelReport = try await backend.checkModel(file, for: request.caller)
         if let service = report.service {
-            let namespace: String = try request.namespaceFilter() ?? ObjectKey.defaultNamespace
+            let namespace: String = try request.namespace()
             let isStrict: Bool = try request.flag("strict")
             for var item in try await InstalledModels(backend).checkWeights(of: service, namespace: namespace) {
                 // A valid file passes before its weights are installed.

@@ -15,10 +15,7 @@ package enum LogTargetRoutes {
                 try Problem.at("name", Validation.name(request.name, kind: "log target"))
                 return try await targets.putLogTarget(request.name, request.json(for: LogTargetAPI.put))
             },
-            Route(LogTargetAPI.test) { request in
-                let list = try await targets.testLogTarget(request.name)
-                return try .json(list, index: list.index)
-            },
+            .list(LogTargetAPI.test, reads: nil) { try await targets.testLogTarget($0.name) },
             .delete(LogTargetAPI.delete) {
                 try await backend.write(.removeLogTarget(LogTargetChange(name: $0.name))).index
             },

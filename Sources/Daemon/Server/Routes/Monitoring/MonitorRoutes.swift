@@ -47,9 +47,7 @@ package enum MonitorRoutes {
                 view.features["control_plane"] = await HubState.read(request.api).isConfigured
                 return try .json(view, index: status.appliedIndex)
             },
-            Route(MonitorAPI.connectivity, reads: .local) { request in
-                try .json(try await connectivity.view(request), index: backend.appliedIndex)
-            },
+            .get(MonitorAPI.connectivity, reads: .local) { try await connectivity.view($0) },
             Route(MonitorAPI.runtime, reads: .local) { request in
                 let status = try await node.status(visibleIn: request.caller.namespace)
                 let text = await gauges.metrics() + request.metrics.text

@@ -41,7 +41,7 @@ package enum DomainRoutes {
                 defer { slot?.release() }
                 return try .json(
                     try await check.checkWebRoute(
-                        try WebAddress(request.name), namespace: try request.namespace()), index: nil)
+                        try WebAddress(request.name), namespace: try request.namespace()))
             },
             Route(RouteAPI.checkDomain, reads: .local) { request in
                 let slot: FairSlots.Slot? = try await checkSlot(for: request.caller)

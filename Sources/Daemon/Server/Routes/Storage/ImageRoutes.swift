@@ -33,7 +33,7 @@ package enum ImageRoutes {
                     try request.json(for: ImageAPI.pull).image)
                 return try await library.pullImage(reference)
             },
-            Route(ImageAPI.importArchive, isImageWork: true) { request in
+            .list(ImageAPI.importArchive, isImageWork: true, reads: nil) { request in
                 guard let archive = request.archive else { throw Problem(.internal, "the archive was not stored") }
                 if let name = request.query["name"] { try Validation.image(name) }
                 let slot: FairSlots.Slot = try await imports.take(for: request.caller.share, within: nil)
@@ -47,7 +47,7 @@ package enum ImageRoutes {
                     }
                 }
                 request.audit(name: list.items.map(\.name).joined(separator: ", "))
-                return try .json(list, index: list.index)
+                return list
             },
             .list(ImageAPI.blobs, reads: nil) { request in
                 let digests = try digests(request)

@@ -24,22 +24,21 @@ package enum SizingRoutes {
                     try await recommend(
                         try request.key("app"), request.query["service"], window: window, backend, history))
             },
-            Route(SizingAPI.list, reads: .local) { request in
+            .list(SizingAPI.list) { request in
                 let key: ObjectKey = try request.key("app")
-                let list: ItemList<AutosizeView> = try await backend.list { view in
+                return try await backend.list { view in
                     try services(of: key, view).compactMap(\.view)
                 }
-                return try .json(list, index: list.index)
             },
             Route(SizingAPI.put, dryRun: .supported) { request in
                 return try .json(try await set(try request.json(for: SizingAPI.put), try request.key("app"), backend))
             },
-            Route(SizingAPI.delete, dryRun: .supported) { request in
+            .delete(SizingAPI.delete) { request in
                 let key: ObjectKey = try request.key("app")
                 let service: ServiceRow = try await Autoscaling(backend).scaledService(
                     of: key, named: request.query["service"])
                 let change: ChangeServiceSize = .init(app: key, service: service.name, step: .setRule(rule: nil))
-                return APIReply(.noContent, index: try await backend.write(.changeServiceSize(change)).index)
+                return try await backend.write(.changeServiceSize(change)).index
             },
         ]
     }
