@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
-internal import HTTPAPI
+package import HTTPAPI
 internal import Model
-internal import Store
+package import Store
 
 extension NodeBackend {
     /// Tries a change on this node's own state, once that is current. Nothing goes to the log or to another node.
     /// - Throws: `Problem`, as the write would.
-    func tried(_ change: Change, _ run: DryRun) async throws -> DryRun.Ended {
+    package func tried(_ change: Change, _ run: DryRun) async throws -> DryRun.Ended {
         if let problem = try await core.refusalForSpace(of: change) { throw problem }
         if change.level > .first { try await core.require(change.level) }
         try await catchUp()

@@ -33,7 +33,7 @@ package final class NodeBackend: Sendable {
     package let webPorts: WebPorts
     package let calls: NodeCalls
     package let seal: ClusterSeal
-    let acts: ActRecorder
+    package let acts: ActRecorder
     package let page = PageSessions()
     package let callerInput: CallerInput
     let sharedReads = SharedReads()
