@@ -7,7 +7,7 @@ internal import HTTPAPI
 package import Model
 package import NodeAgent
 internal import Orchestrator
-package import Replication
+internal import Replication
 internal import Store
 internal import Synchronization
 package import WebRouting

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
-internal import AppManagement
+package import AppManagement
 package import Backend
 package import Builds
 internal import ClusterAdmin

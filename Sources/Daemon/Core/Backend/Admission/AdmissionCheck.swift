@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Admission
 internal import HTTPAPI
-package import Model
+internal import Model
 internal import Replication
 package import Store
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIModel
 internal import DaemonSupport
+internal import HTTPAPI
 package import Model
 internal import NodeAgent
 internal import Orchestrator

@@ -3,7 +3,6 @@ package import APIModel
 internal import DaemonSupport
 package import HTTPAPI
 internal import Model
-internal import Orchestrator
 package import Store
 
 /// The list, the alert and the take-over for all kinds of stored work.
@@ -76,7 +75,7 @@ extension Grants {
                 guard service.app.namespace == work.key.namespace else { return false }
                 return switch work.kind {
                 case .schedule: service.spec.automation?.schedules?.contains { $0.name == work.key.name } == true
-                case .backup: service.mounts(work.key.name)
+                case .backup: service.spec.volumeNames.contains { ReplicaVolumes.stands($0, for: work.key.name) }
                 case .autoscale, .hook: false
                 }
             }

@@ -25,6 +25,8 @@ package struct ImageChoice: Sendable {
         package var doubts: [Reason] = []
         /// The volumes that were added for the images' `VOLUME` paths.
         package var imageVolumes: [String] = []
+
+        package init(spec: AppSpec) { self.spec = spec }
     }
 
     /// The tag is resolved here, once: every replica and every later restart runs the same image. Whoever sends back the digest that
