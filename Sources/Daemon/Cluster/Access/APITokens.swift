@@ -131,7 +131,7 @@ package struct APITokens: Sendable {
 
     package func revokeAPIToken(_ id: String) async throws -> UInt64 {
         try await backend.catchUp()
-        guard let row: APITokenRow = try await apiToken(id) else { throw Self.unknownToken(id) }
+        guard let row: APITokenRow = try await backend.apiToken(id) else { throw Self.unknownToken(id) }
         let change: Change =
             row.session == nil
             ? .removeAPIToken(APITokenChange(id: id)) : .changeRecords(ChangeRecords([TokenSession.records.delete(id)]))

@@ -6,7 +6,7 @@ package import Model
 internal import NodeAgent
 internal import Orchestrator
 internal import Raft
-package import Store
+internal import Store
 
 /// Lists, changes and removes nodes.
 package struct Nodes: Sendable {

@@ -10,6 +10,7 @@ package protocol IndexedList: Encodable {
 
 extension ItemList: IndexedList {}
 extension NodesList: IndexedList {}
+extension TaskListView: IndexedList {}
 
 // The usual kinds of route. A handler returns a value, and the builder adds the status, `Hivemind-Index` and `ETag`.
 // `put` and `delete` accept dry runs by default, so their handlers must not change anything before their first write.
