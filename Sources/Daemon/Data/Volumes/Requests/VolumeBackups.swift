@@ -2,7 +2,6 @@
 package import APIModel
 package import Backend
 internal import DaemonSupport
-internal import Findings
 internal import HTTPAPI
 package import Model
 internal import Orchestrator
@@ -163,7 +162,7 @@ package struct VolumeBackups: Sendable {
     package func putVolumeBackups(
         _ key: ObjectKey, _ rule: VolumeBackupRule, isFirstNow: Bool
     ) async throws -> Written<VolumeBackupsView> {
-        let (schedule, zone, next) = try Self.schedule(rule.schedule, zone: rule.zone ?? "UTC")
+        let (schedule, zone, next) = try Schedule.checked(rule.schedule, zone: rule.zone ?? "UTC")
         var rule = rule
         rule.schedule = schedule.description
         try await backend.catchUp()

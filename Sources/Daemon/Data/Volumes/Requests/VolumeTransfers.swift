@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-package import APIModel
+internal import APIModel
 package import Backend
 internal import FoundationEssentials
 package import Model

@@ -3,7 +3,7 @@ internal import APIModel
 internal import Admission
 internal import AppManagement
 internal import Backend
-package import ClusterAdmin
+internal import ClusterAdmin
 internal import ContainerRuntime
 internal import Model
 
