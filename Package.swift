@@ -178,7 +178,8 @@ let targets: [Target] = [
     module("FleetProtocol", "Fleet/Protocol", uses: "Model"),
     module(
         "FleetServer", "Fleet/Server", [.loose],
-        uses: "AcceptedConnections FleetProtocol Crypto GRDB HTTPTypes HummingbirdCore NIOPosix ServiceLifecycle"),
+        uses: "AcceptedConnections FleetProtocol Programs Crypto GRDB HTTPTypes HummingbirdCore NIOPosix "
+            + "ServiceLifecycle"),
     module("FleetCommands", "Fleet/Commands", uses: "Archive Console FleetServer"),
 
     // The feature store.

@@ -2,11 +2,11 @@
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// What is known of a volume, in `volume.json` next to its data. A volume without it was not finished.
 struct VolumeRecord: Codable, Equatable {
     static let fileName = "volume.json"
-    private static let newName = "volume.json.new"
     private static let bytesMax = 4096
 
     var created: Timestamp
@@ -58,25 +58,13 @@ struct VolumeRecord: Codable, Equatable {
 
     /// All or nothing, on the disk when it returns.
     func write(in volume: borrowing Directory) throws(VolumeError) {
-        let path = "\(volume.path)/\(Self.newName)"
+        let path = "\(volume.path)/\(Self.fileName).new"
         let bytes: [UInt8]
         do { bytes = Array(try JSON.encode(self)) } catch {
             throw VolumeError(.volumeFailed, "cannot encode `\(path)`: \(error)")
         }
-        let file = openat(volume.raw, Self.newName, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw .system("create", path, errno: errno) }
-        defer { close(file) }
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { throw .system("write", path, errno: count == 0 ? ENOSPC : errno) }
-            rest = rest.dropFirst(count)
+        do { try replaceFile(Self.fileName, with: bytes, in: volume.raw) } catch {
+            throw .system(error.verb, path, errno: error.number)
         }
-        guard fsync(file) == 0 else { throw .system("sync", path, errno: errno) }
-        guard renameat(volume.raw, Self.newName, volume.raw, Self.fileName) == 0 else {
-            throw .system("rename", path, errno: errno)
-        }
-        try volume.sync()
     }
 }

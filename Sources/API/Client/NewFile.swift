@@ -1,49 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
+internal import Programs
 
-/// A file that is there whole or not at all, for its owner only.
-package final class NewFile {
-    /// Makes an error of what could not be done (`make`, `write`…), with which path, and errno.
-    package typealias Fault = (_ verb: String, _ path: String, _ number: Int32) -> CLIError
+/// A `DraftFile` that throws `CLIError`. The file appears complete or not at all, for its owner only.
+package struct NewFile: Sendable {
+    /// Creates the error from the verb that failed (`make`, `write`…), its path and `errno`.
+    package typealias Fault = @Sendable (_ verb: String, _ path: String, _ number: Int32) -> CLIError
 
     private let path: String
-    private let temporary: String
-    private let descriptor: Int32
+    private let draft: DraftFile
     private let fault: Fault
 
-    package init(_ path: String, fault: @escaping Fault) throws(CLIError) {
+    package init(_ path: String, fault: @escaping Fault = NewFile.fault(hint: nil)) throws(CLIError) {
         self.path = path
         self.fault = fault
-        temporary = "\(path).\(getpid()).part"
-        // A process that died may have had the same number.
-        unlink(temporary)
-        descriptor = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw fault("make", path, errno) }
-    }
-
-    // After an init that threw there is nothing to close, and nobody's descriptor is -1.
-    deinit { close(descriptor) }
-
-    package func write(_ bytes: [UInt8]) throws(CLIError) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { throw fault("write", path, errno) }
-            rest = rest.dropFirst(count)
+        do { draft = try DraftFile(for: path, at: "\(path).\(getpid()).part") } catch {
+            throw fault("make", path, error.number)
         }
     }
 
-    /// Puts it in the place of what was there.
-    package func finish() throws(CLIError) {
-        guard fsync(descriptor) == 0 else { throw fault("write", path, errno) }
-        guard rename(temporary, path) == 0 else { throw fault("make", path, errno) }
-        let parent = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
-        let directory = open(parent.isEmpty ? "/" : parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard directory >= 0 else { throw fault("open", parent, errno) }
-        defer { close(directory) }
-        guard fsync(directory) == 0 else { throw fault("sync", parent, errno) }
+    package static func fault(hint: String?) -> Fault {
+        { CLIError(.general, "cannot \($0) `\($1)`: \(ProgramFault(number: $2))", hint: hint) }
     }
 
-    package func discard() { unlink(temporary) }
+    package func write(_ bytes: [UInt8]) throws(CLIError) {
+        do { try draft.write(bytes) } catch { throw fault("write", path, error.number) }
+    }
+
+    /// Writes the last bytes and replaces the old file. It discards the draft if that fails.
+    package func finish(with bytes: [UInt8] = []) throws(CLIError) {
+        defer { discard() }
+        try write(bytes)
+        do { try draft.sync() } catch { throw fault("write", path, error.number) }
+        do { try draft.rename() } catch { throw fault("make", path, error.number) }
+        do { try draft.syncDirectory() } catch { throw fault(error.verb, error.path, error.number) }
+    }
+
+    package func discard() { draft.discard() }
 }

@@ -33,13 +33,7 @@ public final class ProgramPipe {
 
     /// Writes the bytes and closes the writing end. Stops early if the program stops reading; the caller must ignore SIGPIPE.
     public func send(_ bytes: [UInt8]) {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { write(writer, $0.baseAddress, $0.count) }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { break }
-            rest = rest.dropFirst(count)
-        }
+        _ = writeAll(bytes, to: writer)
         closeWriter()
     }
 

@@ -7,6 +7,7 @@ internal import HTTPAPI
 internal import Logging
 internal import Model
 internal import NodeUpgrade
+internal import Programs
 internal import Replication
 
 /// Keeps browsers logged in while the node restarts for `cluster init`, a new address or an upgrade.
@@ -24,7 +25,7 @@ struct PageHandover: Codable {
         unlink(path(dataDirectory))
         guard let logins = backend.page.saved(now: Clock.now()) else { return }
         let handover = PageHandover(savedAt: Clock.now(), logins: logins, port: listener.knownPort)
-        do { try DurableFile.write(try JSON.encode(handover), to: path(dataDirectory)) } catch {
+        do { try replaceFile(path(dataDirectory), with: try JSON.encode(handover)) } catch {
             backend.log.warning("cannot keep the logins of the web UI", metadata: ["error": "\(error)"])
         }
     }

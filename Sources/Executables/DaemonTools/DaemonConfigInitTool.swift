@@ -6,6 +6,7 @@ internal import DaemonVerbs
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 
 extension DaemonConfigInit: DaemonTool {
     private struct Written: Encodable {
@@ -84,17 +85,15 @@ extension DaemonConfigInit: DaemonTool {
             if mkdir(directory, 0o755) != 0, errno != EEXIST { throw Self.failure(path, errno) }
         }
         let temporary: String = "\(target).\(getpid()).part"
-        let descriptor: Int32 = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else { throw Self.failure(path, errno) }
-        defer {
-            close(descriptor)
-            unlink(temporary)
-        }
-        errno = ENOSPC
-        // Unlike `rename`, `link` fails if another process has created the file meanwhile.
-        guard Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count, fsync(descriptor) == 0,
-            (force ? rename(temporary, target) : link(temporary, target)) == 0
-        else { throw Self.failure(path, errno) }
+        do throws(FileFault) {
+            let draft = try DraftFile(for: target, at: temporary, mode: 0o644)
+            defer { draft.discard() }
+            try draft.write(Array(text.utf8))
+            try draft.sync()
+            if force { return try draft.rename() }
+            // Unlike `rename`, `link` fails if another process has created the file meanwhile.
+            guard link(temporary, target) == 0 else { throw FileFault("link", target) }
+        } catch { throw Self.failure(path, error.number) }
     }
 
     private static func failure(_ path: String, _ number: Int32) -> CLIError {

@@ -2,6 +2,7 @@
 internal import CNetlink
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// The web proxy of this node: an HAProxy that goes on when the daemon ends and is taken over by the next one.
 ///
@@ -307,14 +308,7 @@ actor WebProxy {
     private static func write(_ content: [UInt8], to path: String) throws(NetworkError) {
         unlink(path)
         let descriptor = try Descriptor(opening: path, O_WRONLY | O_CREAT | O_EXCL, mode: 0o600)
-        var done = 0
-        while done < content.count {
-            let count = content.withUnsafeBytes {
-                Glibc.write(descriptor.raw, $0.baseAddress.map { $0 + done }, $0.count - done)
-            }
-            guard count > 0 else { throw .system("cannot write `\(path)`", errno: errno) }
-            done += count
-        }
+        guard writeAll(content, to: descriptor.raw) else { throw .system("cannot write `\(path)`", errno: errno) }
     }
 
     private static func names(in folder: String) -> [String] {

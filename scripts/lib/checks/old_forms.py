@@ -76,6 +76,24 @@ FORMS: list[OldForm] = [
     # Loops and queues.
     #
     # Files, formats and other programs.
+    OldForm(
+        r"\bf(data)?sync\(",
+        "write a durable file with replaceFile or DraftFile, and sync a directory with syncToDisk",
+        "guard fsync(descriptor) == 0 else { return }",
+        exceptions={
+            "Base/Programs/Files/DraftFile.swift": "the shared mechanism",
+            "Raft/Log/POSIXLogDirectory.swift": "the simulator replaces the log's disk",
+            "Volumes/Directory.swift": "syncs a directory that is already open",
+            "Runtime/ContainerRuntime/Container/FileDelivery.swift": "syncs an extended attribute",
+            "Daemon/Core/Backend/PendingActs.swift": "appends to a file",
+            "Daemon/Core/Replication/Files/NodeDirectory.swift": "copies a tree, which is renamed as a whole",
+            "Daemon/Node/Upgrade/Installation.swift": "stages several programs before it renames any",
+            "Daemon/Data/Models/WeightsFolder.swift": "resumes a partial download",
+            "Daemon/Data/Volumes/Delta/OpenFile.swift": "also patches files in place",
+            "Daemon/Data/Volumes/VolumeEdit.swift": "checks a condition and renames under one lock",
+            "Daemon/Data/Volumes/VolumeFile.swift": "another cluster may replace its draft",
+        },
+    ),
 ]
 
 

@@ -90,14 +90,8 @@ public struct ContextFile: Sendable {
                 hint: "remove unused contexts: hivemind context rm NAME")
         }
         try Self.makeDirectory(directory)
-        let file = try NewFile(path(directory)) { Self.fault("write", $1, $2) }
-        do {
-            try file.write(Array(try JSON.encode(list, pretty: true)) + [UInt8(ascii: "\n")])
-            try file.finish()
-        } catch {
-            file.discard()
-            throw error
-        }
+        let bytes = Array(try JSON.encode(list, pretty: true)) + [UInt8(ascii: "\n")]
+        try NewFile(path(directory)) { Self.fault("write", $1, $2) }.finish(with: bytes)
     }
 
     /// Makes missing parents with the usual rights, the last directory for its owner alone.

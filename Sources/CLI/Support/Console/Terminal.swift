@@ -3,6 +3,7 @@ package import APIClient
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 
 /// Everything a command touches outside itself: terminal, environment, clock, and the way to the daemon.
 ///
@@ -213,17 +214,7 @@ extension Terminal {
     }
 
     /// A reader that went away ends the process by SIGPIPE; any other failed write leaves nobody to tell.
-    private static func put(_ bytes: [UInt8], on descriptor: Int32) {
-        bytes.withUnsafeBytes { all in
-            var offset = 0
-            while offset < all.count, let base = all.baseAddress {
-                let written = Glibc.write(descriptor, base + offset, all.count - offset)
-                if written < 0, errno == EINTR { continue }
-                guard written > 0 else { return }
-                offset += written
-            }
-        }
-    }
+    private static func put(_ bytes: [UInt8], on descriptor: Int32) { _ = writeAll(bytes, to: descriptor) }
 
     private static func passedOnSignals() -> AsyncStream<String> {
         var signals = [

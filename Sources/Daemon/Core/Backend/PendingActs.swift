@@ -4,6 +4,7 @@ internal import FoundationEssentials
 internal import Glibc
 internal import Logging
 internal import Model
+internal import Programs
 internal import Store
 internal import Synchronization
 
@@ -40,7 +41,7 @@ final class PendingActs: Sendable {
                         throw Problem(.busy, "\(Self.entriesMax) audit records are already waiting to be stored")
                     }
                     entries.withLock { $0.append(entry) }
-                    if let path { try Self.write([entry], to: path, flag: O_APPEND) }
+                    if let path { try Self.append(Self.lines([entry]), to: path) }
                 } catch {
                     let act = entry.act
                     log.error(
@@ -70,10 +71,8 @@ final class PendingActs: Sendable {
                 }
                 guard let path else { return }
                 do {
-                    if !rest.isEmpty { try Self.write(rest, to: "\(path).new", flag: O_TRUNC) }
-                    guard (rest.isEmpty ? unlink(path) : rename("\(path).new", path)) == 0 else {
-                        throw Self.failure(path)
-                    }
+                    guard rest.isEmpty else { return try replaceFile(path, with: Self.lines(rest)) }
+                    guard unlink(path) == 0 else { throw Self.failure(path) }
                 } catch {
                     log.warning("cannot delete the local copy of stored audit records", metadata: ["error": "\(error)"])
                 }
@@ -81,13 +80,16 @@ final class PendingActs: Sendable {
         }
     }
 
-    private static func write(_ entries: [Entry], to path: String, flag: Int32) throws {
+    private static func lines(_ entries: [Entry]) throws -> [UInt8] {
         // The line end comes first, so that a partial line cannot spoil the next one.
-        let bytes: [UInt8] = try entries.flatMap { [10] + Array(try JSON.encodeExact($0)) }
-        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flag, 0o600)
+        try entries.flatMap { [10] + Array(try JSON.encodeExact($0)) }
+    }
+
+    private static func append(_ bytes: [UInt8], to path: String) throws {
+        let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_APPEND, 0o600)
         guard file >= 0 else { throw failure(path) }
         defer { close(file) }
-        guard Glibc.write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0 else { throw failure(path) }
+        guard writeAll(bytes, to: file), fsync(file) == 0 else { throw failure(path) }
     }
 
     private static func failure(_ path: String) -> Problem {

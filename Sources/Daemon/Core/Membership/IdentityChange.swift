@@ -3,6 +3,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 package import Replication
 
 /// Another identity for this node, because it founds, joins or leaves a cluster: written while the node runs, carried out when
@@ -47,7 +48,7 @@ package struct IdentityChange: Codable, Hashable {
         if mkdir(directory, 0o700) != 0, errno != EEXIST {
             throw DaemonError("cannot create `\(directory)`: \(String(cString: strerror(errno)))")
         }
-        try DurableFile.write(try JSON.encode(self, pretty: true), to: directory + "/turn.json")
+        try replaceFile(directory + "/turn.json", with: try JSON.encode(self, pretty: true))
     }
 
     /// Carries out what was written, if anything was. Under the directory's lock, before anything else is read.

@@ -4,6 +4,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 internal import Replication
 package import Store
 
@@ -50,7 +51,7 @@ package struct TaskIdentities: Sendable {
             key = SymmetricKey(data: held)
         } else {
             key = SymmetricKey(size: .bits256)
-            try DurableFile.write(Data(Base32.text(key.withUnsafeBytes { Array($0) }).utf8), to: path)
+            try replaceFile(path, with: Base32.text(key.withUnsafeBytes { Array($0) }).utf8)
         }
     }
 

@@ -3,6 +3,7 @@ internal import BaseText
 internal import Glibc
 package import Logging
 package import Model
+internal import Programs
 internal import Synchronization
 
 /// Writes each log message to standard error as one JSON object on one line.
@@ -51,16 +52,7 @@ package struct JSONLogHandler: LogHandler {
         let priority: String = Journal.isConnected ? "<\(Journal.priority(level))>" : ""
         let bytes: [UInt8] = Array((priority + line(message, level, metadata, at: Clock.now())).utf8)
         // A pipe may split a long write. The lock keeps the parts of one line together.
-        writing.withLock { _ in
-            var offset: Int = 0
-            while offset < bytes.count {
-                let count: Int = bytes[offset...].withUnsafeBytes {
-                    Glibc.write(STDERR_FILENO, $0.baseAddress, $0.count)
-                }
-                guard count >= 0 || errno == EINTR else { return }
-                offset += max(0, count)
-            }
-        }
+        writing.withLock { _ in _ = writeAll(bytes, to: STDERR_FILENO) }
     }
 
     private static let writing: Mutex<Void> = Mutex(())

@@ -2,6 +2,7 @@
 internal import DaemonSupport
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// A file with all that a volume has. It gets its name once all of it is on the disk; until then, and when that does not come to
 /// pass, the directory has what it had.
@@ -115,15 +116,7 @@ final class VolumeFile: Sendable {
 
     func write(_ bytes: [UInt8]) async throws {
         try await Self.threads.run { [self] () throws(Problem) in
-            var done = 0
-            while done < bytes.count {
-                let count = bytes.withUnsafeBytes {
-                    Glibc.write(descriptor, $0.baseAddress.map { $0 + done }, bytes.count - done)
-                }
-                if count < 0, errno == EINTR { continue }
-                guard count >= 0 else { throw Self.failure("write to", directory) }
-                done += count
-            }
+            guard writeAll(bytes, to: descriptor) else { throw Self.failure("write to", directory) }
         }
     }
 
@@ -146,11 +139,8 @@ final class VolumeFile: Sendable {
                     hint: "use a separate directory for each cluster")
             }
             guard rename(partial, path) == 0 else { throw Self.failure("write to", directory) }
-            let parent = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-            guard parent >= 0 else { return }
-            // Some file systems of the network know no such thing; the file itself is safe.
-            fsync(parent)
-            close(parent)
+            // Some network file systems cannot sync a directory. The file itself is safe.
+            try? syncToDisk(directory)
         }
     }
 

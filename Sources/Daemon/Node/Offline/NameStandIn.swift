@@ -35,7 +35,7 @@ public enum NameStandIn {
             unlink(path)
             return
         }
-        try DurableFile.write(try JSON.encode(twins), to: path)
+        try replaceFile(path, with: try JSON.encode(twins))
     }
 
     /// - Parameters:

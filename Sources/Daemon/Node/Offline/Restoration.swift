@@ -4,6 +4,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 public import Model
+internal import Programs
 internal import Raft
 internal import RaftLog
 internal import Replication
@@ -270,7 +271,7 @@ public enum Restoration {
         }
         try NodeDirectory.copyFile(
             file, from: source.offset, bytes: manifest.bytes, to: "\(target)/\(manifest.name).sqlite")
-        try DurableFile.write(Data(try manifest.encoded()), to: "\(target)/\(manifest.name).manifest")
+        try replaceFile("\(target)/\(manifest.name).manifest", with: try manifest.encoded())
         let store = try SnapshotStore(path: target)
         guard let snapshot = store.newest else {
             throw Problem(

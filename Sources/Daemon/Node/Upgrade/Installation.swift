@@ -4,6 +4,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// The files of Hivemind on this machine. Several nodes may share them. All calls block.
 struct Installation: Sendable {
@@ -75,7 +76,9 @@ struct Installation: Sendable {
             }
         }
         // The new daemon may raise the feature level. A power loss must not bring back programs that reject it.
-        for folder in Set(changed.map(Self.folder)) { try Self.flush(folder) }
+        for folder in Set(changed.map(Self.folder)) {
+            do { try syncToDisk(folder) } catch { throw APIServerError.system("write", folder, error.number) }
+        }
         if getenv("NOTIFY_SOCKET") != nil, changed.contains(where: { $0.hasSuffix(".service") }) {
             // Without it, systemd keeps the old unit until the next boot, which also works.
             _ = try? HostTool.run("systemctl", ["daemon-reload"], seconds: 30)
@@ -146,15 +149,6 @@ struct Installation: Sendable {
 
     private static func folder(of path: String) -> String {
         String(path.prefix(upTo: path.lastIndex(of: "/") ?? path.endIndex))
-    }
-
-    private static func flush(_ folder: String) throws {
-        let file: Int32 = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        defer { close(file) }
-        // Some file systems cannot sync a directory.
-        guard file >= 0, fsync(file) == 0 || errno == EINVAL else {
-            throw APIServerError.system("write", folder, errno)
-        }
     }
 
     private static func hidden(_ path: String, _ suffix: String) -> String {

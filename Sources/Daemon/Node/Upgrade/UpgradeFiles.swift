@@ -5,6 +5,7 @@ internal import FeatureAPI
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Replication
 
 /// The folder `upgrade` in the data directory. One version writes these files and the next reads them, so fields may
@@ -56,7 +57,7 @@ struct UpgradeFiles: Sendable {
 
     func write(_ value: some Encodable, _ path: String) throws {
         try ensureDirectory(directory, mode: 0o700)
-        try DurableFile.write(try JSON.encode(value), to: path)
+        try replaceFile(path, with: try JSON.encode(value))
     }
 
     /// Creates an empty folder for a package.

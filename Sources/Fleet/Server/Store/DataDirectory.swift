@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 
 /// The files of a hub. Commands on the same machine read its address and admin token here.
 package struct DataDirectory: Sendable {
@@ -45,19 +46,16 @@ package struct DataDirectory: Sendable {
     /// - Returns: whether the token is new.
     package func ensureAdminToken() throws(Problem) -> Bool {
         guard access(adminTokenPath, F_OK) != 0 else { return false }
-        let (line, draft) = ("hmfa_\(randomText(bytes: 32))\n", adminTokenPath + ".new")
-        let descriptor = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure("create", draft) }
-        defer { close(descriptor) }
-        guard write(descriptor, line, line.utf8.count) == line.utf8.count, fsync(descriptor) == 0,
-            rename(draft, adminTokenPath) == 0
-        else { throw failure("write", adminTokenPath) }
+        do { try replaceFile(adminTokenPath, with: "hmfa_\(randomText(bytes: 32))\n".utf8) } catch {
+            if error.verb == "create" { throw failure("create", error.path, error.number) }
+            throw failure("write", adminTokenPath, error.number)
+        }
         return true
     }
 
-    private func failure(_ verb: String, _ file: String) -> Problem {
+    private func failure(_ verb: String, _ file: String, _ number: Int32 = errno) -> Problem {
         Problem(
-            .internal, "cannot \(verb) \(file): \(String(cString: strerror(errno)))",
+            .internal, "cannot \(verb) \(file): \(String(cString: strerror(number)))",
             hint: "check the disk and the permissions of \(path)")
     }
 }

@@ -4,6 +4,7 @@ internal import Glibc
 internal import HopsCluster
 internal import HopsFiles
 internal import HopsModel
+internal import Programs
 
 /// Sends a query and its files to the driver service of the Spark app, and receives the result.
 ///
@@ -48,12 +49,7 @@ private final class Connection {
     deinit { close(descriptor) }
 
     func send(_ bytes: [UInt8]) throws {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { write(descriptor, $0.baseAddress, $0.count) }
-            guard count > 0 || errno == EINTR else { throw lost }
-            rest = rest.dropFirst(max(count, 0))
-        }
+        guard writeAll(bytes, to: descriptor) else { throw lost }
     }
 
     /// Skips empty lines.

@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 public import HopsModel
+internal import Programs
 
 /// File operations that throw `HopsError`.
 public enum Files {
@@ -67,10 +68,9 @@ public enum Files {
     /// Writes a file or a tree to the disk.
     public static func sync(_ path: String, recursively: Bool = true) throws(HopsError) {
         if recursively, isDirectory(path) { for name in list(path) { try sync("\(path)/\(name)") } }
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw error("open `\(path)`") }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 || errno == EINVAL else { throw error("write `\(path)`") }
+        do { try syncToDisk(path) } catch {
+            throw Self.error("\(error.verb == "open" ? "open" : "write") `\(path)`", number: error.number)
+        }
     }
 
     /// Renames, and writes the new name to the disk.
@@ -114,28 +114,32 @@ public enum Files {
     }
 
     /// Writes a file completely or not at all. A device or a pipe is written directly.
+    ///
+    /// It does not sync the directory, because most of these files are results or caches.
     public static func write(_ path: String, mode: UInt32 = 0o666, _ fill: (FileWriter) throws -> Void) throws {
-        let isDirect = exists(path) && (!isRegular(path) || path == "/dev/stdout")
+        if exists(path), !isRegular(path) || path == "/dev/stdout" {
+            return try writeDirectly(path, flags: O_APPEND, fill)
+        }
         let target = (try? resolve(path)) ?? path
-        let temporary = isDirect ? path : "\(parent(target))/.hops-\(randomName())"
         let permissions = status(target).map { $0.st_mode & 0o777 } ?? mode
-        let descriptor = open(temporary, O_WRONLY | O_CLOEXEC | (isDirect ? O_APPEND : O_CREAT | O_EXCL), permissions)
-        guard descriptor >= 0 else { throw error("write `\(path)`") }
-        defer {
-            close(descriptor)
-            if !isDirect { unlink(temporary) }
-        }
-        let writer = FileWriter(descriptor, name: "`\(path)`")
-        try fill(writer)
-        try writer.flush()
-        guard isDirect || (fsync(descriptor) == 0 && rename(temporary, target) == 0) else {
-            throw error("write `\(path)`")
-        }
+        do {
+            let draft = try DraftFile(for: target, at: "\(parent(target))/.hops-\(randomName())", mode: permissions)
+            defer { draft.discard() }
+            let writer = FileWriter(draft.descriptor, name: "`\(path)`")
+            try fill(writer)
+            try writer.flush()
+            try draft.sync()
+            try draft.rename()
+        } catch let fault as FileFault { throw error("write `\(path)`", number: fault.number) }
     }
 
     /// Writes a temporary file, which need not survive a crash.
     public static func writeScratch(_ path: String, _ fill: (FileWriter) throws -> Void) throws {
-        let descriptor = open(path, O_WRONLY | O_CLOEXEC | O_CREAT | O_TRUNC, 0o600)
+        try writeDirectly(path, flags: O_CREAT | O_TRUNC, fill)
+    }
+
+    private static func writeDirectly(_ path: String, flags: Int32, _ fill: (FileWriter) throws -> Void) throws {
+        let descriptor = open(path, O_WRONLY | O_CLOEXEC | flags, 0o600)
         guard descriptor >= 0 else { throw error("write `\(path)`") }
         defer { close(descriptor) }
         let writer = FileWriter(descriptor, name: "`\(path)`")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import Glibc
 internal import HopsModel
+internal import Programs
 
 /// Buffers writes to a descriptor that the caller owns.
 public final class FileWriter {
@@ -23,13 +24,9 @@ public final class FileWriter {
     /// Ends the program quietly if the reader of standard output has gone, as in `hops ... | head`.
     public func flush() throws {
         defer { buffer.removeAll(keepingCapacity: true) }
-        var rest = buffer[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-            if count < 0, errno == EPIPE, descriptor == 1 { quick_exit(0) }
-            guard count >= 0 || errno == EINTR else { throw Files.error("write \(name)") }
-            rest = rest.dropFirst(max(count, 0))
-        }
+        if writeAll(buffer, to: descriptor) { return }
+        if errno == EPIPE, descriptor == 1 { quick_exit(0) }
+        throw Files.error("write \(name)")
     }
 }
 

@@ -4,6 +4,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import Crypto
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// Writes the `copied` files of a container into one of its volumes before it starts. Blocks.
@@ -208,19 +209,18 @@ struct FileDelivery: Sendable {
         if isThere, old.st_mode & S_IFMT != S_IFREG { return false }
         let like = isThere ? old : owner
         let plain = isThere ? old.st_mode & 0o666 : 0o644
-        unlinkat(parent, temporaryFile, 0)
-        let file = openat(parent, temporaryFile, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0o600)
-        guard file >= 0 else { throw FileTree.failure("write", path) }
-        defer {
-            close(file)
-            unlinkat(parent, temporaryFile, 0)
-        }
-        // A short write sets no error number, and only a full disk causes one.
-        errno = ENOSPC
-        guard Glibc.write(file, bytes, bytes.count) == bytes.count, fchown(file, like.st_uid, like.st_gid) == 0,
-            fchmod(file, isExecutable ? plain | (plain & 0o444) >> 2 : plain) == 0, fsync(file) == 0,
-            renameat(parent, temporaryFile, parent, name) == 0, fsync(parent) == 0
-        else { throw FileTree.failure("write", path) }
+        let mode = isExecutable ? plain | (plain & 0o444) >> 2 : plain
+        do throws(FileFault) {
+            let draft = try DraftFile(for: name, at: temporaryFile, in: parent)
+            defer { draft.discard() }
+            try draft.write(bytes)
+            guard fchown(draft.descriptor, like.st_uid, like.st_gid) == 0, fchmod(draft.descriptor, mode) == 0 else {
+                throw FileFault("write", path)
+            }
+            try draft.sync()
+            try draft.rename()
+            try draft.syncDirectory()
+        } catch { throw FileTree.failure("write", path, number: error.number) }
         return true
     }
 

@@ -57,9 +57,8 @@ enum FileTree {
         return names.allSatisfy { $0 == "lost+found" } || fstatat(directory, marker, &info, AT_SYMLINK_NOFOLLOW) == 0
     }
 
-    static func failure(_ doing: String, _ path: String) -> RuntimeError {
-        let number = errno
-        return failure("\(doing) `\(path)`: \(String(cString: strerror(number)))", number: number)
+    static func failure(_ doing: String, _ path: String, number: Int32 = errno) -> RuntimeError {
+        failure("\(doing) `\(path)`: \(String(cString: strerror(number)))", number: number)
     }
 
     static func failure(_ message: String, number: Int32) -> RuntimeError {

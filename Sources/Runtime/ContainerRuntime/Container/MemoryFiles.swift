@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// Secrets and configs of containers, in memory alone: one tmpfs of the node, a directory in it for each container, whose files
@@ -79,15 +80,7 @@ final class MemoryFiles: Sendable {
         let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw TaskFiles.failure("write", path) }
         defer { close(file) }
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = rest.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            if count < 0 {
-                if errno == EINTR { continue }
-                throw TaskFiles.failure("write", path)
-            }
-            rest = rest.dropFirst(count)
-        }
+        guard writeAll(bytes, to: file) else { throw TaskFiles.failure("write", path) }
         guard fchown(file, owner.user, owner.group) == 0, fchmod(file, mode) == 0 else {
             throw TaskFiles.failure("set the owner and permissions of", path)
         }

@@ -3,6 +3,7 @@ internal import CoreFoundation  // Either this or Glibc owns C structs, by the o
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// The files of /etc that are a container's own, kept outside of its image so that they are right in every image.
 struct TaskFiles: Sendable {
@@ -187,15 +188,7 @@ struct TaskFiles: Sendable {
         defer { close(file) }
         // Read by every user of the container, whatever the daemon's umask takes away.
         fchmod(file, 0o644)
-        var bytes = Array(text.utf8)[...]
-        while !bytes.isEmpty {
-            let count = bytes.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            if count < 0 {
-                if errno == EINTR { continue }
-                throw failure("write", path)
-            }
-            bytes = bytes.dropFirst(count)
-        }
+        guard writeAll(Array(text.utf8), to: file) else { throw failure("write", path) }
     }
 
     static func failure(_ doing: String, _ path: String) -> RuntimeError {

@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 public import Model
+internal import Programs
 
 /// Copies of the ends of other nodes' logs, in files like those of the tasks themselves: they are read in the same way.
 extension TaskLogStore {
@@ -83,19 +84,11 @@ extension TaskLogDirectory {
         guard file >= 0 else { throw TaskLogError(path: name, errno: errno) }
         defer { close(file) }
         let end = lseek(file, 0, SEEK_END)
-        var written = 0
-        while written < part.records.count {
-            let count = part.records.withUnsafeBytes { buffer in
-                write(file, buffer.baseAddress?.advanced(by: written), buffer.count - written)
-            }
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else {
-                let status = errno
-                // What follows half a record would be lost with it.
-                _ = ftruncate(file, end)
-                throw TaskLogError(path: name, errno: status)
-            }
-            written += count
+        guard writeAll(part.records, to: file) else {
+            let status = errno
+            // What follows half a record would be lost with it.
+            _ = ftruncate(file, end)
+            throw TaskLogError(path: name, errno: status)
         }
     }
 }

@@ -79,25 +79,16 @@ struct StateExport: ParsableArguments {
 
     private func save(to path: String) async throws -> BackupReport {
         var arriving = ArrivingBackup()
-        let target = try NewFile(path, fault: Self.fault)
-        do {
-            try await fetch { piece in
-                arriving.take(piece)
-                try target.write(piece)
-            }
-            let report = try arriving.finish(file: path)
-            try target.finish()
-            return report
-        } catch {
-            target.discard()
-            throw error
+        let fault = NewFile.fault(hint: "check that the directory exists, is writable and has free space")
+        let target = try NewFile(path, fault: fault)
+        defer { target.discard() }
+        try await fetch { piece in
+            arriving.take(piece)
+            try target.write(piece)
         }
-    }
-
-    private static func fault(_ verb: String, _ path: String, _ number: Int32) -> CLIError {
-        CLIError(
-            .general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))",
-            hint: "check that the directory exists, is writable and has free space")
+        let report = try arriving.finish(file: path)
+        try target.finish()
+        return report
     }
 
     private func fetch(_ each: ([UInt8]) throws -> Void) async throws {

@@ -49,18 +49,8 @@ struct AdminBundle: AsyncParsableCommand {
             }
         }
         let bytes = try bundle.packed()
-        let target = try NewFile(path) { verb, path, number in
-            CLIError(
-                .general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))",
-                hint: "check that the directory exists, is writable and has free space")
-        }
-        do {
-            try target.write(bytes)
-            try target.finish()
-        } catch {
-            target.discard()
-            throw error
-        }
+        let fault = NewFile.fault(hint: "check that the directory exists, is writable and has free space")
+        try NewFile(path, fault: fault).finish(with: bytes)
         for gap in bundle.gaps { output.note("skipped \(gap.printable)") }
         try output.show(json: Array(try JSON.encode(["path": path])), names: [path]) { _ in "\(path)\n" }
     }

@@ -110,19 +110,8 @@ struct AdminProfile: AsyncParsableCommand {
     }
 
     private static func write(_ text: String, to path: String) throws {
-        let file = try NewFile(path) { verb, path, number in fault(verb, path, number) }
-        do {
-            try file.write(Array(text.utf8))
-            try file.finish()
-        } catch {
-            file.discard()
-            throw error
-        }
+        try NewFile(path, fault: fault).finish(with: Array(text.utf8))
     }
 
-    private static func fault(_ verb: String, _ path: String, _ number: Int32) -> CLIError {
-        CLIError(
-            .general, "cannot \(verb) `\(path)`: \(String(cString: strerror(number)))",
-            hint: "check that the directory is writable and has free space")
-    }
+    private static let fault = NewFile.fault(hint: "check that the directory is writable and has free space")
 }

@@ -49,14 +49,7 @@ struct PluginInstall: AsyncParsableCommand {
             try FileManager.default.createDirectory(
                 atPath: directory, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
         } catch { throw Plugins.fault("create", directory, errno) }
-        let file: NewFile = try NewFile(path) { Plugins.fault("write", $1, $2) }
-        do {
-            try file.write(program)
-            try file.finish()
-        } catch {
-            file.discard()
-            throw error
-        }
+        try NewFile(path) { Plugins.fault("write", $1, $2) }.finish(with: program)
         guard chmod(path, 0o755) == 0 else { throw Plugins.fault("write", path, errno) }
         for other in paths.dropFirst() { unlink(other) }
         try output.show(json: Array(try JSON.encode(Plugins.Plugin(name: name, path: path))), names: [name]) { _ in

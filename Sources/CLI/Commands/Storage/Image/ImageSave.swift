@@ -45,14 +45,14 @@ struct ImageSave: AsyncParsableCommand {
         }
         let client = owner.client(connection.global)
         let write = terminal.writeData
-        var target: DataFile?
+        var target: NewFile?
         var count: Int64 = 0
         do {
             try await client.pieces(
                 ImageAPI.archive, query: [("name", images.joined(separator: ","))], timeout: .seconds(24 * 3_600)
             ) { piece in
                 // Nothing is made for an image that is not there.
-                if output != "-", target == nil { target = try DataFile(path) }
+                if output != "-", target == nil { target = try NewFile(path) }
                 count += Int64(piece.count)
                 if let target { try target.write(piece) } else { try write(piece) }
             }

@@ -102,12 +102,7 @@ struct ModelExport: AsyncParsableCommand {
         let failed: CLIError = CLIError(.general, "cannot unpack the model on `\(host)`", hint: hint)
         let (faults, writer): (CopyFaults, Int32) = (CopyFaults(), pipe.writer)
         let send: @Sendable ([UInt8]) throws -> Void = { bytes in
-            var rest: ArraySlice<UInt8> = bytes[...]
-            while !rest.isEmpty {
-                let count: Int = rest.withUnsafeBytes { write(writer, $0.baseAddress, $0.count) }
-                guard count > 0 || errno == EINTR else { throw failed }
-                rest = rest.dropFirst(max(count, 0))
-            }
+            guard writeAll(bytes, to: writer) else { throw failed }
         }
         var failure: (any Error)?
         do {

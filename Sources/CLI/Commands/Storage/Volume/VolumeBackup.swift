@@ -164,7 +164,7 @@ struct VolumeBackup: AsyncParsableCommand {
     static func copy(
         _ name: String, _ file: String, freeze: Bool? = nil, _ client: Client, _ terminal: Terminal
     ) async throws -> Copied {
-        let target = try file == "-" ? nil : DataFile(terminal.absolutePath(file))
+        let target = try file == "-" ? nil : NewFile(terminal.absolutePath(file))
         let (faults, write) = (CopyFaults(), terminal.writeData)
         let count = ByteCount()
         do {

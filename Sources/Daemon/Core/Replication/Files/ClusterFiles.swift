@@ -4,6 +4,7 @@ package import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 internal import Raft
 internal import Synchronization
 
@@ -85,10 +86,7 @@ package struct ClusterFiles: Sendable {
         for (from, to) in [(key, certificates.key), (certificate, certificates.certificate)] {
             guard rename(from, to) == 0 || errno == ENOENT else { throw Self.fault("rename", from) }
         }
-        let opened = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard opened >= 0 else { throw Self.fault("open", directory) }
-        defer { close(opened) }
-        guard fsync(opened) == 0 else { throw Self.fault("sync", directory) }
+        try syncToDisk(directory)
     }
 
     private static func fault(_ verb: String, _ path: String) -> DaemonError {
@@ -97,15 +95,15 @@ package struct ClusterFiles: Sendable {
 
     /// - Parameter authorities: PEM, all that are believed.
     package func write(authorities: [String]) throws {
-        try DurableFile.write(Data(authorities.joined(separator: "\n").utf8), to: certificates.authority)
+        try replaceFile(certificates.authority, with: authorities.joined(separator: "\n").utf8)
     }
 
     /// - Parameters: PEM; `authorities` are all that are believed.
     package func write(certificate: String, key: String, authorities: [String]) throws {
         try makeDirectory()
         try write(authorities: authorities)
-        try DurableFile.write(Data(key.utf8), to: certificates.key + Self.next)
-        try DurableFile.write(Data(certificate.utf8), to: certificates.certificate + Self.next)
+        try replaceFile(certificates.key + Self.next, with: key.utf8)
+        try replaceFile(certificates.certificate + Self.next, with: certificate.utf8)
         try settle()
     }
 
@@ -125,7 +123,7 @@ package struct ClusterFiles: Sendable {
             let secret = SecretBytes(Array(key.rawRepresentation))
             if known == nil {
                 try makeDirectory()
-                try DurableFile.write(Data(secret.base64.text.utf8), to: trafficKeyPath)
+                try replaceFile(trafficKeyPath, with: secret.base64.text.utf8)
             }
             guard let shown = TrafficKey(bytes: Array(key.publicKey.rawRepresentation)) else {
                 throw CryptoKitError.incorrectKeySize
@@ -157,7 +155,7 @@ package struct ClusterFiles: Sendable {
 
     package func write(_ key: ClusterKey) throws {
         try makeDirectory()
-        try DurableFile.write(Data(Base32.text(key.bytes).utf8), to: keyPath)
+        try replaceFile(keyPath, with: Base32.text(key.bytes).utf8)
     }
 }
 

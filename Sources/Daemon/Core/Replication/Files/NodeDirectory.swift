@@ -3,6 +3,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 internal import Raft
 internal import Store
 
@@ -72,7 +73,7 @@ package final class NodeDirectory {
     }
 
     package func begin(_ plan: Plan) throws {
-        try DurableFile.write(try JSON.encode(plan, pretty: true), to: "\(path)/\(Self.planName)")
+        try replaceFile("\(path)/\(Self.planName)", with: try JSON.encode(plan, pretty: true))
     }
 
     package func finish() throws(Problem) {
@@ -101,10 +102,7 @@ package final class NodeDirectory {
     // MARK: - Files
 
     package static func syncDirectory(_ path: String) throws(Problem) {
-        let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_DIRECTORY)
-        guard descriptor >= 0 else { throw Problem(.internal, "cannot open `\(path)`: \(text(errno))") }
-        defer { close(descriptor) }
-        guard fsync(descriptor) == 0 else { throw Problem(.internal, "cannot sync `\(path)`: \(text(errno))") }
+        do { try syncToDisk(path) } catch { throw Problem(.internal, "\(error)") }
     }
 
     /// Of all files below the names given, in bytes.
@@ -206,16 +204,12 @@ package final class NodeDirectory {
         defer { close(output) }
         var left = bytes
         try read(source, from: offset) { piece in
-            var rest = piece.prefix(Int(clamping: left))
-            left -= UInt64(rest.count)
-            while !rest.isEmpty {
-                let written = rest.withUnsafeBytes { write(output, $0.baseAddress, $0.count) }
-                guard written > 0 else {
-                    throw Problem(
-                        errno == ENOSPC ? .noSpace : .internal, "cannot write `\(target)`: \(text(errno))",
-                        hint: "free up space on that disk first")
-                }
-                rest = rest.dropFirst(written)
+            let part = Array(piece.prefix(Int(clamping: left)))
+            left -= UInt64(part.count)
+            guard writeAll(part, to: output) else {
+                throw Problem(
+                    errno == ENOSPC ? .noSpace : .internal, "cannot write `\(target)`: \(text(errno))",
+                    hint: "free up space on that disk first")
             }
         }
         guard fsync(output) == 0 else { throw Problem(.internal, "cannot sync `\(target)`: \(text(errno))") }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import FoundationEssentials
 package import Model
+internal import Programs
 package import Raft
 
 /// `node.json`: who the node of a data directory is. Written last when a directory is made, so that one with it is whole.
@@ -118,7 +119,7 @@ package struct NodeFile: Codable, Hashable {
     }
 
     package func write(_ dataDirectory: String) throws {
-        try DurableFile.write(try JSON.encode(self, pretty: true), to: "\(dataDirectory)/\(Self.fileName)")
+        try replaceFile("\(dataDirectory)/\(Self.fileName)", with: try JSON.encode(self, pretty: true))
     }
 
     /// What changes when nobody chose a name and the machine has this one; nil when nothing does. A node that is alone is

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 package import DaemonSupport
-package import FoundationEssentials
+internal import FoundationEssentials
 internal import Glibc
 package import Model
+internal import Programs
 package import Raft
 package import RaftLog
 internal import Store
@@ -168,7 +169,7 @@ package final class NodeIdentity: Sendable {
     /// Marks the directory, durably, as one that must not be used as this member any more.
     /// - Returns: the error to end with.
     package func quarantine(_ damage: LogError) throws -> DaemonError {
-        try DurableFile.write(Data(damage.message.utf8), to: mark)
+        try replaceFile(mark, with: damage.message.utf8)
         return DaemonError("this node is now quarantined: \(damage.message)", hint: Self.replacement)
     }
 
@@ -206,41 +207,5 @@ package final class DirectoryLock: Sendable {
                 "another daemon is using `\(dataDirectory)`",
                 hint: "stop that daemon first, or start this daemon with its own --data-dir and --socket")
         }
-    }
-}
-
-/// Files that are either whole or absent after a crash.
-package enum DurableFile {
-    package static func write(_ data: Data, to path: String) throws {
-        let temporary = path + ".new"
-        let descriptor = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
-        guard descriptor >= 0 else { throw failure("create", temporary) }
-        var offset = 0
-        let bytes = [UInt8](data)
-        while offset < bytes.count {
-            let written = bytes[offset...].withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
-            guard written > 0 else {
-                let fault = failure("write", temporary)
-                close(descriptor)
-                throw fault
-            }
-            offset += written
-        }
-        guard fsync(descriptor) == 0 else {
-            let fault = failure("sync", temporary)
-            close(descriptor)
-            throw fault
-        }
-        guard close(descriptor) == 0 else { throw failure("sync", temporary) }
-        guard rename(temporary, path) == 0 else { throw failure("rename", path) }
-        let directory = open(String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]), O_RDONLY | O_CLOEXEC)
-        if directory >= 0 {
-            fsync(directory)
-            close(directory)
-        }
-    }
-
-    private static func failure(_ verb: String, _ path: String) -> DaemonError {
-        DaemonError("cannot \(verb) `\(path)`: \(String(cString: strerror(errno)))")
     }
 }

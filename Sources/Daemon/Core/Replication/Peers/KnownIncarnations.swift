@@ -2,6 +2,7 @@
 package import DaemonSupport
 internal import FoundationEssentials
 internal import Model
+internal import Programs
 package import Raft
 internal import Synchronization
 
@@ -78,7 +79,7 @@ package final class KnownIncarnations: Sendable {
     private func write(_ table: [MemberID: UInt64]) throws(DaemonError) {
         let known = table.sorted { $0.key < $1.key }.map { File.Known(id: $0.key, incarnation: $0.value) }
         do {
-            try DurableFile.write(try JSON.encode(File(incarnation: own, known: known), pretty: true), to: path)
+            try replaceFile(path, with: try JSON.encode(File(incarnation: own, known: known), pretty: true))
         } catch {
             throw DaemonError("cannot save the member list to `\(path)`: \(error)")
         }

@@ -3,6 +3,7 @@ package import DaemonSupport
 internal import FoundationEssentials
 package import Logging
 internal import Model
+internal import Programs
 internal import ServiceLifecycle
 
 /// Vouches for a node that is alone and serves the API over TLS, and renews its certificate.
@@ -29,8 +30,8 @@ package struct LoneAuthority: Service {
         if known == nil {
             // The certificate last: with it both are whole.
             let path = Self.path(of: identity.clusterID, in: dataDirectory)
-            try DurableFile.write(Data(try authority.keyText.utf8), to: "\(path).key")
-            try DurableFile.write(Data(try authority.certificateText.utf8), to: "\(path).pem")
+            try replaceFile("\(path).key", with: try authority.keyText.utf8)
+            try replaceFile("\(path).pem", with: try authority.certificateText.utf8)
         }
         let certificates = try await PeerCertificates.load(files.certificates, name: identity.name)
         self.authority = authority

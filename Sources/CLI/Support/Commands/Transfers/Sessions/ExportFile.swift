@@ -19,17 +19,13 @@ package enum ExportFile {
             throw CLIError.usage("`\(path)` is not a regular file", hint: "specify a file, or - for standard output")
         }
         let isComplete: Bool? = try await terminal.untilInterrupted { () async throws -> Bool in
-            let target: DataFile = try DataFile(path) { _, _, number in
+            let target = try NewFile(path) { _, _, number in
                 CLIError(
                     .general, "cannot write `\(path)`: \(String(cString: strerror(number)))", hint: "check the path")
             }
-            do {
-                try await produce { try target.write($0) }
-                try target.finish()
-            } catch {
-                target.discard()
-                throw error
-            }
+            defer { target.discard() }
+            try await produce { try target.write($0) }
+            try target.finish()
             return true
         }
         guard isComplete == true else {
