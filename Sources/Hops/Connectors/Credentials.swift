@@ -47,7 +47,7 @@ extension FeatureStore {
     /// Afterwards it removes the credentials that no connector uses, also those of a killed process.
     func changingConnectors<T>(_ change: () throws -> T) throws -> T {
         try Files.ensureDirectory(credentialsFolder)
-        let lock = try FileLock(credentialsFolder)
+        let lock = try Files.lock(credentialsFolder)
         defer { withExtendedLifetime(lock) {} }
         let outcome = Result { try change() }
         let used = Set(try list(Connector.self).compactMap(\.credentialsFile))

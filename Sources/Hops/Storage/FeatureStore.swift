@@ -61,7 +61,7 @@ public final class FeatureStore: Sendable {
         let path = project == Self.defaultProject ? root : "\(root)/projects/\(project)"
         try Files.ensureDirectory(path)
         let directory = try Files.resolve(path)
-        let opening = try FileLock(directory)
+        let opening = try Files.lock(directory)
         defer { withExtendedLifetime(opening) {} }
         func requireNoData() throws {
             guard RecordFolder.allCases.contains(where: { !Files.list("\(directory)/\($0.rawValue)").isEmpty }) else {
@@ -128,7 +128,7 @@ public final class FeatureStore: Sendable {
     public func sweep() throws {
         for name in Files.list(directory + "/scratch") where Files.isRandomName(name) {
             let path = "\(directory)/scratch/\(name)"
-            if let lock = try? FileLock(path, waits: false) { withExtendedLifetime(lock) { Files.remove(path) } }
+            if let lock = try? Files.lock(path, waits: false) { withExtendedLifetime(lock) { Files.remove(path) } }
         }
         // The store may be in a directory that already had such a folder, so only files with our names are removed.
         for name in Files.list(directory + "/transfers") where Files.isRandomName(String(name.trimmingPrefix(".hops-")))
@@ -145,7 +145,7 @@ public final class FeatureStore: Sendable {
                 }
             }
             // Readers share this lock from the moment they list files. Without readers, no old snapshot is in use.
-            let noReaders = try FileLock(directory + "/groups", waits: false)
+            let noReaders = try Files.lock(directory + "/groups", waits: false)
             defer { withExtendedLifetime(noReaders) {} }
             for group in Files.list(directory + "/groups").compactMap({ Int64($0) }) {
                 let rows = try Row.fetchAll(

@@ -97,7 +97,7 @@ extension StoreContext {
         try ensureReaderLock()
         let path = store.directory(of: group) + "/reload.lock"
         try Files.ensureDirectory(path)
-        let lock = try FileLock(path)
+        let lock = try Files.lock(path)
         defer { withExtendedLifetime(lock) {} }
         versions = try read()
         if isComplete(versions) { return versions }

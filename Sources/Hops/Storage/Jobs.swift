@@ -54,6 +54,6 @@ extension FeatureStore {
     }
 
     private func isLocked(_ path: String) -> Bool {
-        do { return try FileLock(path, shared: true, waits: false) == nil } catch { return false }
+        do { return try Files.lock(path, shared: true, waits: false) == nil } catch { return false }
     }
 }

@@ -115,7 +115,7 @@ extension StoreContext {
         }
         let loaded = try store.online.lastCommit(of: group)
         guard try fromStart || loaded != store.head(of: group), try ensureReaderLock(waits: waits || loaded == 0),
-            let lock = try FileLock(store.directory(of: group), waits: waits || loaded == 0)
+            let lock = try Files.lock(store.directory(of: group), waits: waits || loaded == 0)
         else { return 0 }
         defer { withExtendedLifetime(lock) {} }
         let (last, head) = try (store.online.lastCommit(of: group), store.head(of: group))
@@ -186,7 +186,7 @@ extension StoreContext {
         try ensureReaderLock()
         let path = store.directory(of: group) + "/online-only.lock"
         try Files.ensureDirectory(path)
-        return try FileLock(path, shared: shared)
+        return try Files.lock(path, shared: shared)
     }
 
     /// - Parameters:

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import HopsFiles
 public import HopsModel
+internal import Programs
 internal import Synchronization
 
 /// The resources of one operation: scratch files, the engine and the job run. Only one thread may use it.
@@ -98,7 +99,7 @@ public final class StoreContext {
     /// - Returns: false if `waits` is false and an erasure runs.
     @discardableResult
     public func ensureReaderLock(waits: Bool = true) throws -> Bool {
-        if readerLock == nil { readerLock = try FileLock(store.directory + "/groups", shared: true, waits: waits) }
+        if readerLock == nil { readerLock = try Files.lock(store.directory + "/groups", shared: true, waits: waits) }
         return readerLock != nil
     }
 
@@ -107,7 +108,7 @@ public final class StoreContext {
         readerLock = nil
         let deadline = ContinuousClock.now + .seconds(600)
         while true {
-            readerLock = try FileLock(store.directory + "/groups", waits: false)
+            readerLock = try Files.lock(store.directory + "/groups", waits: false)
             if readerLock != nil { return }
             guard .now < deadline else {
                 throw HopsError(
@@ -134,7 +135,7 @@ public final class StoreContext {
         while scratchLock == nil {
             try Files.ensureDirectory(scratch)
             do {
-                let lock = try FileLock(scratch)
+                let lock = try Files.lock(scratch)
                 if Files.exists(scratch) { scratchLock = lock }
             } catch let error as HopsError where error.code == .notFound { continue }
         }

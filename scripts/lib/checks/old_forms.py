@@ -77,6 +77,15 @@ FORMS: list[OldForm] = [
     #
     # Files, formats and other programs.
     OldForm(
+        r"\bflock\(",
+        "lock a file with FileLock",
+        "while flock(descriptor, LOCK_EX) != 0 {}",
+        exceptions={
+            "Base/Programs/Files/FileLock.swift": "the shared mechanism",
+            "Executables/hivemind-log/RotatingFile.swift": "this small program links no other module",
+        },
+    ),
+    OldForm(
         r"\bf(data)?sync\(",
         "write a durable file with replaceFile or DraftFile, and sync a directory with syncToDisk",
         "guard fsync(descriptor) == 0 else { return }",

@@ -2,6 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// Where contexts are kept: `contexts.json` in `HIVEMIND_CONFIG_DIR`, else in `~/.config/hivemind`. It holds tokens, so only
 /// its owner may read it.
@@ -64,14 +65,9 @@ public struct ContextFile: Sendable {
         // Without a directory there is no file yet, and no token to lose.
         let lock: Int32 = directory.map { open($0, O_RDONLY | O_DIRECTORY | O_CLOEXEC) } ?? -1
         defer { if lock >= 0 { close(lock) } }
-        var waits: Int = 0
         // A file system without locks gives another error, and the change proceeds.
-        while lock >= 0, flock(lock, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK {
-            waits += 1
-            guard waits < 3_000 else {
-                throw CLIError(.timeout, "another process has locked the saved contexts", hint: "try again")
-            }
-            usleep(10_000)
+        if lock >= 0, !FileLock.acquire(lock, within: .seconds(30)), errno == EWOULDBLOCK {
+            throw CLIError(.timeout, "another process has locked the saved contexts", hint: "try again")
         }
         var list: SavedContexts = try read()
         let before: SavedContexts = list

@@ -3,6 +3,7 @@ internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
 public import Model
+internal import Programs
 internal import Raft
 internal import RaftLog
 internal import Store
@@ -113,10 +114,8 @@ public struct LogReport: Encodable, Sendable {
     /// Keeps a daemon from starting meanwhile, and refuses beside a running one. Nil when there never was a daemon.
     private static func lockShared(_ dataDirectory: String) throws(Problem) -> FileLock? {
         do { return try FileLock(dataDirectory + "/lock", isShared: true) } catch {
-            if error.errno == ENOENT { return nil }
-            guard error.isTaken else {
-                throw Problem(.internal, "cannot lock `\(dataDirectory)/lock`: \(error)", hint: "run as root")
-            }
+            if error.number == ENOENT { return nil }
+            guard error.isTaken else { throw Problem(.internal, "\(error)", hint: "run as root") }
             throw Problem(
                 .conflict, "a running daemon is using `\(dataDirectory)`",
                 hint: "stop the daemon first, or inspect a copy of the directory"

@@ -125,7 +125,7 @@ extension FeatureStore {
 
     /// These changes take several transactions, so they run one at a time.
     private func changingModels<Result>(_ work: () throws -> Result) throws -> Result {
-        let lock = try FileLock("\(directory)/\(RecordFolder.models.rawValue)")
+        let lock = try Files.lock("\(directory)/\(RecordFolder.models.rawValue)")
         defer { withExtendedLifetime(lock) {} }
         return try work()
     }

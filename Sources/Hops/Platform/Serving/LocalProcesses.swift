@@ -77,7 +77,7 @@ struct LocalProcesses: Runtime {
             if settings.project == nil { desired.release.project = nil }
         }
         try Files.ensureDirectory(directory)
-        let turn = try FileLock(directory)
+        let turn = try Files.lock(directory)
         defer { withExtendedLifetime(turn) {} }
         // A supervisor without instructions is about to exit.
         if !Files.exists(directory + "/desired.json") { try waitForExit() }
@@ -138,7 +138,7 @@ struct LocalProcesses: Runtime {
         // The child inherits the lock, so there is no moment in which it runs without it.
         let lock = open(directory + "/lock", O_RDONLY | O_CREAT | O_CLOEXEC, 0o600)
         defer { close(lock) }
-        guard lock >= 0, flock(lock, LOCK_EX) == 0 else { throw Files.error("lock `\(directory)`") }
+        guard lock >= 0, FileLock.acquire(lock, within: nil) else { throw Files.error("lock `\(directory)`") }
         let files: [Int32: ProgramStart.File] = [
             1: .path(directory + "/log", flags: O_WRONLY | O_CREAT | O_APPEND, mode: 0o600), 2: .same(as: 1),
             3: .open(lock),
@@ -151,7 +151,7 @@ struct LocalProcesses: Runtime {
     }
 
     private func isAlive() throws -> Bool {
-        try Files.exists(directory + "/lock") && FileLock(directory + "/lock", shared: true, waits: false) == nil
+        try Files.exists(directory + "/lock") && Files.lock(directory + "/lock", shared: true, waits: false) == nil
     }
 
     private func reported() throws -> Reported? {

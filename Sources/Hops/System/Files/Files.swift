@@ -2,7 +2,7 @@
 internal import FoundationEssentials
 internal import Glibc
 public import HopsModel
-internal import Programs
+package import Programs
 
 /// File operations that throw `HopsError`.
 public enum Files {
@@ -77,6 +77,14 @@ public enum Files {
     public static func move(_ source: String, to target: String) throws(HopsError) {
         guard rename(source, target) == 0 else { throw error("write `\(target)`") }
         try sync(parent(target), recursively: false)
+    }
+
+    /// - Returns: nil if `waits` is false and the lock is taken.
+    package static func lock(_ path: String, shared: Bool = false, waits: Bool = true) throws -> FileLock? {
+        do { return try FileLock(path, isShared: shared, within: waits ? nil : .zero) } catch {
+            if error.isTaken { return nil }
+            throw Self.error("lock `\(path)`", number: error.number)
+        }
     }
 
     /// Reads a file in chunks.

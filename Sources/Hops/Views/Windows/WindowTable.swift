@@ -74,7 +74,7 @@ struct WindowTable: Sendable {
         let lockPath = store.directory(of: source) + "/windows.lock"
         try Files.ensureDirectory(lockPath)
         guard try context.ensureReaderLock(waits: waits || loaded == 0),
-            let lock = try FileLock(lockPath, waits: waits || loaded == 0)
+            let lock = try Files.lock(lockPath, waits: waits || loaded == 0)
         else { return }
         defer { withExtendedLifetime(lock) {} }
         let (last, head) = try (store.online.lastCommit(of: table), store.head(of: source))

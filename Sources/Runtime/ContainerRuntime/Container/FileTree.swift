@@ -3,6 +3,7 @@ internal import Archive
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Workers
 
 /// Copies a directory of an image into an empty volume. Blocks; works below open directories only.
@@ -30,11 +31,7 @@ enum FileTree {
         }
         // Replicas that share the volume start at the same time. Closing the descriptor releases the lock.
         // A container can hold the lock too, so the wait has a deadline.
-        let deadline = ContinuousClock.now + .seconds(600)
-        while flock(volume, LOCK_EX | LOCK_NB) != 0 {
-            guard errno == EWOULDBLOCK, ContinuousClock.now < deadline else { throw failure("lock", path) }
-            usleep(10_000)
-        }
+        guard FileLock.acquire(volume, within: .seconds(600)) else { throw failure("lock", path) }
         guard try isUnfilled(volume) else { return }
         guard mknodat(volume, marker, S_IFREG | 0o600, 0) == 0 || errno == EEXIST else { throw failure("write", path) }
         do throws(ArchiveError) { try ArchiveJob.copyDirectory.perform(on: [source, volume], for: Worker.share) } catch

@@ -2,6 +2,7 @@
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// Named pipes of containers that are to be attached to. What comes before somebody does waits in them, also when the
@@ -70,7 +71,7 @@ final class Consoles: Sendable {
         let output = file(1, O_RDONLY)
         guard output >= 0 else { return nil }
         // Held as long as the descriptor is open, by whoever reads.
-        guard flock(output, LOCK_EX | LOCK_NB) == 0 else {
+        guard FileLock.acquire(output, within: .zero) else {
             close(output)
             throw Self.taken
         }

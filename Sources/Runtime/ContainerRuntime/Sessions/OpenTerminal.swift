@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
+internal import Programs
 
 /// Named pipes to the terminal of a container that goes on while nobody is there. The log writer holds its input open and
 /// shows what comes from it to whoever reads, so it outlives the daemon like its container.
@@ -25,7 +26,7 @@ enum OpenTerminal {
         // Both ways: it has no end while nothing is written.
         let output = Glibc.open(path + ".out", O_RDWR | O_NONBLOCK | O_CLOEXEC)
         guard output >= 0 else { return nil }
-        guard flock(output, LOCK_EX | LOCK_NB) == 0 else {
+        guard FileLock.acquire(output, within: .zero) else {
             close(output)
             throw Consoles.taken
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import CoreFoundation  // Either this or Glibc owns C structs, by the order files are compiled in.
 internal import Glibc
+internal import Programs
 
 /// One file of a task's log: `<attempt>.log` is being written, `<attempt>.log.1` was put aside, higher is older.
 struct TaskLogFile: Hashable {
@@ -76,15 +77,8 @@ struct TaskLogDirectory {
         // Its logs are gone.
         guard directory >= 0 else { return true }
         defer { close(directory) }
-        var waited: UInt32 = 0, pause: UInt32 = 1
-        // They hold it together; those of 0.1.0 do not.
-        while flock(directory, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK || errno == EINTR {
-            guard waited < milliseconds else { return false }
-            usleep(pause * 1000)
-            waited += pause
-            pause = min(pause * 2, 20)
-        }
-        return true
+        // The writers share the lock, except those of 0.1.0.
+        return FileLock.acquire(directory, within: .milliseconds(milliseconds)) || errno != EWOULDBLOCK
     }
 
     func bytes(of file: TaskLogFile) -> Int64 {

@@ -48,10 +48,8 @@ package final class NodeDirectory {
                 .notFound, "data directory `\(path)` does not exist",
                 hint: "specify the daemon's data directory with --data-dir DIR")
         }
-        do { lock = try FileLock(path + "/lock") } catch {
-            guard error.isTaken else {
-                throw Problem(.internal, "cannot lock `\(path)/lock`: \(error)", hint: "run as root")
-            }
+        do { lock = try FileLock(path + "/lock", creates: true) } catch {
+            guard error.isTaken else { throw Problem(.internal, "\(error)", hint: "run as root") }
             throw Problem(
                 .conflict, "a running daemon is using `\(path)`", hint: "stop the daemon first")
         }

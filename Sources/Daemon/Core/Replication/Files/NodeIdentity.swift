@@ -201,8 +201,8 @@ package final class DirectoryLock: Sendable {
         } catch {
             throw DaemonError("cannot create the data directory `\(dataDirectory)`: \(error)")
         }
-        do { lock = try FileLock(dataDirectory + "/lock") } catch {
-            guard error.isTaken else { throw DaemonError("cannot lock `\(dataDirectory)/lock`: \(error)") }
+        do { lock = try FileLock(dataDirectory + "/lock", creates: true) } catch {
+            guard error.isTaken else { throw DaemonError("\(error)") }
             throw DaemonError(
                 "another daemon is using `\(dataDirectory)`",
                 hint: "stop that daemon first, or start this daemon with its own --data-dir and --socket")

@@ -2,6 +2,7 @@
 internal import DaemonSupport
 internal import Glibc
 internal import Model
+internal import Programs
 
 /// The right to serve one socket path, held by an flock on `<path>.lock` until it is dropped.
 ///
@@ -42,11 +43,11 @@ package struct SocketLock: ~Copyable {
             try ensureDirectory(String(path[..<slash]), mode: 0o755)
         }
         let lock: FileLock
-        do { lock = try FileLock(lockPath, followsLink: false) } catch {
-            guard error.isTaken else { throw .system("lock", lockPath, error.errno) }
+        do { lock = try FileLock(lockPath, creates: true, followsLink: false) } catch {
+            guard error.isTaken else { throw .system("lock", lockPath, error.number) }
             throw APIServerError(
                 code: .socketInUse, message: "another daemon is using socket `\(path)`",
-                hint: "stop it, or start this one with another --socket and --data-dir", errno: error.errno)
+                hint: "stop it, or start this one with another --socket and --data-dir", errno: error.number)
         }
         try refuseForeignFile(path)
         return lock
