@@ -31,6 +31,7 @@ let targets: [Target] = [
 
     // Small libraries that know no Hivemind type.
     module("AcceptedConnections", "Base/AcceptedConnections", [.loose], uses: "HummingbirdCore Logging NIOCore"),
+    module("AWSSigning", "Base/AWSSigning", uses: "Crypto"),
     module("BaseText", "Base/Text", [.optimized]),
     module("Dockerfiles", "Base/Dockerfiles", [.optimized], uses: "BaseText"),
     module("Programs", "Base/Programs", [.optimized], uses: "CLinux"),
@@ -129,7 +130,7 @@ let targets: [Target] = [
     module("StandbyPlan", "Daemon/Data/Standby/Plan", uses: "FeatureAPI Orchestrator"),
     module(
         "VolumeData", "Daemon/Data/Volumes", [.loose],
-        uses: "Backend VolumeDelta Volumes"),
+        uses: "AWSSigning Backend VolumeDelta Volumes"),
     module("ModelWeights", "Daemon/Data/Models", [.loose], uses: "Logs VolumeData"),
     module("Standby", "Daemon/Data/Standby/Controller", [.loose], uses: "StandbyPlan VolumeData"),
     module(
@@ -188,7 +189,7 @@ let targets: [Target] = [
     module("HopsStorage", "Hops/Storage", [.optimized], uses: "HopsFiles GRDB"),
     module("HopsTerminal", "Hops/Commands/Terminal", uses: "HopsFiles ArgumentParser"),
     module("HopsCluster", "Hops/Cluster", uses: "APIClient Archive HopsFiles"),
-    module("HopsDrivers", "Hops/Drivers", uses: "HTTPClient HopsStorage Crypto"),
+    module("HopsDrivers", "Hops/Drivers", uses: "AWSSigning HTTPClient HopsStorage"),
     module("HopsViews", "Hops/Views", [.optimized], uses: "CHopsUDF HopsStorage"),
     module("HopsFeatures", "Hops/Features", uses: "Compose HopsViews Crypto"),
     module(

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AWSSigning
 internal import BaseText
 internal import Glibc
 internal import HopsDrivers

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+public import AWSSigning
 internal import BaseText
 internal import Dispatch
 internal import HTTPClient
@@ -121,7 +122,9 @@ public struct Bucket: Sendable {
     }
 
     /// A file name that changes with the content of the object.
-    public func cacheName(of object: Object) -> String { sha256("\(object.key)\n\(object.bytes)\n\(object.tag)") }
+    public func cacheName(of object: Object) -> String {
+        RequestSignature.digest(Array("\(object.key)\n\(object.bytes)\n\(object.tag)".utf8))
+    }
 
     private func get(_ key: String, query: String, each receive: ([UInt8]) throws -> Void) throws {
         let path = key.isEmpty && !bucketPath.isEmpty ? bucketPath : "\(bucketPath)/\(key)"
@@ -131,8 +134,11 @@ public struct Bucket: Sendable {
             url: "\(scheme)://\(host)\(path)" + (query.isEmpty ? "" : "?" + query),
             limits: HTTPLimits(total: remaining), followsRedirects: false,
             trust: certificates.map { .authorities($0) } ?? .system)
-        for (name, value) in keys?.headers(host: host, path: path, query: query, region: region, time: .now) ?? [] {
-            request.headers[name] = value
+        if let keys {
+            let signature = RequestSignature(keys: keys, region: region, time: Timestamp.now.description)
+            let signed = signature.headers("GET", path, query: query, authority: host, digest: RequestSignature.digest([]))
+            request.headers["host"] = host
+            for (name, value) in signed { request.headers[name] = value }
         }
         let response = try wait { [request] in try await Self.client.stream(request) }
         guard response.status == 200 else {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AWSSigning
 internal import Crypto
 internal import DaemonSupport
 internal import FoundationEssentials

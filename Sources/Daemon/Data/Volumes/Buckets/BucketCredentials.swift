@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+package import AWSSigning
 package import Model
 
 /// What opens a bucket, as a secret of the cluster has it.
@@ -81,4 +82,17 @@ package struct BucketCredentials: Hashable, Sendable {
 
     /// They stand in a header.
     private static func isPlain(_ text: String) -> Bool { text.utf8.allSatisfy { $0 > 32 && $0 < 127 } }
+}
+
+extension RequestSignature {
+    package init(credentials: BucketCredentials, region: String, time: Timestamp) {
+        let keys = S3Keys(accessKey: credentials.id, secretKey: credentials.key.text, sessionToken: credentials.token?.text)
+        self.init(keys: keys, region: region, time: time.description)
+    }
+
+    /// The query string, encoded and sorted for signing.
+    package static func query(_ fields: [Field]) -> String {
+        fields.map { (percentEncoded($0.name), percentEncoded($0.value)) }.sorted { $0 < $1 }.map { "\($0)=\($1)" }
+            .joined(separator: "&")
+    }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+internal import AWSSigning
 public import ArgumentParser
 internal import BaseText
 internal import HopsDrivers
