@@ -18,11 +18,11 @@ public struct RolloutView: Hashable, Codable, Sendable {
     public var release: Int
     public var updated: Int
     public var total: Int
-    public var reason: Reason?
+    @OrNull public var reason: Reason?
     /// The task that made it fail, for its logs.
-    public var failedTask: TaskID?
+    @OrNull public var failedTask: TaskID?
     public var startedAt: Timestamp
-    public var endedAt: Timestamp?
+    @OrNull public var endedAt: Timestamp?
     /// Only so many replicas get the release for now: `10%` or `2`.
     public var canary: String?
     /// Why a running one goes no further until somebody says so.
@@ -53,30 +53,6 @@ public struct RolloutView: Hashable, Codable, Sendable {
         self.failedTask = failedTask
         self.startedAt = startedAt
         self.endedAt = endedAt
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, state, release, updated, total, reason, failedTask, startedAt, endedAt, canary, rest, waitsFor,
-            keptUntil
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(state, forKey: .state)
-        try container.encode(release, forKey: .release)
-        try container.encode(updated, forKey: .updated)
-        try container.encode(total, forKey: .total)
-        try container.encode(reason, forKey: .reason)
-        try container.encode(failedTask, forKey: .failedTask)
-        try container.encode(startedAt, forKey: .startedAt)
-        try container.encode(endedAt, forKey: .endedAt)
-        // These came later: nobody counts on them being there.
-        try container.encodeIfPresent(canary, forKey: .canary)
-        try container.encodeIfPresent(rest, forKey: .rest)
-        try container.encodeIfPresent(waitsFor, forKey: .waitsFor)
-        try container.encodeIfPresent(keptUntil, forKey: .keptUntil)
     }
 }
 

@@ -77,6 +77,12 @@ FORMS: list[OldForm] = [
     #
     # Files, formats and other programs.
     OldForm(
+        r"throws \{\s*var \w+ = encoder\.container\(keyedBy: CodingKeys\.self\)"
+        r"(\s*try \w+\.encode(IfPresent)?\((\w+), forKey: \.\3\))+\s*\}",
+        "let the compiler write this encoder, and mark the properties that are written as null with @OrNull",
+        "throws {\nvar keys = encoder.container(keyedBy: CodingKeys.self)\ntry keys.encode(name, forKey: .name)\n}",
+    ),
+    OldForm(
         r"\bflock\(",
         "lock a file with FileLock",
         "while flock(descriptor, LOCK_EX) != 0 {}",

@@ -154,7 +154,7 @@ public struct ReplicaCounts: Hashable, Codable, Sendable {
 }
 
 public struct PortView: Hashable, Codable, Sendable {
-    public var hostPort: UInt16?
+    @OrNull public var hostPort: UInt16?
     public var containerPort: UInt16
     public var `protocol`: PortProtocol
     public var mode: PortMode
@@ -172,21 +172,6 @@ public struct PortView: Hashable, Codable, Sendable {
         self.mode = mode
         self.service = service
         self.hostAddress = hostAddress
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case hostPort, containerPort, `protocol`, mode, service, hostAddress
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(hostPort, forKey: .hostPort)
-        try container.encode(containerPort, forKey: .containerPort)
-        try container.encode(`protocol`, forKey: .`protocol`)
-        try container.encode(mode, forKey: .mode)
-        try container.encode(service, forKey: .service)
-        try container.encodeIfPresent(hostAddress, forKey: .hostAddress)
     }
 }
 
@@ -351,15 +336,15 @@ public struct TaskView: Hashable, Codable, Sendable {
     /// A `TaskState`; `restarting` while a running task has no container, `unknown` while its node does not answer.
     public var state: String
     public var ready: Bool
-    public var address: IPv4Address?
-    public var containerId: ContainerID?
-    public var pid: Int32?
+    @OrNull public var address: IPv4Address?
+    @OrNull public var containerId: ContainerID?
+    @OrNull public var pid: Int32?
     public var restarts: Int
-    public var exitCode: Int?
-    public var reason: Reason?
+    @OrNull public var exitCode: Int?
+    @OrNull public var reason: Reason?
     public var image: String
     public var release: Int
-    public var startedAt: Timestamp?
+    @OrNull public var startedAt: Timestamp?
     public var createdAt: Timestamp
     /// 1, 2, 3…: which one of its service it is. Nil from a node of 0.1.0 and below feature level 5.
     public var replica: Int?
@@ -394,37 +379,5 @@ public struct TaskView: Hashable, Codable, Sendable {
         self.release = release
         self.startedAt = startedAt
         self.createdAt = createdAt
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, app, namespace, service, node, state, ready, address, containerId, pid, restarts, exitCode, reason,
-            image, release, startedAt, createdAt, replica, health, incidents, devices, containers
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(app, forKey: .app)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(service, forKey: .service)
-        try container.encodeIfPresent(replica, forKey: .replica)
-        try container.encodeIfPresent(health, forKey: .health)
-        try container.encodeIfPresent(incidents, forKey: .incidents)
-        try container.encodeIfPresent(devices, forKey: .devices)
-        try container.encodeIfPresent(containers, forKey: .containers)
-        try container.encode(node, forKey: .node)
-        try container.encode(state, forKey: .state)
-        try container.encode(ready, forKey: .ready)
-        try container.encode(address, forKey: .address)
-        try container.encode(containerId, forKey: .containerId)
-        try container.encode(pid, forKey: .pid)
-        try container.encode(restarts, forKey: .restarts)
-        try container.encode(exitCode, forKey: .exitCode)
-        try container.encode(reason, forKey: .reason)
-        try container.encode(image, forKey: .image)
-        try container.encode(release, forKey: .release)
-        try container.encode(startedAt, forKey: .startedAt)
-        try container.encode(createdAt, forKey: .createdAt)
     }
 }

@@ -48,19 +48,19 @@ public struct JobView: Hashable, Codable, Sendable {
     public var namespace: String
     public var state: JobState
     /// Per cent, as its output says with `::progress 42 words`; 100 when it has completed, nil when nothing is known.
-    public var progress: Int?
+    @OrNull public var progress: Int?
     /// The words.
-    public var progressText: String?
+    @OrNull public var progressText: String?
     /// Of the copy that decided.
-    public var exitCode: Int?
-    public var reason: Reason?
+    @OrNull public var exitCode: Int?
+    @OrNull public var reason: Reason?
     /// The schedule that made it.
-    public var cron: String?
+    @OrNull public var cron: String?
     /// The time it was due by that schedule.
-    public var scheduledAt: Timestamp?
+    @OrNull public var scheduledAt: Timestamp?
     public var createdAt: Timestamp
-    public var startedAt: Timestamp?
-    public var endedAt: Timestamp?
+    @OrNull public var startedAt: Timestamp?
+    @OrNull public var endedAt: Timestamp?
     public var copies: Copies
     public var version: UInt64
     public var spec: JobSpec
@@ -85,32 +85,6 @@ public struct JobView: Hashable, Codable, Sendable {
         self.copies = copies
         self.version = version
         self.spec = spec
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, name, namespace, state, progress, progressText, exitCode, reason, cron, scheduledAt, createdAt,
-            startedAt, endedAt, copies, version, spec
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(name, forKey: .name)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(state, forKey: .state)
-        try container.encode(progress, forKey: .progress)
-        try container.encode(progressText, forKey: .progressText)
-        try container.encode(exitCode, forKey: .exitCode)
-        try container.encode(reason, forKey: .reason)
-        try container.encode(cron, forKey: .cron)
-        try container.encode(scheduledAt, forKey: .scheduledAt)
-        try container.encode(createdAt, forKey: .createdAt)
-        try container.encode(startedAt, forKey: .startedAt)
-        try container.encode(endedAt, forKey: .endedAt)
-        try container.encode(copies, forKey: .copies)
-        try container.encode(version, forKey: .version)
-        try container.encode(spec, forKey: .spec)
     }
 }
 
@@ -143,15 +117,15 @@ public struct CronView: Hashable, Codable, Sendable {
     public var schedule: String
     public var zone: String
     public var overlap: JobOverlap
-    public var windowMilliseconds: Int64?
+    @OrNull public var windowMilliseconds: Int64?
     public var paused: Bool
     /// Nil while it is paused, and when it never comes due again.
-    public var nextAt: Timestamp?
+    @OrNull public var nextAt: Timestamp?
     /// When its last job was due, or was started by hand.
-    public var lastAt: Timestamp?
+    @OrNull public var lastAt: Timestamp?
     /// The job that made.
-    public var lastJob: String?
-    public var lastState: JobState?
+    @OrNull public var lastJob: String?
+    @OrNull public var lastState: JobState?
     public var createdAt: Timestamp
     public var version: UInt64
     public var spec: JobSpec
@@ -175,29 +149,5 @@ public struct CronView: Hashable, Codable, Sendable {
         self.createdAt = createdAt
         self.version = version
         self.spec = spec
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case name, namespace, schedule, zone, overlap, windowMilliseconds, paused, nextAt, lastAt, lastJob, lastState,
-            createdAt, version, spec
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(name, forKey: .name)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(schedule, forKey: .schedule)
-        try container.encode(zone, forKey: .zone)
-        try container.encode(overlap, forKey: .overlap)
-        try container.encode(windowMilliseconds, forKey: .windowMilliseconds)
-        try container.encode(paused, forKey: .paused)
-        try container.encode(nextAt, forKey: .nextAt)
-        try container.encode(lastAt, forKey: .lastAt)
-        try container.encode(lastJob, forKey: .lastJob)
-        try container.encode(lastState, forKey: .lastState)
-        try container.encode(createdAt, forKey: .createdAt)
-        try container.encode(version, forKey: .version)
-        try container.encode(spec, forKey: .spec)
     }
 }

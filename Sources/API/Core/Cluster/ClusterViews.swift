@@ -18,18 +18,18 @@ public struct StatusView: Hashable, Codable, Sendable {
     /// Highest entry this node knows to be committed.
     public var commitIndex: UInt64
     /// Name of the leader this node follows; its own when it leads, nil when it knows none.
-    public var leader: String?
+    @OrNull public var leader: String?
     public var version: String
     public var runtime: RuntimeInfo
     public var apps: Int
     public var tasksRunning: Int
     public var uptimeSeconds: Int
     /// Nil where the node keeps no log of its own.
-    public var log: LogStatusView?
+    @OrNull public var log: LogStatusView?
     /// How long writing to the log's disk takes; nil when nothing was written yet.
-    public var fsync: LatencyView?
+    @OrNull public var fsync: LatencyView?
     /// The newest one of this node.
-    public var snapshot: SnapshotView?
+    @OrNull public var snapshot: SnapshotView?
     /// What a person should look at: no leader, no space, runtime down, a port that could not be published.
     public var conditions: [String]
     /// Those of them that keep traffic of containers from its way, with what helps; left out when there are none.
@@ -64,34 +64,6 @@ public struct StatusView: Hashable, Codable, Sendable {
         self.conditions = conditions
         self.obstacles = obstacles
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case node, role, term, appliedIndex, commitIndex, leader, version, runtime, apps, tasksRunning, uptimeSeconds
-        case log, fsync, snapshot, conditions, obstacles, removed, loopbackCondition, leaderCondition
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(node, forKey: .node)
-        try container.encode(role, forKey: .role)
-        try container.encode(term, forKey: .term)
-        try container.encode(appliedIndex, forKey: .appliedIndex)
-        try container.encode(commitIndex, forKey: .commitIndex)
-        try container.encode(leader, forKey: .leader)
-        try container.encode(version, forKey: .version)
-        try container.encode(runtime, forKey: .runtime)
-        try container.encode(apps, forKey: .apps)
-        try container.encode(tasksRunning, forKey: .tasksRunning)
-        try container.encode(uptimeSeconds, forKey: .uptimeSeconds)
-        try container.encode(log, forKey: .log)
-        try container.encode(fsync, forKey: .fsync)
-        try container.encode(snapshot, forKey: .snapshot)
-        try container.encode(conditions, forKey: .conditions)
-        try container.encodeIfPresent(obstacles, forKey: .obstacles)
-        try container.encodeIfPresent(removed, forKey: .removed)
-        try container.encodeIfPresent(loopbackCondition, forKey: .loopbackCondition)
-        try container.encodeIfPresent(leaderCondition, forKey: .leaderCondition)
-    }
 }
 
 /// What of the log is on this node's disk.
@@ -100,21 +72,12 @@ public struct LogStatusView: Hashable, Codable, Sendable {
     public var firstIndex: UInt64
     public var lastIndex: UInt64
     /// Of its files; nil where that could not be read.
-    public var bytes: Int64?
+    @OrNull public var bytes: Int64?
 
     public init(firstIndex: UInt64, lastIndex: UInt64, bytes: Int64?) {
         self.firstIndex = firstIndex
         self.lastIndex = lastIndex
         self.bytes = bytes
-    }
-
-    private enum CodingKeys: String, CodingKey { case firstIndex, lastIndex, bytes }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(firstIndex, forKey: .firstIndex)
-        try container.encode(lastIndex, forKey: .lastIndex)
-        try container.encode(bytes, forKey: .bytes)
     }
 }
 
@@ -141,11 +104,11 @@ public struct MemberView: Hashable, Codable, Sendable {
     /// voter or standby.
     public var role: String
     /// Durable there and equal to the leader's log, up to and including this index.
-    public var matchIndex: UInt64?
+    @OrNull public var matchIndex: UInt64?
     /// Since the leader last heard of it; 0 for the leader itself.
-    public var lastContactMs: Int?
+    @OrNull public var lastContactMs: Int?
     /// Entries it lacks.
-    public var lag: UInt64?
+    @OrNull public var lag: UInt64?
     /// Why the node that answers and this member do not talk, when one of them does not take the other; absent when they do,
     /// and while the member only does not answer.
     public var refusal: String?
@@ -163,29 +126,13 @@ public struct MemberView: Hashable, Codable, Sendable {
         self.lag = lag
         self.refusal = refusal
     }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, name, address, role, matchIndex, lastContactMs, lag, refusal
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(name, forKey: .name)
-        try container.encode(address, forKey: .address)
-        try container.encode(role, forKey: .role)
-        try container.encode(matchIndex, forKey: .matchIndex)
-        try container.encode(lastContactMs, forKey: .lastContactMs)
-        try container.encode(lag, forKey: .lag)
-        try container.encodeIfPresent(refusal, forKey: .refusal)
-    }
 }
 
 /// `GET /v1/cluster`: the cluster as the node that answers knows it, also when there is no leader.
 public struct ClusterView: Hashable, Codable, Sendable {
     public var id: String
     /// Nil when this node knows none.
-    public var leader: String?
+    @OrNull public var leader: String?
     public var term: UInt64
     public var commitIndex: UInt64
     /// Sorted by name.
@@ -193,13 +140,13 @@ public struct ClusterView: Hashable, Codable, Sendable {
     /// Machines, members included.
     public var nodes: Int
     /// A node that says nothing for so long is down, for example `5s`. Nil from a daemon that does not say so.
-    public var downAfter: String?
+    @OrNull public var downAfter: String?
     /// What all nodes know: see `FeatureLevel`. Nil from 0.1.0.
-    public var featureLevel: Int?
+    @OrNull public var featureLevel: Int?
     /// Of the programs, by name of the node; absent while all are of one version.
     public var versions: [String: String]?
     /// UDP, at which nodes take what containers of others say. Nil from 0.1.0.
-    public var overlayPort: Int?
+    @OrNull public var overlayPort: Int?
     /// Of what containers of different nodes say: `wireguard` or `none`. Nil from 0.1.0.
     public var encryption: String?
 
@@ -219,25 +166,6 @@ public struct ClusterView: Hashable, Codable, Sendable {
         self.versions = versions
         self.overlayPort = overlayPort
         self.encryption = encryption
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, leader, term, commitIndex, members, nodes, downAfter, featureLevel, versions, overlayPort, encryption
-    }
-
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(leader, forKey: .leader)
-        try container.encode(term, forKey: .term)
-        try container.encode(commitIndex, forKey: .commitIndex)
-        try container.encode(members, forKey: .members)
-        try container.encode(nodes, forKey: .nodes)
-        try container.encode(downAfter, forKey: .downAfter)
-        try container.encode(featureLevel, forKey: .featureLevel)
-        try container.encodeIfPresent(versions, forKey: .versions)
-        try container.encode(overlayPort, forKey: .overlayPort)
-        try container.encodeIfPresent(encryption, forKey: .encryption)
     }
 }
 

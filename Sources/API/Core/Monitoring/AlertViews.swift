@@ -11,18 +11,18 @@ public struct AlertView: Hashable, Codable, Sendable {
     public var rule: String
     /// What it is about: `app`, `node`, `cluster`…
     public var kind: String
-    public var namespace: String?
+    @OrNull public var namespace: String?
     public var name: String
     public var message: String
     /// The command that helps or shows more.
-    public var hint: String?
+    @OrNull public var hint: String?
     public var since: Timestamp
     /// Nil while it lasts.
-    public var endedAt: Timestamp?
+    @OrNull public var endedAt: Timestamp?
     /// Who looks after it.
-    public var ackedBy: String?
+    @OrNull public var ackedBy: String?
     /// Nobody is told of it before.
-    public var silencedUntil: Timestamp?
+    @OrNull public var silencedUntil: Timestamp?
 
     public init(
         id: String, rule: String, kind: String, namespace: String?, name: String, message: String, hint: String?,
@@ -39,26 +39,6 @@ public struct AlertView: Hashable, Codable, Sendable {
         self.endedAt = endedAt
         self.ackedBy = ackedBy
         self.silencedUntil = silencedUntil
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, rule, kind, namespace, name, message, hint, since, endedAt, ackedBy, silencedUntil
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(rule, forKey: .rule)
-        try container.encode(kind, forKey: .kind)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(name, forKey: .name)
-        try container.encode(message, forKey: .message)
-        try container.encode(hint, forKey: .hint)
-        try container.encode(since, forKey: .since)
-        try container.encode(endedAt, forKey: .endedAt)
-        try container.encode(ackedBy, forKey: .ackedBy)
-        try container.encode(silencedUntil, forKey: .silencedUntil)
     }
 }
 
@@ -123,14 +103,14 @@ public struct JobEndView: Hashable, Codable, Sendable {
     public var namespace: String
     /// `completed`, `failed` or `cancelled`
     public var state: JobState
-    public var exitCode: Int?
+    @OrNull public var exitCode: Int?
     /// Why it ended like this.
-    public var message: String?
-    public var hint: String?
+    @OrNull public var message: String?
+    @OrNull public var hint: String?
     /// The schedule that made it.
-    public var cron: String?
-    public var scheduledAt: Timestamp?
-    public var startedAt: Timestamp?
+    @OrNull public var cron: String?
+    @OrNull public var scheduledAt: Timestamp?
+    @OrNull public var startedAt: Timestamp?
     public var endedAt: Timestamp
 
     public init(
@@ -149,26 +129,6 @@ public struct JobEndView: Hashable, Codable, Sendable {
         self.scheduledAt = scheduledAt
         self.startedAt = startedAt
         self.endedAt = endedAt
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case id, name, namespace, state, exitCode, message, hint, cron, scheduledAt, startedAt, endedAt
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(id, forKey: .id)
-        try container.encode(name, forKey: .name)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(state, forKey: .state)
-        try container.encode(exitCode, forKey: .exitCode)
-        try container.encode(message, forKey: .message)
-        try container.encode(hint, forKey: .hint)
-        try container.encode(cron, forKey: .cron)
-        try container.encode(scheduledAt, forKey: .scheduledAt)
-        try container.encode(startedAt, forKey: .startedAt)
-        try container.encode(endedAt, forKey: .endedAt)
     }
 }
 

@@ -7,14 +7,14 @@ public struct TimelineView: Hashable, Codable, Sendable {
     /// What it is about: `app`, `task`, `node`, `job`…
     public var kind: String
     /// Nil for what is in none.
-    public var namespace: String?
+    @OrNull public var namespace: String?
     public var name: String
-    public var app: String?
+    @OrNull public var app: String?
     /// Who did it: `root`, the name of a token or a node. Nil for what nobody did.
-    public var actor: String?
+    @OrNull public var actor: String?
     /// One word: `put`, `scale`, `released`, `out_of_memory`, `down`.
     public var what: String
-    public var detail: String?
+    @OrNull public var detail: String?
     /// So often in a row.
     public var times: Int
     /// Of the log.
@@ -34,24 +34,5 @@ public struct TimelineView: Hashable, Codable, Sendable {
         self.detail = detail
         self.times = times
         self.index = index
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case at, kind, namespace, name, app, actor, what, detail, times, index
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(at, forKey: .at)
-        try container.encode(kind, forKey: .kind)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(name, forKey: .name)
-        try container.encode(app, forKey: .app)
-        try container.encode(actor, forKey: .actor)
-        try container.encode(what, forKey: .what)
-        try container.encode(detail, forKey: .detail)
-        try container.encode(times, forKey: .times)
-        try container.encode(index, forKey: .index)
     }
 }

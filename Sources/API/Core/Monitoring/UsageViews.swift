@@ -8,13 +8,13 @@ public struct TaskStatsView: Hashable, Codable, Sendable {
     public var namespace: String
     public var service: String
     /// Nil below feature level 5.
-    public var replica: Int?
+    @OrNull public var replica: Int?
     /// Name of the node.
     public var node: String
     public var cpuPercent: Double
     public var memoryBytes: Int64
     public var memoryLimitBytes: Int64
-    public var memoryPeakBytes: Int64?
+    @OrNull public var memoryPeakBytes: Int64?
     public var networkReceivedBytes: Int64
     public var networkSentBytes: Int64
     public var diskReadBytes: Int64
@@ -39,32 +39,6 @@ public struct TaskStatsView: Hashable, Codable, Sendable {
         diskWrittenBytes = usage.diskWrittenBytes
         processes = usage.processes
         threads = usage.threads
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case task, app, namespace, service, replica, node, cpuPercent, memoryBytes, memoryLimitBytes, memoryPeakBytes,
-            networkReceivedBytes, networkSentBytes, diskReadBytes, diskWrittenBytes, processes, threads
-    }
-
-    /// Absent values are written as null: every name is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(task, forKey: .task)
-        try container.encode(app, forKey: .app)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(service, forKey: .service)
-        try container.encode(replica, forKey: .replica)
-        try container.encode(node, forKey: .node)
-        try container.encode(cpuPercent, forKey: .cpuPercent)
-        try container.encode(memoryBytes, forKey: .memoryBytes)
-        try container.encode(memoryLimitBytes, forKey: .memoryLimitBytes)
-        try container.encode(memoryPeakBytes, forKey: .memoryPeakBytes)
-        try container.encode(networkReceivedBytes, forKey: .networkReceivedBytes)
-        try container.encode(networkSentBytes, forKey: .networkSentBytes)
-        try container.encode(diskReadBytes, forKey: .diskReadBytes)
-        try container.encode(diskWrittenBytes, forKey: .diskWrittenBytes)
-        try container.encode(processes, forKey: .processes)
-        try container.encode(threads, forKey: .threads)
     }
 }
 

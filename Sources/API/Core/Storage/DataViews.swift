@@ -13,7 +13,7 @@ public struct VolumeView: Hashable, Codable, Sendable {
     /// Size limit; 0 when there is none.
     public var sizeBytes: Int64
     /// Nil where it was not measured (lists).
-    public var usedBytes: Int64?
+    @OrNull public var usedBytes: Int64?
     /// Apps, sorted.
     public var usedBy: [String]
     public var createdAt: Timestamp
@@ -48,33 +48,6 @@ public struct VolumeView: Hashable, Codable, Sendable {
         self.usedBy = usedBy
         self.createdAt = createdAt
         self.proof = proof
-    }
-
-    private enum CodingKeys: String, CodingKey {
-        case name, namespace, driver, node, path, sizeBytes, usedBytes, usedBy, createdAt, proof
-        case lost, lastBackupAt, oldCopyOf, standby, project, anonymous, dataId
-    }
-
-    /// Absent values are written as null: every name of 0.1.0 is always there.
-    public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: CodingKeys.self)
-        try container.encode(name, forKey: .name)
-        try container.encode(namespace, forKey: .namespace)
-        try container.encode(driver, forKey: .driver)
-        try container.encode(node, forKey: .node)
-        try container.encode(path, forKey: .path)
-        try container.encode(sizeBytes, forKey: .sizeBytes)
-        try container.encode(usedBytes, forKey: .usedBytes)
-        try container.encode(usedBy, forKey: .usedBy)
-        try container.encode(createdAt, forKey: .createdAt)
-        try container.encodeIfPresent(proof, forKey: .proof)
-        try container.encodeIfPresent(lost, forKey: .lost)
-        try container.encodeIfPresent(lastBackupAt, forKey: .lastBackupAt)
-        try container.encodeIfPresent(oldCopyOf, forKey: .oldCopyOf)
-        try container.encodeIfPresent(standby, forKey: .standby)
-        try container.encodeIfPresent(project, forKey: .project)
-        try container.encodeIfPresent(anonymous, forKey: .anonymous)
-        try container.encodeIfPresent(dataId, forKey: .dataId)
     }
 }
 
