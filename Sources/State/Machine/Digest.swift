@@ -14,11 +14,6 @@ public struct StateDigest: Hashable, Sendable, CustomStringConvertible {
     /// 32 bytes.
     public var bytes: [UInt8]
 
-    public init(index: UInt64, bytes: [UInt8]) {
-        self.index = index
-        self.bytes = bytes
-    }
-
     public var description: String { "\(Hexadecimal.text(bytes)) at \(index)" }
 }
 

@@ -8,12 +8,6 @@ public struct QuietGeneration: Hashable, Sendable {
     public var generation: Int
     /// They have had the traffic, and run on until then, to go back to; nil for those that have yet to get it.
     public var keptUntil: Timestamp?
-
-    public init(service: String, generation: Int, keptUntil: Timestamp? = nil) {
-        self.service = service
-        self.generation = generation
-        self.keptUntil = keptUntil
-    }
 }
 
 /// What a release has yet to do before it is asked anything.

@@ -18,19 +18,6 @@ public struct RolloutGuideRow: Hashable, Sendable {
     /// Somebody had it go on after a failure: what failed and is older gets another try.
     public var retryAt: Timestamp?
 
-    public init(
-        app: ObjectKey, rollout: String, canary: CanaryShare? = nil, stoodAt: Timestamp? = nil,
-        pausedAt: Timestamp? = nil, reason: Reason? = nil, retryAt: Timestamp? = nil
-    ) {
-        self.app = app
-        self.rollout = rollout
-        self.canary = canary
-        self.stoodAt = stoodAt
-        self.pausedAt = pausedAt
-        self.reason = reason
-        self.retryAt = retryAt
-    }
-
     /// It goes no further until somebody says so.
     public var rest: RolloutView.Rest? { pausedAt != nil ? .paused : canary != nil && stoodAt != nil ? .canary : nil }
 }

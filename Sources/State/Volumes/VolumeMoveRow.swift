@@ -83,17 +83,6 @@ public struct StepVolumeMove: Hashable, Codable, Sendable {
     public var to: VolumeMoveView.Phase
     public var reason: Reason?
     public var copiedBytes: Int64?
-
-    public init(
-        move: UInt64, from: VolumeMoveView.Phase, to: VolumeMoveView.Phase, reason: Reason? = nil,
-        copiedBytes: Int64? = nil
-    ) {
-        self.move = move
-        self.from = from
-        self.to = to
-        self.reason = reason
-        self.copiedBytes = copiedBytes
-    }
 }
 
 enum VolumeTables {

@@ -3,7 +3,8 @@ internal import Glibc
 
 /// Replaces a file so that a crash leaves either the old or the new content. The new file is for its owner only.
 /// - Parameter directory: an open directory that `path` is relative to.
-package func replaceFile(_ path: String, with bytes: some Sequence<UInt8>, in directory: Int32? = nil) throws(FileFault) {
+package func replaceFile(_ path: String, with bytes: some Sequence<UInt8>, in directory: Int32? = nil) throws(FileFault)
+{
     let draft = try DraftFile(for: path, at: path + ".new", in: directory)
     do throws(FileFault) {
         try draft.write(Array(bytes))
@@ -23,7 +24,9 @@ package final class DraftFile: Sendable {
     private let path: String
     private let directory: Int32
 
-    package init(for target: String, at path: String, in directory: Int32? = nil, mode: UInt32 = 0o600) throws(FileFault) {
+    package init(for target: String, at path: String, in directory: Int32? = nil, mode: UInt32 = 0o600)
+        throws(FileFault)
+    {
         let directory = directory ?? AT_FDCWD
         // A crash may have left a draft. O_EXCL then ensures a new file with this mode, and follows no link.
         unlinkat(directory, path, 0)

@@ -8,11 +8,6 @@ package struct KubeDraft: Sendable {
     package struct Need: Hashable, Sendable {
         package var namespace: String?
         package var name: String
-
-        package init(namespace: String? = nil, name: String) {
-            self.namespace = namespace
-            self.name = name
-        }
     }
 
     package var data = KubeData()

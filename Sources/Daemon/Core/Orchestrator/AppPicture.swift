@@ -236,12 +236,6 @@ public struct GlobalNodes: Hashable, Sendable {
     /// Those of `take` that lack processor or memory for the task they are to get. They get it when there is room; nothing
     /// waits for that.
     public var full: Set<NodeID> = []
-
-    public init(take: Set<NodeID>, keep: Set<NodeID>, full: Set<NodeID> = []) {
-        self.take = take
-        self.keep = keep
-        self.full = full
-    }
 }
 
 extension TaskRow {

@@ -6,11 +6,6 @@ package struct DiskRoom: Hashable, Sendable {
     /// For others than root.
     package var freeBytes: Int64
     package var totalBytes: Int64
-
-    package init(freeBytes: Int64, totalBytes: Int64) {
-        self.freeBytes = freeBytes
-        self.totalBytes = totalBytes
-    }
 }
 
 extension DiskRoom {

@@ -21,10 +21,6 @@ package struct TokenView: Codable, Sendable {
     /// The secret. Only the reply that creates the token has it.
     package var token: String?
 
-    package init(id: String, name: String?, labels: [String: String], createdAt: Timestamp) {
-        (self.id, self.name, self.labels, self.createdAt) = (id, name, labels, createdAt)
-    }
-
     enum CodingKeys: String, CodingKey {
         case id, name, labels, cluster, token
         case createdAt = "created_at"
@@ -46,10 +42,6 @@ package struct AgentView: Codable, Sendable {
     /// The metadata of the last heartbeat. Lists leave out this field and the next.
     package var metadata: JSONValue?
     package var clusterStatus: ClusterStatus?
-
-    package init(id: String, name: String, registeredAt: Timestamp, lastSeen: Timestamp) {
-        (self.id, self.name, self.registeredAt, self.lastSeen) = (id, name, registeredAt, lastSeen)
-    }
 
     package var statusText: String { revoked ? "revoked" : status.rawValue }
 
@@ -130,10 +122,6 @@ package struct CommandView: Codable, Sendable {
     /// Lists leave it out.
     package var result: CommandResult?
 
-    package init(id: String, type: String, agentId: String, cluster: String, state: CommandState) {
-        (self.id, self.type, self.agentId, self.cluster, self.state) = (id, type, agentId, cluster, state)
-    }
-
     enum CodingKeys: String, CodingKey {
         case id, type, cluster, state, stage, error, result
         case agentId = "agent_id"
@@ -160,10 +148,6 @@ package struct FleetRollout: Codable, Sendable {
     package var error: String?
     /// One command for each cluster, in order. Lists leave it out.
     package var steps: [CommandView]?
-
-    package init(id: String, type: String, app: String, state: FleetRolloutState, createdAt: Timestamp) {
-        (self.id, self.type, self.app, self.state, self.createdAt) = (id, type, app, state, createdAt)
-    }
 
     enum CodingKeys: String, CodingKey {
         case id, type, app, state, succeeded, total, error, steps

@@ -136,7 +136,8 @@ public struct Bucket: Sendable {
             trust: certificates.map { .authorities($0) } ?? .system)
         if let keys {
             let signature = RequestSignature(keys: keys, region: region, time: Timestamp.now.description)
-            let signed = signature.headers("GET", path, query: query, authority: host, digest: RequestSignature.digest([]))
+            let signed = signature.headers(
+                "GET", path, query: query, authority: host, digest: RequestSignature.digest([]))
             request.headers["host"] = host
             for (name, value) in signed { request.headers[name] = value }
         }

@@ -67,10 +67,6 @@ public struct JoinPlan: Hashable, Sendable {
     /// the newest row can be in the future, and a filter takes NaN for the greatest number.
     public var usesOldRules = false
 
-    public init(tables: [FeatureGroup], steps: [JoinStep], columns: [PlanColumn]) {
-        (self.tables, self.steps, self.columns) = (tables, steps, columns)
-    }
-
     /// The columns that choose among right rows with equal event times: the greatest wins, and null is the least.
     /// They continue the order of the online store, `FeatureGroup.newestFirstSQL`, until it is total.
     public func tieBreakers(step: Int) -> [String] {
@@ -164,10 +160,6 @@ public struct JoinInput: Sendable {
     public var snapshot: String?
     /// Oldest first. These files have only the features.
     public var commits: [(id: Int64, path: String)]
-
-    public init(snapshot: String?, commits: [(id: Int64, path: String)]) {
-        (self.snapshot, self.commits) = (snapshot, commits)
-    }
 }
 
 /// A join for an engine other than DuckDB.
@@ -177,10 +169,6 @@ public struct JoinTask: Sendable {
     public var inputs: [JoinInput]
     /// The time of the run, for `JoinStep.Match.newest`.
     public var time: Timestamp
-
-    public init(plan: JoinPlan, inputs: [JoinInput], time: Timestamp) {
-        (self.plan, self.inputs, self.time) = (plan, inputs, time)
-    }
 }
 
 public enum EngineName: String, Codable, CaseIterable, Sendable { case duckdb, spark }

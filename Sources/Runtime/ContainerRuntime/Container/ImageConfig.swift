@@ -109,9 +109,4 @@ public struct UnpackedImage: Hashable, Sendable {
     /// Name of the committed snapshot with every layer.
     public var topChainID: String
     public var config: ImageConfig
-
-    public init(topChainID: String, config: ImageConfig) {
-        self.topChainID = topChainID
-        self.config = config
-    }
 }

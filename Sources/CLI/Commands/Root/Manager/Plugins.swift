@@ -16,8 +16,6 @@ package struct Plugins: Sendable {
     /// Set by the root command, which this module cannot import.
     package struct Commands: Sendable {
         var isBuiltIn: @Sendable (String) -> Bool
-
-        package init(isBuiltIn: @escaping @Sendable (String) -> Bool) { self.isBuiltIn = isBuiltIn }
     }
 
     @TaskLocal package static var commands: Commands = Commands { _ in false }

@@ -40,19 +40,6 @@ public struct StartRequest: Hashable, Sendable {
     public var hostContainer: ContainerID?
     public var discard: [ContainerID]
 
-    public init(
-        task: TaskID, attempt: Int, app: ObjectKey, service: ServiceSpec, address: IPv4Address,
-        networkOf: TaskID? = nil, discard: [ContainerID]
-    ) {
-        self.task = task
-        self.attempt = attempt
-        self.app = app
-        self.service = service
-        self.address = address
-        self.networkOf = networkOf
-        self.discard = discard
-    }
-
     public var container: ContainerID { ContainerID(task: task, attempt: attempt) }
 }
 

@@ -21,34 +21,17 @@ internal import Synchronization
 package final class ConsensusOwner: Sendable {
     /// What others may know of consensus without asking it.
     package struct Status: Sendable {
-        package var term: UInt64
-        package var commitIndex: UInt64
+        package var term: UInt64 = 0
+        package var commitIndex: UInt64 = 0
         package var leader: MemberID?
-        package var isLeader: Bool
-        package var isReady: Bool
-        package var lastIndex: UInt64
-        package var baseIndex: UInt64
+        package var isLeader: Bool = false
+        package var isReady: Bool = false
+        package var lastIndex: UInt64 = 0
+        package var baseIndex: UInt64 = 0
         package var configuration: ConfigurationPoint?
-        package var progress: [MemberProgress]
+        package var progress: [MemberProgress] = []
         /// This node is not a member of the log: term, leader and commit are what a member told it.
-        package var isObserver: Bool
-
-        package init(
-            term: UInt64 = 0, commitIndex: UInt64 = 0, leader: MemberID? = nil, isLeader: Bool = false,
-            isReady: Bool = false, lastIndex: UInt64 = 0, baseIndex: UInt64 = 0,
-            configuration: ConfigurationPoint? = nil, progress: [MemberProgress] = [], isObserver: Bool = false
-        ) {
-            self.term = term
-            self.commitIndex = commitIndex
-            self.leader = leader
-            self.isLeader = isLeader
-            self.isReady = isReady
-            self.lastIndex = lastIndex
-            self.baseIndex = baseIndex
-            self.configuration = configuration
-            self.progress = progress
-            self.isObserver = isObserver
-        }
+        package var isObserver: Bool = false
     }
 
     /// Where outputs go. Called on the thread, in order.
@@ -61,21 +44,6 @@ package final class ConsensusOwner: Sendable {
         package var refused: @Sendable (Raft.Refused) -> Void
         package var snapshot: @Sendable (MemberID) -> Void
         package var fail: @Sendable (DaemonError) -> Void
-
-        package init(
-            committed: @escaping @Sendable (Committed) -> Void, install: @escaping @Sendable (Install) -> Void,
-            leadership: @escaping @Sendable (NodeCore.Leadership) -> Void,
-            accepted: @escaping @Sendable (Accepted) -> Void, refused: @escaping @Sendable (Raft.Refused) -> Void,
-            snapshot: @escaping @Sendable (MemberID) -> Void, fail: @escaping @Sendable (DaemonError) -> Void
-        ) {
-            self.committed = committed
-            self.install = install
-            self.leadership = leadership
-            self.accepted = accepted
-            self.refused = refused
-            self.snapshot = snapshot
-            self.fail = fail
-        }
     }
 
     package static let tickMilliseconds: Int64 = 50

@@ -13,19 +13,10 @@ package import Synchronization
 package final class CoreOwner: Sendable {
     /// What others may know of the core without asking it.
     package struct Status: Sendable {
-        package var consensus: ConsensusOwner.Status
-        package var state: StateOwner.Status
+        package var consensus: ConsensusOwner.Status = ConsensusOwner.Status()
+        package var state: StateOwner.Status = StateOwner.Status()
         /// Why changes are not taken now.
         package var condition: String?
-
-        package init(
-            consensus: ConsensusOwner.Status = ConsensusOwner.Status(), state: StateOwner.Status = StateOwner.Status(),
-            condition: String? = nil
-        ) {
-            self.consensus = consensus
-            self.state = state
-            self.condition = condition
-        }
 
         package var term: UInt64 { consensus.term }
         package var commitIndex: UInt64 { consensus.commitIndex }

@@ -5,7 +5,7 @@ package import Model
 package import Orchestrator
 package import Raft
 internal import RaftLog
-package import Store
+internal import Store
 internal import Synchronization
 
 /// The one owner of the applied state and of what follows from it: a thread that blocks on SQLite so that consensus does
@@ -39,52 +39,20 @@ package final class StateOwner: @unchecked Sendable {
         package var members: @Sendable (ConfigurationPoint) -> Void
         /// The log of this node, an observer until now, begins here, durably.
         package var begin: @Sendable (LogPosition, ConfigurationPoint) throws -> Void
-
-        package init(
-            node: CoreOwner.Sinks, propose: @escaping @Sendable ([Proposal]) -> Void,
-            applied: @escaping @Sendable (UInt64) -> Void, touched: @escaping @Sendable (Touched?) -> Void,
-            installed: @escaping @Sendable (Install) -> Void,
-            compare: @escaping @Sendable (StatePicture) -> Void, checkpoint: @escaping @Sendable (UInt64) -> Void,
-            members: @escaping @Sendable (ConfigurationPoint) -> Void,
-            begin: @escaping @Sendable (LogPosition, ConfigurationPoint) throws -> Void
-        ) {
-            self.node = node
-            self.propose = propose
-            self.applied = applied
-            self.touched = touched
-            self.installed = installed
-            self.compare = compare
-            self.checkpoint = checkpoint
-            self.members = members
-            self.begin = begin
-        }
     }
 
     package struct Status: Sendable {
-        package var appliedIndex: UInt64
+        package var appliedIndex: UInt64 = 0
         /// Of the entries whose results were given out, none after this index has changed an app.
-        package var appsChangedThrough: UInt64
-        package var isCaughtUp: Bool
-        package var isAdopted: Bool
+        package var appsChangedThrough: UInt64 = 0
+        package var isCaughtUp: Bool = false
+        package var isAdopted: Bool = false
         /// The node applies no more: it met a command it does not know.
         package var halted: String?
         /// The disk of the state is full.
-        var isOutOfSpace: Bool
+        var isOutOfSpace: Bool = false
         /// Batches of entries.
-        package var applies: WorkTotals
-
-        package init(
-            appliedIndex: UInt64 = 0, appsChangedThrough: UInt64 = 0, isCaughtUp: Bool = false, isAdopted: Bool = false,
-            halted: String? = nil, isOutOfSpace: Bool = false, applies: WorkTotals = WorkTotals()
-        ) {
-            self.appliedIndex = appliedIndex
-            self.appsChangedThrough = appsChangedThrough
-            self.isCaughtUp = isCaughtUp
-            self.isAdopted = isAdopted
-            self.halted = halted
-            self.isOutOfSpace = isOutOfSpace
-            self.applies = applies
-        }
+        package var applies: WorkTotals = WorkTotals()
     }
 
     /// Entries of one transaction.

@@ -30,19 +30,6 @@ package struct PeerConfiguration: Hashable, Sendable {
     /// Where the API listens over TLS; nil where it does not.
     package var api: PeerAddress?
 
-    package init(
-        clusterID: String, own: Peer, members: [Peer], listen: PeerAddress, files: CertificateFiles,
-        isFixed: Bool = true, api: PeerAddress? = nil
-    ) {
-        self.clusterID = clusterID
-        self.own = own
-        self.members = members
-        self.listen = listen
-        self.files = files
-        self.isFixed = isFixed
-        self.api = api
-    }
-
     private struct File: Decodable {
         struct Member: Decodable {
             var id: UInt64

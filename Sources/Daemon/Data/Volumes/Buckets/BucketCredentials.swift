@@ -86,7 +86,8 @@ package struct BucketCredentials: Hashable, Sendable {
 
 extension RequestSignature {
     package init(credentials: BucketCredentials, region: String, time: Timestamp) {
-        let keys = S3Keys(accessKey: credentials.id, secretKey: credentials.key.text, sessionToken: credentials.token?.text)
+        let keys = S3Keys(
+            accessKey: credentials.id, secretKey: credentials.key.text, sessionToken: credentials.token?.text)
         self.init(keys: keys, region: region, time: time.description)
     }
 

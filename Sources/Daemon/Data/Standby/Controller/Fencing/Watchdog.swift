@@ -2,7 +2,7 @@
 internal import DaemonSupport
 internal import FoundationEssentials
 internal import Glibc
-package import Model
+internal import Model
 internal import Programs
 
 /// A process that outlives the daemon, as containers do. It freezes tasks whose lease has expired, and thaws containers
@@ -16,25 +16,17 @@ package enum Watchdog {
             var task: TaskID
             /// Never shortens a lease, because a daemon that has just started does not know it.
             var until: Int64?
-
-            package init(task: TaskID, until: Int64?) { (self.task, self.until) = (task, until) }
         }
 
         package struct Thaw: Codable, Sendable {
             var container: ContainerID
             var at: Int64
-
-            package init(container: ContainerID, at: Int64) { (self.container, self.at) = (container, at) }
         }
 
         var daemon: Int32 = getpid()
         var roots: [String]
         var leases: [Lease]
         var thaws: [Thaw]
-
-        package init(roots: [String], leases: [Lease], thaws: [Thaw]) {
-            (self.roots, self.leases, self.thaws) = (roots, leases, thaws)
-        }
     }
 
     private static let argument: String = "--volume-watchdog"
