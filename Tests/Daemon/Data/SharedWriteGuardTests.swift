@@ -10,6 +10,7 @@ import Testing
 @testable import AppManagement
 @testable import Backend
 @testable import ClusterAdmin
+@testable import Daemon
 
 @Suite struct SharedWriteGuardTests {
     private static let confirmed: [String: String] = [SharedWriteConsent.header: SharedWriteConsent.confirmation]

@@ -6,6 +6,7 @@ import Testing
 
 @testable import AppManagement
 @testable import Backend
+@testable import Daemon
 
 @Suite struct VolumeOwnerTests {
     private static let volume: String = "shop-test-data"

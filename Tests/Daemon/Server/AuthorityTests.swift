@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Backend
+@testable import Daemon
 @testable import DockerReading
 @testable import DockerWriting
 @testable import FleetLink

@@ -4,6 +4,7 @@ import Foundation
 import Model
 import Testing
 
+@testable import Daemon
 @testable import HTTPAPI
 @testable import SimulatedEffects
 

@@ -5,6 +5,7 @@ import NIOCore
 import Testing
 
 @testable import Backend
+@testable import Daemon
 @testable import HTTPAPI
 @testable import Routes
 @testable import SimulatedEffects

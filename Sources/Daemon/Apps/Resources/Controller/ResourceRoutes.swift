@@ -74,13 +74,13 @@ package enum ResourceRoutes {
                 }
                 return try .json(done.decision.value, index: done.index)
             },
-            .delete(ResourceAPI.disown) { request in
+            Route(ResourceAPI.disown, dryRun: .supported) { request in
                 request.audit(action: "disown")
                 let target: ResourcePlanner.Target = try request.target(), app: String = try request.ownedApp()
                 let done: ResourceStore.Outcome<OwnedApp> = try await ResourceStore(backend, for: request).write {
                     try $0.disown(app: app, by: target)
                 }
-                return done.index
+                return APIReply(.noContent, index: done.index)
             },
         ]
     }
