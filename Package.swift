@@ -121,7 +121,7 @@ let targets: [Target] = [
     module("ProjectDeploys", "Daemon/Apps/Projects", [.loose], uses: "Builds"),
     module("GitSources", "Daemon/Apps/GitSources/Controller", [.loose], uses: "ProjectDeploys SourcePlan"),
     module("Templates", "Daemon/Apps/Templates", [.loose], uses: "GitSources"),
-    module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "Backend FeatureAPI"),
+    module("SecretSources", "Daemon/Apps/SecretSources", [.loose], uses: "FeatureAPI VolumeData"),
     module("Automation", "Daemon/Apps/Automation/Controller", [.loose], uses: "AutomationPlan Standby"),
 
     // Features that keep data.
