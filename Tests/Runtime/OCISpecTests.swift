@@ -508,17 +508,6 @@ struct ContainerdPartsTests {
     }
 
     @Test
-    func `places are handed out in order and a wait ends`() async throws {
-        let slots = Slots(limit: 1, waitersMax: 1)
-        #expect(try await slots.acquire(timeout: .seconds(1)))
-        #expect(try await slots.acquire(timeout: .milliseconds(5)) == false)
-        async let waiting = slots.acquire(timeout: .seconds(10))
-        slots.release()
-        #expect(try await waiting)
-        slots.release()
-    }
-
-    @Test
     func `a process is told apart from a later one of the same number`() throws {
         let own = try #require(ProcessIdentity(pid: getpid()))
         #expect(own.isRunning)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import Model
+import Programs
 import Testing
 
 @testable import DaemonSupport
@@ -54,5 +55,17 @@ import Testing
         held.release()
         #expect(try await patient.value == 2)
         #expect(slots.waitingCount == 0)
+    }
+
+    @Test func `a refusal names its cause, and a released slot goes to the waiter`() async throws {
+        let slots = FairSlots(limits: .init(slots: 1, slotsPerShare: 1, waitingPerShare: 1))
+        let held = try await slots.take(for: "", within: .seconds(1))
+        await #expect(throws: FairSlots.Refusal.timedOut) { try await slots.take(for: "", within: .milliseconds(5)) }
+
+        let waiter = Task { try await slots.withSlot(for: "", within: .seconds(60)) { 1 } }
+        #expect(await eventually { slots.waitingCount == 1 })
+        await #expect(throws: FairSlots.Refusal.queueFull) { try await slots.take(for: "", within: nil) }
+        held.release()
+        #expect(try await waiter.value == 1)
     }
 }

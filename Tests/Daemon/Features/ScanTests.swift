@@ -2,6 +2,7 @@
 import Admission
 import DaemonSupport
 import Model
+import Programs
 import Raft
 import TestSupport
 import Testing

@@ -3,6 +3,7 @@ import APIModel
 import Foundation
 import Model
 import NIOCore
+import Programs
 import Store
 import Synchronization
 import TestSupport

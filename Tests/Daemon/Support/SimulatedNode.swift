@@ -2,6 +2,7 @@
 import APIModel
 import Logging
 import Model
+import Programs
 import ServiceLifecycle
 import Store
 import TestSupport
@@ -50,8 +51,7 @@ struct SimulatedNode: Sendable {
         model: { request in ServedModelReport(model: "chat", items: [.init("file", .fail, request.text)]) })
 
     /// Each node has threads and a preallocated log, and all tests of a run start at the same time.
-    fileprivate static let slots = FairSlots(
-        of: "nodes", limits: FairQueue.Limits(slots: 4, slotsPerShare: 4, waitingPerShare: .max, waiting: .max))
+    fileprivate static let slots = FairSlots(of: "nodes", slots: 4, perShare: 4)
     /// The second node of a cluster must not wait for a slot that the first one holds.
     @TaskLocal fileprivate static var holdsSlot = false
 

@@ -21,7 +21,7 @@ SYSTEM_MODULES: dict[str, set[str]] = {
     "Sources/Base/Text/": set(),
     "Sources/Base/Text/Bytes/": {"FoundationEssentials"},
     # A cancelled timer of Dispatch frees its memory immediately.
-    "Sources/Base/Programs/": {"Glibc", "Dispatch"},
+    "Sources/Base/Programs/": {"Glibc", "Dispatch", "Synchronization"},
     "Sources/Raft/Consensus/": set(),
     # It waits for GRDB's reads, which use Dispatch anyway.
     "Sources/State/Reading/ReadGate.swift": USUAL | {"Dispatch"},

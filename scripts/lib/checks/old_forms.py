@@ -74,6 +74,12 @@ FORMS: list[OldForm] = [
     # Verbs.
     #
     # Loops and queues.
+    OldForm(
+        r"\bvar waiters: \[\(?[^\]\n]*\bticket\b|\bFairQueue\(",
+        "wait for one of a fixed number of slots with `FairSlots`",
+        "var waiters: [(ticket: UInt64, continuation: CheckedContinuation<Bool, Never>)] = []",
+        exceptions={"Base/Programs/Slots/FairSlots.swift": "it is the mechanism"},
+    ),
     #
     # Files, formats and other programs.
     OldForm(

@@ -4,6 +4,7 @@ internal import DaemonSupport
 package import FeatureAPI
 internal import FoundationEssentials
 internal import Model
+internal import Programs
 internal import Synchronization
 
 /// Unpacks and translates projects in child processes (docs/decisions/0040-one-runner.md).

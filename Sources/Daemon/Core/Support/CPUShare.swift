@@ -2,6 +2,7 @@
 internal import Dispatch
 internal import Glibc
 internal import Model
+package import Programs
 package import Store
 internal import Synchronization
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
+internal import Programs
 internal import Synchronization
 
 /// Deletes the old copies of moved volumes in the background, so that a large one delays no other namespace's move.
@@ -7,8 +8,7 @@ final class CopyDeletions: Sendable {
     private static let pause: Duration = .seconds(10)
 
     /// Each deletion takes one of the threads that all volumes share. The limit on moves bounds the queue.
-    private let slots: FairSlots = FairSlots(
-        of: "deletions", limits: FairQueue.Limits(slots: 16, slotsPerShare: 1, waitingPerShare: .max, waiting: .max))
+    private let slots: FairSlots = FairSlots(of: "deletions", slots: 16, perShare: 1)
     private let tasks: Mutex<[UInt64: Task<Void, Never>]> = Mutex([:])
     private let deleted: Mutex<Set<UInt64>> = Mutex([])
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 internal import DaemonSupport
 package import Model
+internal import Programs
 
 /// Gives each namespace a share of the threads of `LocalVolumes`, which rejects calls when all 64 are busy.
 package struct FairVolumes: VolumeDriver {

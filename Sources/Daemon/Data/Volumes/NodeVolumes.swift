@@ -3,6 +3,7 @@ package import APIModel
 internal import DaemonSupport
 package import Logging
 package import Model
+internal import Programs
 package import Replication
 internal import Secrets
 internal import Sessions

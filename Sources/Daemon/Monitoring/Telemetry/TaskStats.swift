@@ -5,6 +5,7 @@ internal import DaemonSupport
 package import Model
 internal import NodeAgent
 internal import Orchestrator
+internal import Programs
 internal import Replication
 internal import Store
 

@@ -5,6 +5,7 @@ internal import HTTPClient
 package import Logging
 package import Model
 package import Orchestrator
+internal import Programs
 package import Secrets
 internal import ServiceLifecycle
 internal import Synchronization
@@ -40,13 +41,13 @@ package final class Agent: Service {
     /// Starts under way, so that one can be given up.
     private let starts = Mutex<[TaskID: Task<Void, Never>]>([:])
     /// More starts at once than this only make each of them slower.
-    private let startSlots: FairSlots = Agent.slots(of: "starts", 12, perShare: 8)
+    private let startSlots: FairSlots = FairSlots(of: "starts", slots: 12, perShare: 8)
     /// For starts that may wait for an NFS server, so that they hold up no others.
-    private let exportSlots: FairSlots = Agent.slots(of: "starts with NFS mounts", 64, perShare: 8)
+    private let exportSlots: FairSlots = FairSlots(of: "starts with NFS mounts", slots: 64, perShare: 8)
     /// For starts with a post-start command. Its author decides how long it runs, so these have no common limit.
-    private let hookSlots: FairSlots = Agent.slots(of: "starts with hooks", .max, perShare: 4)
+    private let hookSlots: FairSlots = FairSlots(of: "starts with hooks", slots: .max, perShare: 4)
     /// Each check runs a program in its container.
-    private let checkSlots: FairSlots = Agent.slots(of: "health checks", 64, perShare: 8)
+    private let checkSlots: FairSlots = FairSlots(of: "health checks", slots: 64, perShare: 8)
 
     private static let firstLookMilliseconds: Int64 = 200
 
@@ -264,12 +265,6 @@ package final class Agent: Service {
     }
 
     /// The number of tasks bounds the waiting work.
-    private static func slots(of noun: String, _ count: Int, perShare: Int) -> FairSlots {
-        FairSlots(
-            of: noun,
-            limits: FairQueue.Limits(slots: count, slotsPerShare: perShare, waitingPerShare: .max, waiting: .max))
-    }
-
     private func slot(for request: StartRequest) async throws -> FairSlots.Slot {
         let namespace: String = request.app.namespace
         let options: ContainerOptions? = request.service.options

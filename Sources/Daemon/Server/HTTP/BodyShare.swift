@@ -22,16 +22,12 @@ final class BodyBudget: Sendable {
     /// Waits until the amount fits. Any amount fits while the namespace holds nothing.
     /// - Throws: `busy`.
     func take(_ amount: Int, for caller: Caller) async throws {
-        let end: ContinuousClock.Instant = .now + patience
-        var pause: Duration = .milliseconds(5)
-        while !tryTake(amount, for: caller.poolClient) {
-            guard ContinuousClock.now < end else {
+        try await retry(for: patience) {
+            guard tryTake(amount, for: caller.poolClient) else {
                 throw Problem(
                     .busy, "\(caller) has reached its share of this node's memory for request bodies",
                     hint: "send fewer large requests at the same time, or use another node")
             }
-            try await Task.sleep(for: pause)
-            pause = min(pause * 2, .milliseconds(200))
         }
     }
 

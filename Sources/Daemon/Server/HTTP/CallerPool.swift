@@ -55,15 +55,20 @@ package final class CallerPool: Sendable {
     /// For short work: waits for a slot instead of failing at once.
     /// - Throws: `busy` when none became free in time.
     package func take(for caller: Caller, within patience: Duration) async throws -> Slot {
-        let end = ContinuousClock.now + patience
-        var pause = Duration.milliseconds(5)
-        while true {
-            do { return try take(for: caller) } catch {
-                if ContinuousClock.now >= end { throw error }
-            }
-            try await Task.sleep(for: pause)
-            pause = min(pause * 2, .milliseconds(200))
+        try await retry(for: patience) { try take(for: caller) }
+    }
+}
+
+/// Repeats `attempt` with growing pauses until it succeeds. After `patience` it throws the last error.
+func retry<Value>(for patience: Duration, _ attempt: () throws -> Value) async throws -> Value {
+    let end = ContinuousClock.now + patience
+    var pause = Duration.milliseconds(5)
+    while true {
+        do { return try attempt() } catch {
+            if ContinuousClock.now >= end { throw error }
         }
+        try await Task.sleep(for: pause)
+        pause = min(pause * 2, .milliseconds(200))
     }
 }
 

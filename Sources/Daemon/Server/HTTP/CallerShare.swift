@@ -2,6 +2,7 @@
 internal import DaemonSupport
 internal import HTTPClient
 internal import Model
+internal import Programs
 internal import Store
 
 /// One caller's share of the state's readers.

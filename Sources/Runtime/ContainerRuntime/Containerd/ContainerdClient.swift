@@ -4,6 +4,7 @@ internal import GRPCCore
 internal import GRPCNIOTransportHTTP2
 internal import Model
 internal import NIOCore
+internal import Programs
 internal import SwiftProtobuf
 internal import Synchronization
 
@@ -32,7 +33,9 @@ public final class ContainerdClient: Sendable {
     public let unary: ContainerdServices
 
     private let streams: ContainerdServices
-    private let slots = Slots(limit: ContainerdClient.streamsMax, waitersMax: ContainerdClient.streamWaitersMax)
+    private let slots: FairSlots = FairSlots(
+        limits: FairQueue.Limits(
+            slots: streamsMax, slotsPerShare: streamsMax, waitingPerShare: streamWaitersMax, waiting: streamWaitersMax))
     /// One per connection, owned until `shutdown`.
     private let connections = Mutex<[Task<Void, Never>]>([])
 
@@ -78,14 +81,15 @@ public final class ContainerdClient: Sendable {
         waitingAtMost timeout: Duration = .seconds(30),
         _ body: @Sendable (ContainerdServices) async throws -> Result
     ) async throws -> Result {
-        guard try await slots.acquire(timeout: timeout) else {
+        let slot: FairSlots.Slot
+        do { slot = try await slots.take(for: "", within: timeout) } catch is FairSlots.Refusal {
             throw RuntimeError(
                 .runtimeUnavailable,
                 "all \(Self.streamsMax) streams to containerd are in use, and none became free within \(timeout)",
                 hint: "transfer fewer images at a time, or try again"
             )
         }
-        defer { slots.release() }
+        defer { slot.release() }
         return try await body(streams)
     }
 

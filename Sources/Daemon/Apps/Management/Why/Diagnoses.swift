@@ -8,6 +8,7 @@ internal import HTTPAPI
 internal import Logging
 package import Model
 internal import Orchestrator
+internal import Programs
 internal import Replication
 internal import Store
 

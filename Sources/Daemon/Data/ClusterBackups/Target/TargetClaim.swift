@@ -4,6 +4,7 @@ internal import DaemonSupport
 internal import FeatureAPI
 internal import FoundationEssentials
 internal import Model
+internal import Programs
 internal import Replication
 internal import Secrets
 internal import Store

@@ -2,6 +2,7 @@
 internal import DaemonSupport
 internal import FoundationEssentials
 package import Model
+internal import Programs
 internal import Sessions
 internal import Synchronization
 

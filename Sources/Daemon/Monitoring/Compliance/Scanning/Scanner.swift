@@ -4,6 +4,7 @@ internal import Backend
 internal import ClusterAdmin
 internal import DaemonSupport
 internal import Model
+internal import Programs
 internal import Replication
 internal import Store
 internal import Synchronization
@@ -78,8 +79,7 @@ struct Scanner: Sendable {
     static func turns(on node: NodeID) -> FairSlots {
         queues.withLock { (all: inout [NodeID: FairSlots]) -> FairSlots in
             if let known = all[node] { return known }
-            let limits = FairQueue.Limits(slots: slotsMax, slotsPerShare: 1, waitingPerShare: .max, waiting: .max)
-            let created: FairSlots = FairSlots(of: "scans", limits: limits)
+            let created = FairSlots(of: "scans", slots: slotsMax, perShare: 1)
             all[node] = created
             return created
         }

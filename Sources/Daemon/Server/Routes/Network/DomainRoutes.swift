@@ -7,6 +7,7 @@ package import HTTPAPI
 internal import HTTPTypes
 internal import Logs
 internal import Model
+internal import Programs
 internal import Store
 
 /// Domains and paths that lead to apps, and who makes their certificates.

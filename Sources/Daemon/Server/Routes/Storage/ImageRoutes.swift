@@ -6,6 +6,7 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Programs
 internal import Workers
 
 package enum ImageRoutes {

@@ -5,6 +5,7 @@ internal import DaemonSupport
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Programs
 package import VolumeData
 
 package enum VolumeRoutes {

@@ -7,6 +7,7 @@ internal import FoundationEssentials
 package import HTTPAPI
 internal import HTTPTypes
 internal import Model
+internal import Programs
 internal import Replication
 internal import Secrets
 internal import Store
@@ -24,9 +25,7 @@ package enum HelmRoutes {
     package static func routes(_ backend: NodeBackend) -> [Route] {
         let records: HelmRecords = HelmRecords(backend: backend)
         // A read holds several copies of up to 1.4 MiB. The request's deadline ends the wait.
-        let reads: FairSlots = FairSlots(
-            of: "reads of Helm revisions",
-            limits: FairQueue.Limits(slots: 64, slotsPerShare: 2, waitingPerShare: .max, waiting: .max))
+        let reads = FairSlots(of: "reads of Helm revisions", slots: 64, perShare: 2)
         var content: Route = Route(HelmAPI.content) { request in
             request.audit(action: "helm-get")
             let key: ObjectKey = try request.key("release")

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-internal import Model
 internal import Synchronization
 
 /// Slots for work that may wait for its turn, in the order that `FairQueue` decides.
@@ -19,32 +18,26 @@ package final class FairSlots: Sendable {
         deinit { release() }
     }
 
+    package enum Refusal: Error {
+        case queueFull, timedOut
+    }
+
     private struct State {
         var queue: FairQueue
         var waiters: [FairQueue.Ticket: AsyncStream<Void>.Continuation] = [:]
     }
 
-    private let noun: String
-    private let limits: FairQueue.Limits
+    private let makeError: @Sendable (Refusal) -> any Error
     private let state: Mutex<State>
 
-    /// - Parameter noun: plural, for errors: `file checks`.
-    package init(of noun: String, limits: FairQueue.Limits) {
-        self.noun = noun
-        self.limits = limits
+    package init(limits: FairQueue.Limits, makeError: @escaping @Sendable (Refusal) -> any Error = { $0 }) {
+        self.makeError = makeError
         state = Mutex(State(queue: FairQueue(limits: limits)))
-    }
-
-    /// Any number may wait, so something else must limit the callers.
-    package convenience init(of noun: String, slots: Int, perShare: Int) {
-        self.init(
-            of: noun,
-            limits: FairQueue.Limits(slots: slots, slotsPerShare: perShare, waitingPerShare: .max, waiting: .max))
     }
 
     package var waitingCount: Int { state.withLock { $0.queue.waitingCount } }
 
-    func runningCount(of share: String) -> Int { state.withLock { $0.queue.runningCount(of: share) } }
+    package func runningCount(of share: String) -> Int { state.withLock { $0.queue.runningCount(of: share) } }
 
     /// Runs `body` while it holds a slot. The parameters and errors are those of `take`.
     package func withSlot<Value>(
@@ -59,7 +52,7 @@ package final class FairSlots: Sendable {
     /// - Parameters:
     ///   - share: a namespace, or the name of a caller that is bound to none.
     ///   - patience: the longest wait. Nil waits until the task is cancelled.
-    /// - Throws: `CancellationError`, or `busy` if the queue is full or no slot became free in time.
+    /// - Throws: `CancellationError`, or the error for a `Refusal`.
     package func take(for share: String, within patience: Duration?) async throws -> Slot {
         let (turn, signal) = AsyncStream.makeStream(of: Void.self)
         let entry: FairQueue.Entry = state.withLock { state in
@@ -69,12 +62,12 @@ package final class FairSlots: Sendable {
         }
         switch entry {
         case .running(let ticket): return Slot(self, ticket)
-        case .rejected: throw busy("too many \(noun) are waiting on this node")
+        case .rejected: throw makeError(.queueFull)
         case .waiting(let ticket):
             let slot = Slot(self, ticket)
             let timer: Task<Void, any Error>? = patience.map { patience in
                 Task {
-                    try await Task.sleep(for: patience)
+                    try await Timeout.sleep(for: patience)
                     signal.finish()
                 }
             }
@@ -82,7 +75,7 @@ package final class FairSlots: Sendable {
             for await _ in turn { return slot }
             slot.release()
             try Task.checkCancellation()
-            throw busy("no slot for \(noun) became free on this node in time")
+            throw makeError(.timedOut)
         }
     }
 
@@ -93,12 +86,5 @@ package final class FairSlots: Sendable {
             return state.waiters.removeValue(forKey: started)
         }
         next?.yield()
-    }
-
-    private func busy(_ text: String) -> Problem {
-        Problem(
-            .busy,
-            "\(text): it runs \(limits.slots) at a time, and \(limits.slotsPerShare) for one namespace or caller",
-            hint: "try again later, or send fewer at the same time")
     }
 }
