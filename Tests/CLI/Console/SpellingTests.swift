@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import APIClient
 import APIModel
+import ArgumentParser
 import DaemonVerbs
 import Model
 import Parse
@@ -101,6 +102,6 @@ struct SpellingTests {
             ("30s", nil),
         ] as [(String, String?)])
     func `a period becomes a schedule if one can express it`(every: String, schedule: String?) {
-        #expect((try? BackupPeriod.schedule(every: every, schedule: nil, off: false)) == schedule)
+        #expect((try? BackupPeriod.parse(["--every", every]).expression()) == schedule)
     }
 }

@@ -1,11 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 package import APIClient
+internal import ArgumentParser
 internal import Model
 
 /// `--every`, `--schedule` and `--off` of backups that run on a cron schedule.
-package enum BackupPeriod {
+package struct BackupPeriod: ParsableArguments {
+    @Option(
+        help: ArgumentHelp("Back up on a cron schedule (minute, hour, day, month, weekday).", valueName: "0 3 * * *"))
+    var schedule: String?
+    @Option(
+        help: ArgumentHelp(
+            "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
+    var every: String?
+    @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
+    var off: Bool = false
+
+    package init() {}
+
+    package var isEmpty: Bool { schedule == nil && every == nil && !off }
+
     /// - Returns: a cron expression, `off`, or nil if none of the flags is given.
-    package static func schedule(every: String?, schedule: String?, off: Bool) throws(CLIError) -> String? {
+    package func expression() throws(CLIError) -> String? {
         guard [every != nil, schedule != nil, off].count(where: \.self) <= 1 else {
             throw .usage("cannot combine --every, --schedule and --off", hint: "use only one of them")
         }

@@ -45,17 +45,7 @@ package struct ClusterBackup: AsyncParsableCommand {
                 "Backup target: s3://bucket/prefix, a directory that all nodes share, or restic:LOCATION (default: "
                     + "the last one).", valueName: "place"))
         var to: String?
-        @Option(
-            help: ArgumentHelp(
-                "Back up on a cron schedule (minute, hour, day, month, weekday).",
-                valueName: "0 3 * * *"))
-        var schedule: String?
-        @Option(
-            help: ArgumentHelp(
-                "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
-        var every: String?
-        @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
-        var off: Bool = false
+        @OptionGroup var period: BackupPeriod
         @Option(help: ArgumentHelp("Number of scheduled backups to keep (default: 7).", valueName: "number"))
         var keep: Int?
         @Option(help: ArgumentHelp("Time zone of the schedule (default: UTC).", valueName: "Europe/Berlin"))
@@ -81,7 +71,7 @@ package struct ClusterBackup: AsyncParsableCommand {
             [zone, credentials, endpoint, region].contains { $0 != nil } || keep != nil || now || creates || takeOver
         }
 
-        func request(namespace: String?) throws(CLIError) -> ClusterBackupRequest {
+        func request(schedule: String?, namespace: String?) throws(CLIError) -> ClusterBackupRequest {
             guard schedule != nil || keep == nil && zone == nil else {
                 throw .usage("--keep and --zone require --schedule", hint: "add --schedule \"0 3 * * *\"")
             }
@@ -111,26 +101,25 @@ package struct ClusterBackup: AsyncParsableCommand {
         let output: Output = try global.result(namespace: scope.namespace)
         let client: Client = global.client(namespace: scope.namespace)
         let report: ClusterBackupReport = ClusterBackupReport(client: client, output: output)
-        var options: Options = options
-        options.schedule = try BackupPeriod.schedule(every: options.every, schedule: options.schedule, off: options.off)
-        let hasOptions: Bool = options.hasDetails || options.to != nil || options.schedule != nil
+        let schedule = try options.period.expression()
+        let hasOptions: Bool = options.hasDetails || options.to != nil || schedule != nil
         guard !test || !hasOptions else {
             throw CLIError.usage(
                 "cannot combine --test and the options of a backup", hint: "run them as separate commands")
         }
         if test { return try await report.follow(try await client.call(ClusterBackupAPI.test), waits: !noWait) }
-        if options.schedule == "off" { return try await turnOff(client, output) }
-        let request: ClusterBackupRequest = try options.request(namespace: client.namespace)
+        if schedule == "off" { return try await turnOff(client, output) }
+        let request: ClusterBackupRequest = try options.request(schedule: schedule, namespace: client.namespace)
         let answer: Answer<ClusterBackupView> = try await client.call(
             ClusterBackupAPI.put, body: request, timeout: .seconds(180))
-        let (view, startsRun): (ClusterBackupView, Bool) = (answer.value, options.schedule == nil || options.now)
+        let (view, startsRun): (ClusterBackupView, Bool) = (answer.value, schedule == nil || options.now)
         let code: String? = view.recoveryCode.map {
             "recovery code (a restore needs it; store it outside this machine):\n  \($0)\n\n"
         }
         let next: String = view.nextAt.map { ", next at \($0)" } ?? ""
         let text: String =
             (code ?? "")
-            + (options.schedule == nil ? "" : "scheduled backups of the cluster to `\(view.rule.target)`\(next)\n")
+            + (schedule == nil ? "" : "scheduled backups of the cluster to `\(view.rule.target)`\(next)\n")
         // Before the wait, which may be interrupted. A format for programs has the code in its only document.
         if !output.format.isForPrograms || !startsRun {
             try output.show(json: answer.body, names: [view.rule.target.url]) { _ in text }

@@ -9,17 +9,7 @@ internal import Parse
 
 /// Backups that the node of the volume makes, once or by itself.
 struct RegularBackup: ParsableArguments {
-    @Option(
-        help: ArgumentHelp(
-            "Back up on a cron schedule (minute, hour, day, month, weekday).",
-            valueName: "0 3 * * *"))
-    var schedule: String?
-    @Option(
-        help: ArgumentHelp(
-            "Back up at this interval, such as 15m, 6h, 24h or 7d, counted from midnight.", valueName: "duration"))
-    var every: String?
-    @Flag(help: "Stop the scheduled backups. Existing backups are kept.")
-    var off: Bool = false
+    @OptionGroup var period: BackupPeriod
     @Option(
         help: ArgumentHelp(
             "Backup target: a directory on the volume's node, s3://bucket/prefix or restic:REPOSITORY.",
@@ -51,8 +41,7 @@ struct RegularBackup: ParsableArguments {
     var forget = false
 
     var isEmpty: Bool {
-        given == nil && schedule == nil && every == nil && !off && to == nil && !creates && before == nil
-            && after == nil
+        given == nil && period.isEmpty && to == nil && !creates && before == nil && after == nil
     }
 
     /// What is for regular ones alone.
@@ -64,7 +53,7 @@ struct RegularBackup: ParsableArguments {
     /// Nil when none is asked for.
     /// - Throws: usage when something is named without a schedule or a place.
     func request(_ bucket: BucketOptions, freeze: Bool?) throws -> Request? {
-        guard let schedule = try BackupPeriod.schedule(every: every, schedule: schedule, off: off) else {
+        guard let schedule = try period.expression() else {
             if let given {
                 throw CLIError.usage(
                     "\(given) requires --schedule",
